@@ -186,20 +186,20 @@ export interface Memory extends Journal {
 }
 
 /**
- * Builds events when somebody reads them. `of` and `kind` say which event it is, to the builder alone.
+ * Builds the event of a node when somebody reads it. Only the builder knows what `kind` means.
  *
  * @internal
  */
-export interface Builder<Of> {
-  readonly build: (time: number, of: Of, kind: number) => Draft
+export interface Builder {
+  readonly build: (time: number, node: number, kind: number) => Draft
 }
 
 /**
- * Writes an event that nobody has built yet. Absent for journals that need the event at once.
+ * Writes an event that nobody has built yet.
  *
  * @internal
  */
-export type WriteLater = <Of extends object>(builder: Builder<Of>, time: number, of: Of, kind: number) => void
+export type WriteLater = (builder: Builder, time: number, node: number, kind: number) => void
 
 /** Not enumerable: whoever copies a journal to replace its `write` gets every event there. */
 const later = Symbol("later")
@@ -209,9 +209,13 @@ interface Lazy {
   readonly write: WriteLater
 }
 
-/** @internal */
-export const writeLaterOf = (journal: Journal & { readonly [later]?: Lazy }): WriteLater | undefined =>
-  journal[later]?.write
+/**
+ * Only a journal in memory can wait: all others get the event at once.
+ *
+ * @internal
+ */
+export const writeLaterOf = (journal: Journal & { readonly [later]?: Lazy }): WriteLater =>
+  journal[later]?.write ?? ((builder, time, node, kind) => journal.write(builder.build(time, node, kind)))
 
 /** One getter for all journals: V8 keeps getters in hidden classes, which would hold every journal in memory until the next full collection. */
 const builtWhenRead = {
@@ -221,47 +225,47 @@ const builtWhenRead = {
   }
 }
 
-/** The events that follow have this builder and this time. */
-interface Moment {
-  readonly builder: Builder<object>
+/** The same event for each node from `first` to `last`. */
+interface Range {
+  readonly builder: Builder
   readonly time: number
+  readonly kind: number
+  readonly first: number
+  last: number
 }
 
-const isMoment = -1
-const isBuilt = -2
-
-/**
- * The events of a journal in memory. Until somebody reads them, the usual ones take two places of a list, and no object: large runs have many.
- */
+/** The events of a journal in memory. Until somebody reads them, calls that start or end together share one entry. */
 class Events {
   private readonly built: Array<Event> = []
-  /** Pairs: an event and `isBuilt`, a moment and `isMoment`, or what a builder needs. `undefined` once somebody has the events. */
-  private unread: Array<unknown> | undefined = []
-  private moment: Moment | undefined
+  /** `undefined` once somebody has the events. */
+  private unread: Array<Event | Range> | undefined = []
+  /** The last entry, if that is a range. */
+  private range: Range | undefined
 
   add(event: Event): void {
-    if (this.unread === undefined) this.built.push(event)
-    else this.unread.push(event, isBuilt)
+    const list = this.unread ?? this.built
+    list.push(event)
+    this.range = undefined
   }
 
-  /** Returns whether it could be added without building it. */
-  addLater(builder: Builder<object>, time: number, of: object, kind: number): boolean {
-    if (this.unread === undefined) return false
-    if (this.moment?.time !== time || this.moment.builder !== builder)
-      this.unread.push((this.moment = { builder, time }), isMoment)
-    this.unread.push(of, kind)
+  /** Returns whether the event could be added without building it. */
+  addLater(builder: Builder, time: number, node: number, kind: number): boolean {
+    const { range, unread } = this
+    if (unread === undefined) return false
+    if (range?.last === node - 1 && range.kind === kind && range.time === time && range.builder === builder)
+      range.last = node
+    else unread.push((this.range = { builder, time, kind, first: node, last: node }))
     return true
   }
 
   read(): ReadonlyArray<Event> {
     const { built, unread = [] } = this
-    this.unread = undefined
-    let moment: Moment | undefined
-    for (let i = 0; i < unread.length; i += 2) {
-      const [of, kind] = [unread[i] as object, unread[i + 1] as number]
-      if (kind === isMoment) moment = of as Moment
-      else if (kind === isBuilt) built.push(of as Event)
-      else built.push(Object.assign(moment!.builder.build(moment!.time, of, kind), { seq: built.length }))
+    this.unread = this.range = undefined
+    for (const entry of unread) {
+      if ("type" in entry) built.push(entry)
+      else
+        for (let node = entry.first; node <= entry.last; node++)
+          built.push(Object.assign(entry.builder.build(entry.time, node, entry.kind), { seq: built.length }))
     }
     return built
   }
@@ -275,9 +279,9 @@ class Events {
 export const memory = (): Memory => {
   const events = new Events()
   const { isObserved, journal, skip } = numbered({ write: (event) => events.add(event), flush: Effect.void })
-  const write: WriteLater = (builder, time, of, kind) => {
-    if (!isObserved() && events.addLater(builder as Builder<object>, time, of, kind)) skip()
-    else journal.write(builder.build(time, of, kind))
+  const write: WriteLater = (builder, time, node, kind) => {
+    if (!isObserved() && events.addLater(builder, time, node, kind)) skip()
+    else journal.write(builder.build(time, node, kind))
   }
   Object.defineProperty(journal, later, { value: { events, write } satisfies Lazy })
   return Object.defineProperty(journal, "events", builtWhenRead) as Memory

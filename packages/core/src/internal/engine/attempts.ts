@@ -10,6 +10,7 @@ import * as Option from "effect/Option"
 import type { CallError } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
+import { attemptEnded } from "../report/recorder.ts"
 import { type AttemptEnd, ofExit } from "../run/ending.ts"
 import type { EffectRefusal } from "../run/event.ts"
 import { Attempt, suspension } from "./attempt.ts"
@@ -236,7 +237,7 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
     // behind its fence it does nothing at the gate: its call waits on, and runs again elsewhere
     context.admission.end(live.member, spec.index, charge(live, attempt, { _tag: "noAnswer" }))
     live.asleep.add(spec.index)
-    live.recorder.leftBehind(spec.id, number)
+    live.recorder.writeNow({ type: "attempt.leftBehind", call: spec.id, attempt: number })
     if (engine.storage?.isHandingOver !== true) live.note({ type: "strayed", node: spec.index })
     return engine.hasChanged(live)
   }
@@ -260,7 +261,7 @@ const endedForSuspension = (live: LiveRun, attempt: Attempt, hasBegun: boolean, 
   if (!hasBegun) live.note({ type: "notBegun", node })
   if (answer?.cleanup !== undefined) live.note({ type: "cleanupFailed", node, cleanup: answer.cleanup })
   live.context.admission.end(live.member, node, hasBegun ? charge(live, attempt, end) : {})
-  live.recorder.attemptEnded(id, number, end, { reason: suspension })
+  live.recorder.writeNow(attemptEnded(id, number, end, { reason: suspension }))
   live.engine.hasChanged(live)
 }
 

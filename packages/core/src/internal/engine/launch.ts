@@ -196,7 +196,8 @@ export const close = (live: LiveRun, isSuspended: boolean): void => {
   if (isSuspended) {
     for (const call of run.calls.values()) {
       if (call.conclusion !== undefined) continue
-      recorder.suspended(call, desk.openOf(run.opening.place, call.spec.id, placeInside(run.opening, call.spec)))
+      const questions = desk.openOf(run.opening.place, call.spec.id, placeInside(run.opening, call.spec))
+      recorder.writeNow({ type: "call.suspended", call: call.spec.id, questions })
     }
   }
   live.phase = isSuspended ? "suspended" : "closed"
@@ -247,10 +248,7 @@ const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
       journalRefused: recorder.refusal
     }))
   // the journal has the close of a run that an earlier process has closed
-  if (run.trace !== undefined) {
-    recorder.drained(drained, drainMillis)
-    recorder.closed(report)
-  }
+  if (run.trace !== undefined) recorder.closed(drained, drainMillis, report)
   // what ends later changes the state of the run, and must not change its report
   if (!drained || reason !== undefined || run.calls.values().some(({ history }) => history.leftBehind)) report()
   const exit =

@@ -1,8 +1,8 @@
 /**
- * The journal of a run: a projection of its events into our public format. This is the one place that knows how an event is worded.
+ * The journal of a run: a projection of its events into our public format.
  *
- * Records are written in the order in which the run applies its events. A journal that refuses a record shuts the door: no further attempt
- * begins, and no effect passes the gate.
+ * Records are written in the order in which the run applies its events, and have the time of their tick. After a journal has refused a record, no
+ * further attempt begins, and no effect passes the gate.
  */
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
@@ -66,16 +66,17 @@ const builtWhenRead = {
 
 export const placeOf = ({ attempt, call, runId }: Place) => ({ run: runId, call, attempt })
 
-/** The events that nearly every call has. They follow from what the run knows of the call, so a journal can build them later. */
-const usual = ["queued", "started", "succeeded", "settled"] as const
+/** The events that nearly every node has. They follow from the state of the run, so a journal can build them later. */
+const usual = { queued: 0, started: 1, succeeded: 2, settled: 3, decided: 4 } as const
+const kinds = Object.keys(usual).length
 
-export class Recorder implements Trace, Builder<CallFacts> {
+export class Recorder implements Trace, Builder {
   /** Why the journal refused, if it has. */
   refusal: string | undefined
   private readonly source: Source
   private readonly run: Run
 
-  private readonly writeLater: WriteLater | undefined
+  private readonly writeLater: WriteLater
   private readonly flushed: Effect.Effect<void, CallError>
 
   constructor(source: Source, run: Run) {
@@ -114,57 +115,45 @@ export class Recorder implements Trace, Builder<CallFacts> {
     this.refusal ??= text(error, "message") ?? (typeof error === "string" ? error : "no reason given")
   }
 
-  private append(draft: Draft): void {
+  private append(builder: Builder, time: number, node = 0, kind = 0): void {
     try {
-      this.source.journal.write(draft)
+      if (this.isRead) this.writeLater(builder, time, node, kind)
     } catch (defect) {
       // whoever watches attempts must never throw
       this.refuse(defect)
     }
   }
 
-  private draft(fields: Fields<Draft>, time = this.source.now()): Draft {
+  private draft(fields: Fields<Draft>, time: number): Draft {
     const { epoch, session } = this.source
     return Object.assign({ toolscope: 1, session, run: this.run.id, epoch, seq: 0, time }, fields) as Draft
   }
 
-  private writeUsual(call: CallFacts, event: (typeof usual)[number], attempt: number): void {
-    if (!this.isRead) return
-    const time = this.source.now()
-    const kind = attempt * usual.length + usual.indexOf(event)
-    if (this.writeLater === undefined) this.append(this.build(time, call, kind))
-    else this.writeLater(this, time, call, kind)
+  private writeUsual(kind: number, node: number, attempt = 0): void {
+    this.append(this, this.run.now.time, node, attempt * kinds + kind)
   }
 
-  /** Builds one of the usual events. Everything that it reads of the call was fixed when the event happened. */
-  build(time: number, { conclusion, spec }: CallFacts, kind: number): Draft {
-    const { id: call, index } = spec
-    const attempt = Math.floor(kind / usual.length)
-    switch (usual[kind % usual.length]!) {
-      case "queued":
-        return this.draft({ type: "call.queued", call, attempt }, time)
-      case "started":
-        return this.draft({ type: "attempt.started", call, attempt, key: keyOf(this.run.opening, spec, 0) }, time)
-      case "succeeded":
-        return this.draft({ type: "attempt.ended", call, attempt, result: "success" }, time)
-      case "settled": {
-        const verdict = Decision.verdict(this.run.core, index)
-        return this.draft({ type: "call.settled", call, outcome: conclusion!.outcome._tag, verdict }, time)
-      }
-    }
+  build(time: number, node: number, kind: number): Draft {
+    return this.draft(usualFields(this.run, node, kind % kinds, Math.floor(kind / kinds)), time)
   }
 
-  private write(fields: Fields<Draft>): void {
-    if (this.isRead) this.append(this.draft(fields))
+  private write(fields: Fields<Draft>, time = this.run.now.time): void {
+    this.append({ build: () => this.draft(fields, time) }, time)
   }
 
-  /** A record with a large part, which is built when somebody reads it. */
-  private writeLazily(fields: { readonly type: string }, key: string, get: () => unknown): void {
-    const draft = this.draft(fields as never)
+  /** Writes a record that belongs to no tick. */
+  writeNow(fields: Fields<Draft>): void {
+    if (this.isRead) this.write(fields, this.source.now())
+  }
+
+  /** Writes a record with a large part, which is built when somebody reads that part. */
+  private writeLazily(fields: () => { readonly type: string }, key: string, get: () => unknown): void {
     let built: unknown
-    Object.defineProperty(draft, part, { value: () => (built ??= get()) })
-    Object.defineProperty(draft, key, builtWhenRead)
-    this.append(draft)
+    const build = (time: number) => {
+      const draft = Object.defineProperty(this.draft(fields() as never, time), part, { value: () => (built ??= get()) })
+      return Object.defineProperty(draft, key, builtWhenRead)
+    }
+    this.append({ build }, this.source.now())
   }
 
   /** `plan`: as the log has it, if it comes from there. */
@@ -172,97 +161,65 @@ export class Recorder implements Trace, Builder<CallFacts> {
     if (!this.isRead) return
     const { compiled } = this.run
     const { inside } = this.source
-    const fields = {
+    const fields = () => ({
       type: "fanout.opened",
       contracts: contractsOf(compiled),
       limits,
       ...(budget === undefined ? {} : { budget }),
       ...(inside === undefined ? {} : { inside: placeOf(inside) })
-    }
+    })
     this.writeLazily(fields, "plan", () => plan ?? shownPlan(compiled))
   }
 
   resumed(): void {
     const { inside } = this.source
-    this.write({ type: "fanout.resumed", ...(inside === undefined ? {} : { inside: placeOf(inside) }) })
+    this.writeNow({ type: "fanout.resumed", ...(inside === undefined ? {} : { inside: placeOf(inside) }) })
   }
 
   abandoned({ reason }: StopReason): void {
     this.write({ type: "fanout.abandoned", reason })
   }
 
-  drained(drained: boolean, millis: number): void {
-    this.write({ type: "fanout.drained", drained, millis })
-  }
-
-  closed(report: () => Report): void {
-    this.writeLazily({ type: "fanout.closed" }, "report", () => toJson(report()))
+  closed(drained: boolean, millis: number, report: () => Report): void {
+    this.writeNow({ type: "fanout.drained", drained, millis })
+    const fields = () => ({ type: "fanout.closed" })
+    this.writeLazily(fields, "report", () => toJson(report()))
   }
 
   // ---- calls and attempts
 
   queued(call: CallFacts): void {
     // a call that was answered waits for a permit to continue
-    this.writeUsual(call, "queued", call.attempts + (call.isRunning ? 0 : 1))
+    this.writeUsual(usual.queued, call.spec.index, call.attempts + (call.isRunning ? 0 : 1))
   }
 
   started(call: CallFacts, reserved: Amounts | undefined): void {
     const { attempts: attempt, spec } = call
     if (reserved !== undefined) this.write({ type: "budget.reserved", call: spec.id, attempt, amounts: reserved })
-    this.writeUsual(call, "started", attempt)
+    this.writeUsual(usual.started, spec.index, attempt)
   }
 
-  over(event: Over, call: CallFacts, attempt: number): void {
-    const { charged, end, isOrphan, probed, refusal, type } = event
-    const { id } = call.spec
-    if (isOrphan === true) {
-      // its process has gone, and nobody was there to see its end
-      if (charged !== undefined) this.write({ type: "budget.settled", call: id, attempt, amounts: charged })
-      return
-    }
-    if (end._tag === "refused" && refusal !== undefined) {
-      this.write({ type: "attempt.refused", call: id, attempt, reason: refusal })
-      if (charged !== undefined) this.write({ type: "budget.settled", call: id, attempt, amounts: charged })
-      return
-    }
-    if (probed !== undefined)
-      this.write({ type: "effect.probed", call: id, key: keyOf(this.run.opening, call.spec, 0), happened: probed })
-    if (charged !== undefined) this.write({ type: "budget.settled", call: id, attempt, amounts: charged })
-    if (type === "leftBehind") this.write({ type: "attempt.leftBehind", call: id, attempt })
-    else if (end._tag === "success") this.writeUsual(call, "succeeded", attempt)
-    else this.attemptEnded(id, attempt, end, call.stop)
-  }
-
-  attemptEnded(call: string, attempt: number, end: AttemptEnd, stop: CallFacts["stop"]): void {
-    const induced = stop !== undefined && isInduced(end)
-    // its own error, not that of a timeout that it did not hear
-    const message = induced || !("error" in end) ? undefined : messageOf(end.error)
-    // that nothing happened is said also where a stop is why
-    const result = end._tag === "notReached" ? end._tag : undefined
-    this.write({
-      type: "attempt.ended",
-      call,
-      attempt,
-      result: result ?? (induced ? (stop.timeout !== undefined ? "timeout" : "stopped") : end._tag),
-      ...(message === undefined ? {} : { error: message })
-    })
-  }
-
-  leftBehind(call: string, attempt: number): void {
-    this.write({ type: "attempt.leftBehind", call, attempt })
-  }
-
-  suspended({ spec }: CallFacts, questions: ReadonlyArray<string>): void {
-    this.write({ type: "call.suspended", call: spec.id, questions })
+  over({ charged, end, isOrphan, probed, refusal, type }: Over, { spec, stop }: CallFacts, attempt: number): void {
+    // nobody saw the end of an orphan
+    const isSeen = isOrphan !== true
+    const isRefused = end._tag === "refused" && refusal !== undefined
+    if (isSeen && isRefused) this.write({ type: "attempt.refused", call: spec.id, attempt, reason: refusal })
+    else if (isSeen && probed !== undefined)
+      this.write({ type: "effect.probed", call: spec.id, key: keyOf(this.run.opening, spec, 0), happened: probed })
+    if (charged !== undefined) this.write({ type: "budget.settled", call: spec.id, attempt, amounts: charged })
+    if (!isSeen || isRefused) return
+    if (type === "leftBehind") this.write({ type: "attempt.leftBehind", call: spec.id, attempt })
+    else if (end._tag === "success") this.writeUsual(usual.succeeded, spec.index, attempt)
+    else this.write(attemptEnded(spec.id, attempt, end, stop))
   }
 
   /** Not kept: a handler that says much would fill the journal with what no guarantee is about. */
   progress(call: string, attempt: number, progress: Progress): void {
-    this.source.journal.show(this.draft({ type: "attempt.progress", call, attempt, ...progress }))
+    this.source.journal.show(this.draft({ type: "attempt.progress", call, attempt, ...progress }, this.source.now()))
   }
 
   settled(call: CallFacts): void {
-    this.writeUsual(call, "settled", 0)
+    this.writeUsual(usual.settled, call.spec.index)
   }
 
   stopRequested({ attempts: attempt, isRunning, spec: { id, index }, stop }: CallFacts): void {
@@ -279,14 +236,8 @@ export class Recorder implements Trace, Builder<CallFacts> {
     if (isHere) this.write({ type: "stop.delivered", call: id, attempt })
   }
 
-  /** The handler has ended after its stop, and its cleanup goes on: whoever is slow now is no longer the handler. */
-  stopObserved(call: string, attempt: number): void {
-    this.write({ type: "stop.observed", call, attempt })
-  }
-
   decided(node: number): void {
-    const { decidedBy, decision, node: pointer, policy } = nodeReport(this.run.compiled, this.run.core, node)
-    this.write({ type: "policy.decided", node: pointer, policy, decision, decidedBy })
+    this.writeUsual(usual.decided, node)
   }
 
   // ---- effects and questions
@@ -367,6 +318,26 @@ export class Recorder implements Trace, Builder<CallFacts> {
         this.write({ type: "effect.compensationFailed", call: id, key, error: error! })
     }
   }
+}
+
+/** Everything that this reads of the run was fixed when the event happened. */
+const usualFields = ({ calls, compiled, core, opening }: Run, node: number, kind: number, attempt: number): Fields<Draft> => {
+  if (kind === usual.decided) return { type: "policy.decided", ...nodeReport(compiled, core, node) }
+  const { conclusion, spec } = calls.get(node)!
+  const call = spec.id
+  if (kind === usual.queued) return { type: "call.queued", call, attempt }
+  if (kind === usual.started) return { type: "attempt.started", call, attempt, key: keyOf(opening, spec, 0) }
+  if (kind === usual.succeeded) return { type: "attempt.ended", call, attempt, result: "success" }
+  return { type: "call.settled", call, outcome: conclusion!.outcome._tag, verdict: Decision.verdict(core, node) }
+}
+
+export const attemptEnded = (call: string, attempt: number, end: AttemptEnd, stop: CallFacts["stop"]): Fields<Draft> => {
+  const induced = stop !== undefined && isInduced(end)
+  // its own error, not that of a timeout that it did not hear
+  const error = induced || !("error" in end) ? undefined : messageOf(end.error)
+  // "not reached" says more than "stopped": nothing happened
+  const result = !induced || end._tag === "notReached" ? end._tag : stop.timeout === undefined ? "stopped" : "timeout"
+  return { type: "attempt.ended", call, attempt, result, ...(error === undefined ? {} : { error }) }
 }
 
 const keyOfEffect = ({ effects }: CallFacts, order: number): string =>

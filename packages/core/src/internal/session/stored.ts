@@ -88,9 +88,7 @@ const replayAll = (
     const { recorder, run } = replayed
     const report = (replayed.report = reportIn(run, questions))
     replayed.state = run.isClosed ? "ended" : "suspended"
-    if (!recorder.isRead) return
-    recorder.drained(report.drained, report.drainMillis)
-    recorder.closed(() => report)
+    recorder.closed(report.drained, report.drainMillis, () => report)
   }
 
   /** Those of the runs inside it, too. They are listed once. */

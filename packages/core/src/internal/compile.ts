@@ -13,7 +13,7 @@ import { duplicateTool, type Faults, mustBe, wrongAmounts } from "./limits.ts"
 import {
   ByCall,
   Call,
-  type CallSpec,
+  type CallNode,
   childrenOf,
   type Compiled,
   type CompiledNode,
@@ -44,7 +44,8 @@ type Draft = { -readonly [K in keyof CompiledNode]: CompiledNode[K] } & { childr
 export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | undefined => {
   const before = faults.all.length
   const nodes: Array<CompiledNode> = []
-  const calls = new ByCall<CallSpec>()
+  const calls: Array<Call> = []
+  const typical: Array<Call> = []
   const outside = { overlap: undefined, agreeing: undefined, undoing: undefined, isEssential: true }
   const levels: Array<Open> = [
     { parent: -1, above: undefined, node: undefined, children: [root], next: 0, pointer: "", path: prefix, ...outside }
@@ -63,10 +64,17 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
     const index = nodes.length
     above?.children.push(index)
     if (node.policy === "call") {
-      const call = new Call(node, index, level, position)
-      check(call, level, faults, toolsByName)
+      const last = calls.at(-1)
+      // if the call before had a fault, this one may have it too
+      const isAlike = last?.terms.level === level && isLike(last.node, node) && faults.all.length === before
+      const call = new Call(node, index, isAlike ? last.terms : { level, ...noTerms }, position)
+      if (isAlike) readParams(call, faults)
+      else {
+        check(call, level, faults, toolsByName)
+        typical.push(call)
+      }
       nodes.push(call)
-      calls.add(index, call)
+      calls.push(call)
       continue
     }
     const pointer = pointerIn(level, position)
@@ -138,8 +146,20 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
       undoing: draft.undoSurplus || node.policy === "atomic" ? pointer : undoing
     })
   }
-  return faults.all.length > before ? undefined : { nodes, calls }
+  return faults.all.length > before
+    ? undefined
+    : { nodes, typical, calls: new ByCall(nodes.length, calls, ({ index }) => index) }
 }
+
+const noTerms = { timeout: undefined, totalTimeout: undefined, resource: undefined, cost: {} }
+
+/** Whether two calls differ only in their parameters, and their terms do not depend on those. */
+const isLike = (a: CallNode, { inline, options, tool }: CallNode): boolean =>
+  !inline &&
+  a.tool === tool &&
+  a.options === options &&
+  typeof tool.cost !== "function" &&
+  typeof tool.contract.resource !== "function"
 
 const noChildren = (policy: string): string => `${policy} needs at least one child`
 
@@ -150,8 +170,9 @@ const badQuorum = (need: number, size: number): string => {
 }
 
 /** Finds the faults of a call, and completes it. */
-const check = (call: Call, { overlap, undoing }: Open, faults: Faults, toolsByName: Map<string, Tool.Any>): void => {
+const check = (call: Call, level: Open, faults: Faults, toolsByName: Map<string, Tool.Any>): void => {
   const { contract, node, retry, tool } = call
+  const { overlap, undoing } = level
   if (!node.inline) {
     const namesake = toolsByName.get(tool.name)
     if (namesake !== undefined && namesake !== tool)
@@ -192,11 +213,13 @@ const check = (call: Call, { overlap, undoing }: Open, faults: Faults, toolsByNa
     const duration = node.options[name] ?? tool[name]
     return duration === undefined ? undefined : faults.millis(`${call.pointer}/${name}`, duration, 0)
   }
-  call.timeout = limit("timeout")
-  call.totalTimeout = limit("totalTimeout")
-  if (!isReadable) return
-  call.resource = resourceOf(call, faults)
-  call.cost = costOf(call, faults)
+  call.terms = {
+    level,
+    timeout: limit("timeout"),
+    totalTimeout: limit("totalTimeout"),
+    resource: isReadable ? resourceOf(call, faults) : undefined,
+    cost: isReadable ? costOf(call, faults) : noTerms.cost
+  }
 }
 
 /** Decodes the parameters, or encodes them. Returns whether the schema accepts them. */
@@ -243,7 +266,7 @@ const threw = (defect: unknown): string =>
 const costOf = (call: Call, faults: Faults): Amounts => {
   const { params, tool } = call
   const { cost } = tool
-  if (cost === undefined) return call.cost
+  if (cost === undefined) return noTerms.cost
   let wrong: string | undefined
   try {
     const amounts = typeof cost === "function" ? cost(params as never) : cost
@@ -253,7 +276,7 @@ const costOf = (call: Call, faults: Faults): Amounts => {
     wrong = threw(defect)
   }
   faults.add(`${call.pointer}/call`, "BadCost", `cost of ${nameOf(tool)}: ${wrong}`)
-  return call.cost
+  return noTerms.cost
 }
 
 const forbidden = new Set(["__proto__", "constructor", "prototype"])

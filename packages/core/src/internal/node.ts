@@ -135,6 +135,8 @@ export interface CompiledNode extends ProgramNode {
 export interface Compiled {
   readonly nodes: ReadonlyArray<CompiledNode>
   readonly calls: ByCall<CallSpec>
+  /** The first call of each series of siblings with the same tool and the same terms. */
+  readonly typical: ReadonlyArray<CallSpec>
 }
 
 /** The surroundings that the children of a node share. */
@@ -156,7 +158,18 @@ export const pathIn = ({ node, path }: Level, child: number): string =>
   node === undefined ? path : pathOf(node, path, child)
 
 const noChildren: ReadonlyArray<never> = []
-const nothing: Amounts = {}
+
+/** The place and the checked settings of a call. Siblings that follow each other share one object if theirs are equal. */
+export interface Terms {
+  readonly level: Level
+  /** Milliseconds, or `undefined` for the default. */
+  readonly timeout: number | undefined
+  readonly totalTimeout: number | undefined
+  /** The resource that the call uses, by its contract. */
+  readonly resource: string | undefined
+  /** The most that one attempt may cost. */
+  readonly cost: Amounts
+}
 
 /** A call, as the engine knows it before it starts. */
 export type CallSpec = Readonly<Call>
@@ -170,29 +183,17 @@ export class Call implements CompiledNode {
   readonly index: number
   params: unknown
   paramsJson: unknown
-  /** Milliseconds, or `undefined` for the default. */
-  timeout: number | undefined
-  totalTimeout: number | undefined
-  /** The resource that the call uses, by its contract. */
-  resource: string | undefined
-  /** The most that one attempt may cost. */
-  cost: Amounts
-  private readonly level: Level
+  terms: Terms
   private readonly position: number
   private knownPath: string | undefined
 
-  constructor(node: CallNode, index: number, level: Level, position: number) {
+  constructor(node: CallNode, index: number, terms: Terms, position: number) {
     this.node = node
     this.index = index
     this.params = node.params
     this.paramsJson = node.params
-    this.timeout = undefined
-    this.totalTimeout = undefined
-    this.resource = undefined
-    this.cost = nothing
-    this.level = level
+    this.terms = terms
     this.position = position
-    this.knownPath = undefined
   }
 
   get tool(): Tool.Any {
@@ -208,13 +209,13 @@ export class Call implements CompiledNode {
     return this.node.options.idempotencyKey
   }
   get isEssential(): boolean {
-    return this.level.isEssential
+    return this.terms.level.isEssential
   }
   get pointer(): string {
-    return pointerIn(this.level, this.position)
+    return pointerIn(this.terms.level, this.position)
   }
   get path(): string {
-    return (this.knownPath ??= pathIn(this.level, this.position) || "/")
+    return (this.knownPath ??= pathIn(this.terms.level, this.position) || "/")
   }
   /** The path of the call in the plan. */
   get id(): string {
@@ -226,7 +227,7 @@ export class Call implements CompiledNode {
     return "call"
   }
   get parent(): number {
-    return this.level.parent
+    return this.terms.level.parent
   }
   get children(): ReadonlyArray<never> {
     return noChildren
@@ -255,19 +256,18 @@ export class Call implements CompiledNode {
  * One value for each call of a plan, by the index of its node. Plans have many calls: this reads faster than a `Map`, and allocates nothing.
  */
 export class ByCall<T> {
-  private readonly byIndex: Array<T | undefined> = []
-  private readonly list: Array<T> = []
+  private readonly byIndex: Array<T | undefined>
+  private readonly list: ReadonlyArray<T>
+
+  /** `list` is in plan order. */
+  constructor(nodes: number, list: ReadonlyArray<T>, indexOf: (value: T) => number) {
+    this.list = list
+    this.byIndex = new Array(nodes)
+    for (let i = 0; i < list.length; i++) this.byIndex[indexOf(list[i]!)] = list[i]
+  }
 
   get(index: number): T | undefined {
     return this.byIndex[index]
-  }
-
-  /** Adds the calls in plan order, each once. */
-  add(index: number, value: T): void {
-    // without holes, because arrays with holes are slow
-    while (this.byIndex.length < index) this.byIndex.push(undefined)
-    this.byIndex.push(value)
-    this.list.push(value)
   }
 
   /** In plan order. */
@@ -277,11 +277,9 @@ export class ByCall<T> {
 }
 
 /** The contracts of a plan: by the name of the tool, or by the id of the call if that is an inline Effect. */
-export const contractsOf = ({ calls }: Compiled): Readonly<Record<string, Contract.Data>> => {
+export const contractsOf = ({ typical }: Compiled): Readonly<Record<string, Contract.Data>> => {
   const contracts: Record<string, Contract.Data> = {}
-  // paths are made when they are read
-  for (const call of calls.values())
-    contracts[call.node.inline ? call.id : call.tool.name] ??= Contract.toData(call.contract)
+  for (const call of typical) contracts[call.node.inline ? call.id : call.tool.name] ??= Contract.toData(call.contract)
   return contracts
 }
 

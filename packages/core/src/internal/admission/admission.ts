@@ -124,7 +124,7 @@ export class Admission {
     for (const spec of calls.values()) {
       const { index } = spec
       if (!isUnconditional(nodes, index) || !isNeeded(index)) continue
-      const reservation = amountsOf(spec, true)
+      const reservation = amountsOf(spec.terms, true)
       const shortage = account.reserve(reservation, now)
       if (shortage === undefined) member.tickets.set(index, makeTicket(member, spec, reservation))
       else {
@@ -236,14 +236,14 @@ export class Admission {
     if (tooFast !== undefined || account === undefined) return tooFast
     // what was reserved when the run was opened is there, unless time is up
     if (reservation !== undefined) return account.timeIsUp(now)
-    const amounts = amountsOf(spec, isFirstAttempt)
+    const amounts = amountsOf(spec.terms, isFirstAttempt)
     const shortage = account.reserve(amounts, now)
     if (shortage === undefined) ticket.reservation = amounts
     return shortage
   }
 
   /** Without a limit of its own, a resource is locked by each call that changes it (invariant A5). */
-  private permitsOf({ contract: { effect }, resource, tool }: CallSpec): ReadonlyArray<string> {
+  private permitsOf({ contract: { effect }, terms: { resource }, tool }: CallSpec): ReadonlyArray<string> {
     if (resource === undefined && !this.hasLimits) return none
     const names = [sessionPermit, toolPermit(tool.name)].filter((name) => this.limits.has(name))
     if (resource === undefined) return names

@@ -81,10 +81,18 @@ interface AtGate {
   readonly pending: Map<number, (why: EffectRefusal) => void>
 }
 
-/** A time limit of an attempt. While only people are waited for, it does not run and has the rest in `left`; milliseconds. */
-export interface Timeout {
-  readonly at: number
-  readonly left: number | undefined
+/** When the `timeout` and the `totalTimeout` of an attempt elapse, in the time of `Engine.running`. A pause moves both by its length. */
+export class Timeouts {
+  /** Each sign of life moves this. */
+  silentAt: number
+  readonly totalAt: number
+  /** Set while the attempt waits only for people. */
+  pausedAt: number | undefined
+
+  constructor(silentAt: number, totalAt: number) {
+    this.silentAt = silentAt
+    this.totalAt = totalAt
+  }
 }
 
 /** How a handler ended, fixed before its cleanup runs; and what was found out after that. */
@@ -119,10 +127,8 @@ export class Attempt {
   guards = 0
   /** Once it was told to stop or has answered: when it has to be over, and what ends it for sure. */
   bound: { at: number; kill: (() => void) | undefined } | undefined
-  timeout: Timeout | undefined
-  totalTimeout: Timeout | undefined
-  /** When its handler last reported progress, or something happened in a child run. */
-  lastSign = 0
+  /** Absent until the handler first waits, and after one of them has elapsed. */
+  timeouts: Timeouts | undefined
   gate: AtGate | undefined
   /** The cost that the handler has reported. */
   said: Map<string, number> | undefined

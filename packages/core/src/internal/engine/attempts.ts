@@ -56,8 +56,8 @@ export const bound = (live: LiveRun, attempt: Attempt): void => {
   const leave = () => {
     leaveBehind(live, attempt)
   }
-  engine.limit(attempt, bounds.drain, leave)
   const at = engine.running() + bounds.drain
+  engine.limit(attempt, at, leave)
   if (at >= attempt.boundAt) return
   const kill = attempt.bound?.kill
   attempt.bound = { at, kill }

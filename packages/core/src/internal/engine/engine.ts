@@ -84,10 +84,10 @@ export class TheEngine implements Engine {
     age: this.since.age + this.now() - this.since.now
   })
   readonly after: Engine["after"] = (millis, then) => {
-    this.timers.arm(millis, then)
+    this.timers.arm(this.now() + millis, then)
   }
-  readonly limit: Engine["limit"] = (of, millis, then) => {
-    this.limits.arm(millis, then, of)
+  readonly limit: Engine["limit"] = (of, at, then) => {
+    this.limits.arm(at, then, of)
   }
 
   private readonly schedule = (): void => {

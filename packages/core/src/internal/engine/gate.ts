@@ -220,7 +220,7 @@ const ended = (
   if (timeout === undefined) return Fiber.await(own)
   const effect = { isOver: false, isLate: false }
   const millis = Duration.toMillis(timeout)
-  engine.limit(effect, millis, () => {
+  engine.limit(effect, engine.running() + millis, () => {
     effect.isLate = !effect.isOver
     own.interruptUnsafe()
   })

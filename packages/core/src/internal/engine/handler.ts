@@ -162,7 +162,7 @@ export const armKill = ({ bounds, engine }: LiveRun, attempt: Attempt): void => 
   const kill = () => {
     if (!attempt.isOver) attempt.bound?.kill?.()
   }
-  engine.limit(attempt, Math.max(0, attempt.boundAt - margin - engine.running()), kill)
+  engine.limit(attempt, attempt.boundAt - margin, kill)
 }
 
 /** An attempt, as its handler sees it. Functions that the handler may take out of it are made when it does. */

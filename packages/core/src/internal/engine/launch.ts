@@ -204,11 +204,14 @@ export const close = (live: LiveRun, isSuspended: boolean): void => {
   admission.close(live.member)
   live.answering?.close()
   engine.closed()
+  const leftBehind = run.calls.values().filter(({ history }) => history.leftBehind)
   live.result = resultOf(live, isSuspended)
+  // whatever ends later changes the state of the run, and must not change its report
+  if (leftBehind.length > 0 || !live.hasDrained) live.result.report()
   // an earlier process may have closed it, and the journal lacks what is undone now
   if (recorder.isRead) run.trace ??= recorder
   // before its owner hears of the close: nothing may begin that a late undo would disturb
-  for (const call of run.calls.values()) if (call.history.leftBehind) undoLate(live, call)
+  for (const call of leftBehind) undoLate(live, call)
   if (caller !== undefined) {
     const effects = run.calls.values().flatMap((call) => call.effects.filter(({ state }) => state !== "absent"))
     const { live: around, own } = caller
@@ -249,8 +252,6 @@ const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
     }))
   // the journal has the close of a run that an earlier process has closed
   if (run.trace !== undefined) recorder.closed(drained, drainMillis, report)
-  // what ends later changes the state of the run, and must not change its report
-  if (!drained || reason !== undefined || run.calls.values().some(({ history }) => history.leftBehind)) report()
   const exit =
     reason === undefined
       ? Exit.succeed(valueOf(run, 0))

@@ -57,7 +57,7 @@ export interface Engine {
   readonly undos: Map<number, BoundUndo>
   /** Monotonic milliseconds. */
   readonly now: () => number
-  /** The same for {@link limit}. */
+  /** Like `now`, but counts only time in which an attempt or an undo could end. */
   readonly running: () => number
   /** The time of the wall, and how long the session has been alive; milliseconds. */
   readonly instant: () => Instant
@@ -68,8 +68,8 @@ export interface Engine {
   readonly firstOrder: number
   /** Calls `then` after so many milliseconds, in a tick. */
   readonly after: (millis: number, then: () => void) => void
-  /** The same for a limit of an attempt or an undo. It counts only time in which that could end, and may be forgotten when it has ended. */
-  readonly limit: (of: { readonly isOver: boolean }, millis: number, then: () => void) => void
+  /** Calls `then` in a tick when {@link running} has reached `at`. The timer may be dropped once its attempt or undo is over. */
+  readonly limit: (of: { readonly isOver: boolean }, at: number, then: () => void) => void
   /** The handler of this attempt has ended. If its fiber has not at the next tick, there has to be a bound. */
   readonly answered: (live: LiveRun, attempt: Attempt) => void
   /** The next tick looks at this run, behind everything that is ready now: it has new events, or something else has changed in it. */

@@ -158,24 +158,24 @@ const ownPermits = (
     faults.add("/limits", "BadSetting", message)
     return undefined
   }
-  const calls = [...(program?.calls.values() ?? [])]
+  const calls = program?.typical ?? []
   const names = {
     tools: new Set(calls.map(({ tool }) => tool.name)),
-    resources: new Set(calls.flatMap(({ resource }) => (resource === undefined ? [] : [resource])))
+    resources: new Set(calls.flatMap(({ terms }) => terms.resource ?? []))
   }
   return permitsOf(limits, faults, program && names)
 }
 
-const needsPermits = ({ calls }: Compiled, admission: Admission): boolean => {
-  if (admission.hasLimits) return true
-  for (const spec of calls.values()) if (admission.isLimited(spec)) return true
-  return false
-}
+const needsPermits = ({ typical }: Compiled, admission: Admission): boolean =>
+  admission.hasLimits || typical.some((spec) => admission.isLimited(spec))
 
-const approvalsOf = ({ calls }: Compiled, { approval }: Pick<RunContext, "approval">): Opening["approvals"] => {
+const approvalsOf = (
+  { calls, typical }: Compiled,
+  { approval }: Pick<RunContext, "approval">
+): Opening["approvals"] => {
   const approvals = new Map<number, string>()
+  if (approval === undefined && typical.every(({ tool }) => tool.approval === undefined)) return approvals
   for (const spec of calls.values()) {
-    if (approval === undefined && spec.tool.approval === undefined) continue
     const asked = approvalOf(spec, approval)
     if (asked !== undefined) approvals.set(spec.index, asked)
   }

@@ -303,7 +303,7 @@ const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", ef
   if (effect !== undefined) restoreUndos(live, call, [effect])
   const { account } = live.context
   // nobody knows what it cost; an attempt that runs again pays then
-  const charged = account === undefined || result === "retry" ? undefined : amountsOf(call.spec, call.tries === 1)
+  const charged = account === undefined || result === "retry" ? undefined : amountsOf(call.spec.terms, call.tries === 1)
   if (charged !== undefined) account!.settle({}, charged)
   live.push({
     type: "ended",

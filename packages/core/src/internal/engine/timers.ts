@@ -71,9 +71,10 @@ export class Timers {
     return this.isAway === undefined || now - this.sleepsUntil <= longestPart ? now : this.lose(now)
   }
 
-  arm(millis: number, then: () => void, of?: Entry["of"]): void {
-    if (!Number.isFinite(millis)) return
-    const due = rounded(this.now() + millis)
+  /** `at` is a time as {@link now} counts it. */
+  arm(at: number, then: () => void, of?: Entry["of"]): void {
+    if (!Number.isFinite(at)) return
+    const due = rounded(at)
     if (this.heap.length >= this.fullAt) this.removePointless()
     this.insert(new Entry(due, this.order++, then, of))
     this.sleep()

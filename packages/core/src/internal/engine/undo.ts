@@ -94,7 +94,8 @@ class Undo implements Undoing {
   }
 
   limit(millis: number): void {
-    this.live.engine.limit(this, millis, () => {
+    const { engine } = this.live
+    engine.limit(this, engine.running() + millis, () => {
       this.giveUp()
     })
   }

@@ -12,7 +12,7 @@
  */
 import { type Account, describeShortage } from "../admission/account.ts"
 import type { Due } from "../run/facts.ts"
-import type { Attempt, Timeout } from "./attempt.ts"
+import { type Attempt, Timeouts } from "./attempt.ts"
 import type { Caller, LiveRun } from "./live.ts"
 
 /** One more question of this call: with the first one it waits. */
@@ -55,8 +55,7 @@ const rest = (live: LiveRun, node: number): void => {
   waits.state = "waiting"
   const attempt = runningAttempt(live, node)
   if (attempt !== undefined) {
-    pauseTimeout(live, attempt, "timeout", silenceLeft(live, attempt))
-    pauseTimeout(live, attempt, "totalTimeout", 0)
+    if (attempt.timeouts !== undefined) attempt.timeouts.pausedAt ??= live.engine.running()
     live.context.admission.pause(live.member, node)
   }
   live.push({ type: "asks", node })
@@ -78,10 +77,7 @@ export const resume = (live: LiveRun, node: number): void => {
   const waits = live.waits.get(node)
   const attempt = runningAttempt(live, node)
   if (waits === undefined || attempt === undefined) return
-  for (const type of ["timeout", "totalTimeout"] as const) {
-    const left = attempt[type]?.left
-    if (left !== undefined) armTimeout(live, attempt, type, Math.max(0, left))
-  }
+  resumeTimeouts(live, attempt)
   waits.state = "no"
   release(live, node)
   // it has asked again on its way back
@@ -119,55 +115,40 @@ export const watchBudget = (live: LiveRun, account: Account): void => {
   engine.after(account.timeLeft(engine.now()), elapsed)
 }
 
-type Limit = "timeout" | "totalTimeout"
-
-/** `isPaused`: its handler waits for people already. */
+/** `isPaused`: the handler waits for people already. */
 export const startTimeouts = (live: LiveRun, attempt: Attempt, isPaused: boolean): void => {
   const { spec } = attempt
-  const start = (type: Limit, millis: number) => {
-    if (isPaused) attempt[type] = { at: Infinity, left: millis }
-    else armTimeout(live, attempt, type, millis)
-  }
-  start("timeout", live.run.timeoutOf(spec))
-  if (spec.totalTimeout !== undefined) start("totalTimeout", spec.totalTimeout)
+  const now = live.engine.running()
+  attempt.timeouts = new Timeouts(now + live.run.timeoutOf(spec), now + (spec.terms.totalTimeout ?? Infinity))
+  if (isPaused) attempt.timeouts.pausedAt = now
+  else watch(live, attempt, attempt.timeouts)
 }
 
-const armTimeout = (live: LiveRun, attempt: Attempt, type: Limit, millis: number): void => {
-  const { engine } = live
-  const timeout: Timeout = { at: engine.running() + millis, left: undefined }
-  attempt[type] = timeout
-  const elapsed = () => {
-    elapse(live, attempt, type, timeout)
-  }
-  engine.limit(attempt, millis, elapsed)
+const resumeTimeouts = (live: LiveRun, attempt: Attempt): void => {
+  const { timeouts } = attempt
+  if (timeouts?.pausedAt === undefined) return
+  const pause = live.engine.running() - timeouts.pausedAt
+  // a new object, so that the old timer still finds its timeouts paused
+  attempt.timeouts = new Timeouts(timeouts.silentAt + pause, timeouts.totalAt + pause)
+  watch(live, attempt, attempt.timeouts)
 }
 
-const pauseTimeout = (live: LiveRun, attempt: Attempt, type: Limit, least: number): void => {
-  const timeout = attempt[type]
-  if (timeout === undefined || timeout.left !== undefined) return
-  attempt[type] = { at: Infinity, left: Math.max(timeout.at - live.engine.running(), least) }
-}
-
-const elapse = (live: LiveRun, attempt: Attempt, type: Limit, timeout: Timeout): void => {
-  if (attempt.isOver || attempt[type] !== timeout || attempt.answer !== undefined) return
-  const left = type === "timeout" ? silenceLeft(live, attempt) : 0
-  if (left > 0) return armTimeout(live, attempt, type, left)
-  // only the first limit counts
-  attempt.timeout = attempt.totalTimeout = undefined
-  live.push({ type: "timeout", node: attempt.spec.index, ...(type === "totalTimeout" ? { isTotal: true } : {}) })
+/** Arms one timer, for the earlier of the two limits. */
+const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
+  const due = Math.min(timeouts.silentAt, timeouts.totalAt)
+  live.engine.limit(attempt, due, () => {
+    const { pausedAt, silentAt, totalAt } = timeouts
+    if (attempt.isOver || attempt.answer !== undefined || pausedAt !== undefined) return
+    if (Math.min(silentAt, totalAt) > due) return watch(live, attempt, timeouts)
+    attempt.timeouts = undefined
+    live.push({ type: "timeout", node: attempt.spec.index, ...(totalAt < silentAt ? { isTotal: true } : {}) })
+  })
 }
 
 /** Starts the timeout of an attempt anew, and those of all callers. */
-export const showLife = (live: LiveRun, attempt: Attempt): void => {
-  attempt.lastSign = live.engine.running()
-  if (live.caller !== undefined) showLife(live.caller.live, live.caller.own)
-}
-
-/** Milliseconds until its timeout elapses, if nothing happens. */
-const silenceLeft = ({ engine, run }: LiveRun, { lastSign, spec }: Attempt): number => {
-  const left = lastSign + run.timeoutOf(spec) - engine.running()
-  // whole microseconds, as the clock has them: less could not be slept for
-  return Math.round(left * 1_000) / 1_000
+export const showLife = ({ caller, engine, run }: LiveRun, { spec, timeouts }: Attempt): void => {
+  if (timeouts !== undefined) timeouts.silentAt = (timeouts.pausedAt ?? engine.running()) + run.timeoutOf(spec)
+  if (caller !== undefined) showLife(caller.live, caller.own)
 }
 
 // ---- child runs

@@ -321,7 +321,12 @@ export class Recorder implements Trace, Builder {
 }
 
 /** Everything that this reads of the run was fixed when the event happened. */
-const usualFields = ({ calls, compiled, core, opening }: Run, node: number, kind: number, attempt: number): Fields<Draft> => {
+const usualFields = (
+  { calls, compiled, core, opening }: Run,
+  node: number,
+  kind: number,
+  attempt: number
+): Fields<Draft> => {
   if (kind === usual.decided) return { type: "policy.decided", ...nodeReport(compiled, core, node) }
   const { conclusion, spec } = calls.get(node)!
   const call = spec.id
@@ -331,7 +336,12 @@ const usualFields = ({ calls, compiled, core, opening }: Run, node: number, kind
   return { type: "call.settled", call, outcome: conclusion!.outcome._tag, verdict: Decision.verdict(core, node) }
 }
 
-export const attemptEnded = (call: string, attempt: number, end: AttemptEnd, stop: CallFacts["stop"]): Fields<Draft> => {
+export const attemptEnded = (
+  call: string,
+  attempt: number,
+  end: AttemptEnd,
+  stop: CallFacts["stop"]
+): Fields<Draft> => {
   const induced = stop !== undefined && isInduced(end)
   // its own error, not that of a timeout that it did not hear
   const error = induced || !("error" in end) ? undefined : messageOf(end.error)

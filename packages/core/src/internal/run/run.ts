@@ -23,7 +23,7 @@ export class Run {
   readonly opening: Opening
   readonly compiled: Compiled
   readonly core: Decision.State
-  readonly calls = new ByCall<CallFacts>()
+  readonly calls: ByCall<CallFacts>
   readonly due = new Map<number, Due>()
   readonly questions = new Map<string, Question>()
   /** Told what happens, in order, if somebody reads the journal. */
@@ -47,7 +47,8 @@ export class Run {
     this.opening = opening
     this.compiled = compiled
     this.core = Decision.make({ nodes: compiled.nodes, concurrency: opening.concurrency, agrees: this.agrees })
-    for (const spec of compiled.calls.values()) this.calls.add(spec.index, new CallFacts(spec))
+    const facts = compiled.calls.values().map((spec) => new CallFacts(spec))
+    this.calls = new ByCall(compiled.nodes.length, facts, ({ spec }) => spec.index)
   }
 
   get id(): string {
@@ -133,13 +134,13 @@ export class Run {
     return Decision.isClosed(this.core)
   }
 
-  timeoutOf({ timeout }: CallSpec): number {
-    return timeout ?? this.opening.timeout
+  timeoutOf({ terms }: CallSpec): number {
+    return terms.timeout ?? this.opening.timeout
   }
 
   /** The limit that the last timed-out attempt of a call reached. */
   private readonly elapsedOf = (spec: CallSpec): number =>
-    this.calls.get(spec.index)!.history.hasReachedTotal ? spec.totalTimeout! : this.timeoutOf(spec)
+    this.calls.get(spec.index)!.history.hasReachedTotal ? spec.terms.totalTimeout! : this.timeoutOf(spec)
 
   /** If an `Equivalence` throws, nobody knows whether two values agree: they are not counted together. */
   private readonly agrees = (quorum: number, a: number, b: number): boolean => {
@@ -157,8 +158,7 @@ export class Run {
       this.arm("deadline", node, this.compiled.nodes[node]!.millis)
     },
     queued: (index) => {
-      const call = this.calls.get(index)!
-      this.trace?.queued(call)
+      this.trace?.queued(this.calls.get(index)!)
     },
     arm: (type, node) => {
       this.arm(type, node, this.compiled.nodes[node]!.millis)

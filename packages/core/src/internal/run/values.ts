@@ -119,7 +119,7 @@ const nodeValue = (
     case "call":
       return form.value(index)
     case "all":
-      return group(node, values, () => true)
+      return group(node, values)
     case "quorum":
       return group(node, values, (child) => Decision.isCounted(state, child))
     case "firstSuccess":
@@ -134,14 +134,14 @@ const nodeValue = (
 }
 
 const outcomesOf = (node: CompiledNode, outcomes: Parts): unknown =>
-  "children" in node.node ? group(node, outcomes, () => true) : outcomes.of(node.children[0]!)
+  "children" in node.node ? group(node, outcomes) : outcomes.of(node.children[0]!)
 
-const group = ({ children, node }: CompiledNode, parts: Parts, includes: (child: number) => boolean): unknown => {
+const group = ({ children, node }: CompiledNode, parts: Parts, includes?: (child: number) => boolean): unknown => {
   const { ids } = node as Group
-  if (ids === undefined) return children.filter(includes).map((child) => parts.of(child))
+  if (ids === undefined) return (includes ? children.filter(includes) : children).map((child) => parts.of(child))
   const record = {}
   children.forEach((child, k) => {
-    if (includes(child)) define(record, ids[k]!, parts.of(child))
+    if (includes?.(child) ?? true) define(record, ids[k]!, parts.of(child))
   })
   return record
 }

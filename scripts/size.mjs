@@ -22,6 +22,7 @@ const all = [...texts.values()].reduce((sum, text) => sum + codeOf(text).length,
 console.log(`${files.length} files, ${all - promiseEntry} lines of code, and ${promiseEntry} of the promise entry`)
 
 const sizes = [...texts].map(([name, text]) => [name, text.split("\n").length - 1])
+console.log(`${sizes.reduce((sum, [, lines]) => sum + lines, 0)} lines with comments and blank lines`)
 for (const [name, lines] of sizes.filter(([, lines]) => lines > 350)) console.log(`  ${lines} lines: ${name}`)
 
 for (const [name, text] of texts)

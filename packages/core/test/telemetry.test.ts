@@ -3,6 +3,7 @@
  */
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Question, Session, Telemetry, Tool } from "@toolscope/core"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Metric from "effect/Metric"
@@ -11,6 +12,7 @@ import * as Redacted from "effect/Redacted"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import * as TestConsole from "effect/testing/TestConsole"
 import * as Tracer from "effect/Tracer"
 
 const quiet = Logger.layer([])
@@ -214,6 +216,37 @@ describe("spans", () => {
     })
   )
 
+  it.effect("follow the same settings as the application's own spans", () =>
+    Effect.gen(function* () {
+      const run = Effect.scoped(Effect.flatMap(Session.make(), ({ fanout }) => fanout(wait(5, "search"))))
+      const annotated = yield* spansIn(Effect.annotateSpans(run, "tenant", "acme"))
+      assert.deepStrictEqual(
+        annotated.slice(1).map(({ attributes }) => attributes.get("tenant")),
+        ["acme", "acme", "acme", "acme"]
+      )
+      const muted = yield* spansIn(Effect.provideService(run, Tracer.MinimumTraceLevel, "Error"))
+      assert.deepStrictEqual(
+        muted.slice(1).map(({ sampled }) => sampled),
+        [false, false, false, false]
+      )
+      const annotations = Context.make(Tracer.DisablePropagation, true)
+      const hidden = yield* spansIn(Effect.withSpan(run, "hidden", { annotations }))
+      assert.deepStrictEqual(hidden.slice(1, 3).map(parentOf), ["request", "session"])
+    })
+  )
+
+  it.effect("shorten an error of a megabyte", () =>
+    Effect.gen(function* () {
+      const long = "x".repeat(1_000_000)
+      for (const error of [long, new Error(long), { _tag: "HttpError", body: long }]) {
+        const spans = yield* spansOf(Plan.effect(Effect.fail(error), Contract.readOnly))
+        assert.deepStrictEqual(spans.map(errorOf), ["ok", "error", "error", "error"])
+        for (const { status } of spans.slice(1))
+          assert.isBelow(String(status._tag === "Ended" && status.exit).length, 10_000)
+      }
+    })
+  )
+
   it.effect("that cannot be made change nothing", () =>
     Effect.gen(function* () {
       const broken = Tracer.make({
@@ -251,6 +284,22 @@ it.effect("metrics count calls by outcome, what was left behind, waiting times a
   }).pipe(Effect.provideService(Metric.MetricRegistry, new Map()))
 )
 
+it.effect("metrics count each call once, however often its session continues", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const ask = Question.ask({ prompt: "Which room?", schema: Schema.Number })
+    const plan = Plan.all({ search: wait(5, "search"), room: Plan.effect(ask, Contract.readOnly, { name: "room" }) })
+    const trip = Session.run(Effect.andThen(Fanout.run(wait(5, "first")), Fanout.run(plan)), { id: "trip", log })
+    yield* spansIn(trip)
+    yield* Session.answer(log, "trip", "trip.2/room?0", 204)
+    yield* spansIn(trip)
+    const counts = (yield* Metric.snapshot)
+      .filter(({ attributes }) => attributes?.["toolscope.outcome"] === "Succeeded")
+      .map(({ attributes, state }) => [attributes!["gen_ai.tool.name"], "count" in state && state.count])
+    assert.deepStrictEqual(Object.fromEntries(counts), { first: 1, search: 1, room: 1 })
+  }).pipe(Effect.provideService(Metric.MetricRegistry, new Map()))
+)
+
 describe("the log has one warning", () => {
   const warningsOf = (plan: Plan.Plan<any, any>) =>
     Effect.gen(function* () {
@@ -284,6 +333,30 @@ describe("the log has one warning", () => {
       const lines = yield* warningsOf(Plan.effect(Effect.sync(buggy), Contract.readOnly, { name: "read" }))
       assert.strictEqual(lines.length, 1, lines.join("\n"))
       assert.match(lines[0]!, /^Warn toolscope: \/ \(read\) died.*TypeError: title is undefined\n.*readTitle/s)
+    })
+  )
+
+  it.effect("which stays off standard output if a logger is added to the default one", () =>
+    Effect.gen(function* () {
+      const log = vi.fn()
+      const added = Logger.layer([Logger.make(log)], { mergeWithExisting: true })
+      yield* Effect.provide(Effect.exit(Fanout.run(Plan.effect(Effect.die("bug"), Contract.readOnly))), added)
+      assert.strictEqual(log.mock.calls.length, 1)
+      assert.deepStrictEqual(yield* TestConsole.logLines, [])
+    })
+  )
+
+  it.effect("which is one short line, whatever the error contains", () =>
+    Effect.gen(function* () {
+      const message = `a\u001bb\nc\u202e${"x".repeat(1_000_000)}`
+      const book = Plan.effect(
+        Effect.void,
+        Contract.compensable({ compensate: () => Effect.fail({ message }) }) as never
+      )
+      const fails = Plan.effect(Effect.delay(Effect.fail("no"), 10), Contract.readOnly)
+      const [line] = yield* warningsOf(Plan.atomic(Plan.all({ book, fails })))
+      assert.isBelow(line!.length, 10_000)
+      assert.include(line, "a b c x")
     })
   )
 

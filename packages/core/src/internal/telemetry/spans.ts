@@ -10,11 +10,13 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
+import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
+import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
 import type { Draft, Journal } from "../../Journal.ts"
 import { RecordContent } from "../../Telemetry.ts"
-import { sanitize, text } from "../json.ts"
+import { describeError, sanitize, text } from "../json.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { attributes, countLate, countQueued, countRun, operation, spans } from "./metrics.ts"
@@ -30,6 +32,8 @@ export class Telemetry {
   /** The running attempt of each call. */
   private readonly attempts = new Map<string, Tracer.Span>()
   private readonly queued = new Map<string, number>()
+  /** The report of a continued run also lists calls that were counted before it was suspended. */
+  private readonly settled = new Set<string>()
   private facts: ReadonlyMap<string, CallFacts> | undefined
   private isBroken = false
 
@@ -83,7 +87,7 @@ export class Telemetry {
       case "effect.compensated":
         return this.say(event.call, event.type, { key: event.key })
       case "effect.compensationFailed":
-        return this.say(event.call, event.type, { key: event.key, error: event.error })
+        return this.say(event.call, event.type, { key: event.key, error: shorten(event.error) })
       case "policy.decided":
         return this.root?.event("decided", this.now, {
           node: event.node,
@@ -91,6 +95,7 @@ export class Telemetry {
           decision: event.decision
         })
       case "call.settled":
+        this.settled.add(event.call)
         return this.settle(event.call, event.outcome, event.verdict)
       case "response.late":
         return this.late(event.call, event.answer)
@@ -103,7 +108,7 @@ export class Telemetry {
         this.root?.attribute(attributes.drained, drained)
         if (status === "failed") this.root?.attribute(attributes.error, reason?._tag ?? status)
         this.root?.end(this.now, status === "failed" ? Exit.fail(reason?._tag ?? status) : Exit.void)
-        countRun(report, this.services)
+        countRun({ ...report, calls: report.calls.filter(({ id }) => this.settled.has(id)) }, this.services)
       }
     }
   }
@@ -113,7 +118,7 @@ export class Telemetry {
   }
 
   private span(name: string, parent: Tracer.AnySpan | undefined, values: Record<string, unknown>): Tracer.Span {
-    return startSpan(this.tracer, this.clock, name, parent, values)
+    return startSpan(this.tracer, this.services, this.clock, name, parent, values)
   }
 
   private open({ session }: Draft): void {
@@ -152,7 +157,7 @@ export class Telemetry {
     // a stop is no error
     const isError = result !== "success" && result !== "stopped"
     if (isError) span?.attribute(attributes.error, result)
-    span?.end(this.now, isError ? Exit.fail(error ?? result) : Exit.void)
+    span?.end(this.now, isError ? failWith(error ?? result) : Exit.void)
   }
 
   private say(call: string, name: string, values: Record<string, unknown>): void {
@@ -170,7 +175,7 @@ export class Telemetry {
       span.attribute(attributes.result, JSON.stringify(sanitize(ending.value)))
     const isError = (ending._tag === "Failed" || ending._tag === "Unknown") && ending.error !== undefined
     if (isError) span.attribute(attributes.error, text(ending.error, "_tag") ?? text(ending.error, "name") ?? "_OTHER")
-    span.end(this.now, isError ? Exit.fail(ending.error) : Exit.void)
+    span.end(this.now, isError ? failWith(ending.error) : Exit.void)
   }
 
   /** The span of the call has ended, so this is a span of its own. */
@@ -200,7 +205,7 @@ export class SessionSpan {
     const around = parentIn(fiber.context)
     try {
       return new SessionSpan(
-        startSpan(tracer, clock, spans.session, around, { [attributes.session]: id }),
+        startSpan(tracer, fiber.context, clock, spans.session, around, { [attributes.session]: id }),
         clock,
         around
       )
@@ -248,11 +253,25 @@ export class SessionSpan {
 // ---- the tracer and the loggers of a fiber
 
 /** The span that new spans are below. */
-const parentIn = (services: Context.Context<never>): Tracer.AnySpan | undefined =>
-  Option.getOrUndefined(Context.getOption(services, Tracer.ParentSpan))
+const parentIn = (services: Context.Context<never>): Tracer.AnySpan | undefined => {
+  let span = Context.getOrUndefined(services, Tracer.ParentSpan)
+  while (span !== undefined && Context.get(span.annotations, Tracer.DisablePropagation))
+    span = span._tag === "Span" ? Option.getOrUndefined(span.parent) : undefined
+  return span
+}
+
+/** Collectors limit the size of a batch, so one huge error could cost all spans in it. */
+const maxLength = 4_096
+
+const shorten = (text: string): string =>
+  text.length > maxLength ? `${Array.from(text.slice(0, maxLength)).slice(0, -1).join("")}…` : text
+
+const failWith = (error: unknown): Exit.Exit<never, unknown> =>
+  Exit.fail(JSON.stringify(sanitize(error)).length > maxLength ? shorten(describeError(error)) : error)
 
 const startSpan = (
   tracer: Tracer.Tracer,
+  services: Context.Context<never>,
   clock: Clock,
   name: string,
   parent: Tracer.AnySpan | undefined,
@@ -266,13 +285,17 @@ const startSpan = (
     startTime: clock.currentTimeNanosUnsafe(),
     kind: "internal",
     root: parent === undefined,
-    sampled: parent?.sampled ?? true
+    sampled:
+      parent?.sampled !== false &&
+      !LogLevel.isGreaterThan(
+        Context.get(services, Tracer.MinimumTraceLevel),
+        Context.get(services, Tracer.CurrentTraceLevel)
+      )
   })
-  for (const key in values) span.attribute(key, values[key])
+  const all = { ...Context.get(services, References.TracerSpanAnnotations), ...values }
+  for (const key in all) span.attribute(key, all[key])
   return span
 }
-
-const onlyTracer = new Set([Logger.tracerLogger])
 
 /**
  * Writes a warning into the log of the application. Effect's default logger prints to standard output, which may carry a protocol or the result of a
@@ -285,11 +308,11 @@ export const warn = (
   isTraced: boolean,
   cause?: Cause.Cause<unknown>
 ): void => {
-  const loggers = Context.get(services, Logger.CurrentLoggers)
-  const isDefault = loggers.size === 2 && loggers.has(Logger.defaultLogger) && loggers.has(Logger.tracerLogger)
-  if (isDefault && !isTraced) return
-  const log = cause === undefined ? Effect.logWarning(message) : Effect.logWarning(message, cause)
-  Effect.runForkWith(isDefault ? Context.add(services, Logger.CurrentLoggers, onlyTracer) : services)(
-    Effect.annotateLogs(log, annotations)
-  )
+  const loggers = new Set(Context.get(services, Logger.CurrentLoggers))
+  loggers.delete(Logger.defaultLogger)
+  if (!isTraced) loggers.delete(Logger.tracerLogger)
+  if (loggers.size === 0) return
+  const line = shorten(message).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
+  const log = cause === undefined ? Effect.logWarning(line) : Effect.logWarning(line, cause)
+  Effect.runForkWith(Context.add(services, Logger.CurrentLoggers, loggers))(Effect.annotateLogs(log, annotations))
 }

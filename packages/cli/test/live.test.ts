@@ -73,6 +73,14 @@ describe("a line of the tree", () => {
     assert.strictEqual(after(left, { ...settled, outcome: "Cancelled" }), "!   call0  cancelled, left behind")
   })
 
+  it("keeps saying that a call has to stop, even if it still reports progress", () => {
+    const stop = { ...of, type: "stop.requested", source: "policy", reason: "not needed" } as const
+    assert.strictEqual(
+      after(stop, { ...of, attempt: 1, type: "attempt.progress", done: 4 }),
+      "◂   call0  stops: not needed"
+    )
+  })
+
   it("runs again after an answer", () => {
     const question = { ...of, attempt: 1, question: "q" } as const
     const asked = { ...question, type: "question.asked", kind: "question", prompt: "Sure?", schema: {} } as const

@@ -139,6 +139,8 @@ const change = (line: Line, event: OfCall): void => {
       line.since ??= event.time
       return void set("▸", "bold", event.attempt === 1 ? "runs" : `runs, attempt ${event.attempt}`)
     case "attempt.progress": {
+      // progress must not hide that the call ignores its stop
+      if (line.sign === "◂") return
       const of = event.total === undefined ? "" : ` of ${event.total}`
       return void set("▸", "bold", `${event.done}${of}${event.message === undefined ? "" : ` ${event.message}`}`)
     }

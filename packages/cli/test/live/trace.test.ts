@@ -5,8 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { child, fixture, folder, toolscope } from "../command.ts"
 
-const place = (tool = "plain", params = {}) => {
-  const plan = { toolscope: 1, plan: { all: [child("a", "plain"), child("b", tool, params)] } }
+const place = (tool = "plain", params = {}, settings = {}) => {
+  const plan = { toolscope: 1, ...settings, plan: { all: [child("a", "plain"), child("b", tool, params)] } }
   const files = folder()
   const args = ["run", files.write("plan.json", plan), "--tools", fixture("asking.ts")]
   const options = { env: { XDG_STATE_HOME: files.path("state"), TOOLSCOPE_MARK: files.path("mark") } }
@@ -76,6 +76,16 @@ describe("toolscope run --trace", () => {
     assert.include(it.read("run.html"), "asks: ")
     await it.run("--trace", it.path("run.svg"))
     assert.match(it.read("run.svg"), /^<svg /)
+  })
+
+  it("draws everything that the journal has, and the budget of a run that continues", async () => {
+    using it = place("room", {}, { budget: { calls: 9 } })
+    const args = ["--session", "s", "--trace", it.path("run.svg")]
+    await it.run(...args, "--journal", it.path("journal"))
+    assert.include(it.read("run.svg"), "calls 2 of 9")
+    assert.strictEqual(it.read("run.svg"), (await it.trace(it.path("journal"), "--svg", "-")).stdout)
+    await it.run(...args, "--answer", "s.1/b?0=204")
+    assert.match(it.read("run.svg"), /calls \d of 9.*2 succeeded/)
   })
 
   it("refuses other files before anything starts", async () => {

@@ -81,6 +81,22 @@ describe("shows", () => {
     assert.include(svg, ">did not end in time<")
   })
 
+  it("every limit of the budget, with its exact amount", async () => {
+    const budget = { calls: 1_234, wallClock: 60_000, costs: { usd: 0.0125, tokens: 128_500 } }
+    const svg = draw(await journalOf(Plan.effect(Effect.void, Contract.readOnly), { budget }))
+    for (const words of ["calls 1 of 1,234", "of 1 min", "usd 0 of 0.0125", "tokens 0 of 128,500"])
+      assert.include(svg, words)
+  })
+
+  it("how many calls of a folded lane ran at the same time, and that their tools differ", async () => {
+    const calls = Array.from({ length: 400 }, (_, i) =>
+      Plan.effect(Effect.sleep(5), Contract.readOnly, { name: `tool${i}` })
+    )
+    const svg = draw(await journalOf(Plan.all(calls), { concurrency: 2 }))
+    assert.deepStrictEqual([...svg.match(/up to \d+ of 400/g)!], ["up to 2 of 400"])
+    assert.include(svg, ">various tools × 400<")
+  })
+
   it("a plan that is a single call", async () => {
     const svg = draw(await journalOf(Plan.effect(Effect.succeed(1), Contract.readOnly, { name: "ping" })))
     assert.include(svg, ">ping</tspan>")

@@ -70,12 +70,10 @@ const drainOf = (fanout: Fanout, lanes: ReadonlyArray<Lane>): string => {
 }
 
 const budgetOf = ({ budget }: Fanout): ReadonlyArray<string> =>
-  Object.entries(budget)
-    .slice(0, 3)
-    .map(([name, { limit, used }]) => {
-      const show = name === "wallClock" ? duration : (n: number) => grouped(Number(n.toPrecision(3)))
-      return `${plain(name, 20)} ${show(used)} of ${show(limit)}`
-    })
+  Object.entries(budget).map(([name, { limit, used }]) => {
+    const show = name === "wallClock" ? duration : (n: number) => grouped(Number(n.toPrecision(12)))
+    return `${plain(name, 20)} ${show(used)} of ${show(limit)}`
+  })
 
 const countsOf = (lanes: ReadonlyArray<Lane>): Header["counts"] => {
   const many = (of: (lane: Lane) => number) => lanes.reduce((sum, lane) => sum + of(lane), 0)

@@ -121,26 +121,39 @@ export const drawGroup = (canvas: Canvas, axis: Axis, group: Group, from: number
 
 const bins = 80
 
-/** Equal lanes show how many of them ran at each moment. */
-export const drawFold = (canvas: Canvas, axis: Axis, { first, lanes }: Fold, y: number, height: number): void => {
-  const running = new Float64Array(bins + 1)
+/** The largest number of calls that ran at the same time, for each bin of the axis. */
+const peaksOf = (lanes: ReadonlyArray<Lane>, axis: Axis): ReadonlyArray<number> => {
+  const changes = new Map<number, number>()
   for (const { spans } of lanes)
     for (const { from, kind, to } of spans) {
       if (kind === "queued" || kind === "backOff" || kind === "gap") continue
-      const [first, last] = [Math.floor(axis.at(from) * (bins - 1)), Math.floor(axis.at(to) * (bins - 1))]
-      running[first]! += 1
-      running[last + 1]! -= 1
+      changes.set(from, (changes.get(from) ?? 0) + 1)
+      changes.set(to, (changes.get(to) ?? 0) - 1)
     }
-  let [now, most] = [0, 1]
-  const counts = [...running].map((change) => (now += change))
-  for (const count of counts) most = Math.max(most, count)
+  const peaks = new Array<number>(bins).fill(0)
+  let [running, last] = [0, 0]
+  for (const [time, change] of [...changes].sort(([a], [b]) => a - b)) {
+    const bin = Math.min(bins - 1, Math.floor(axis.at(time) * bins))
+    peaks.fill(running, last + 1, bin + 1)
+    running += change
+    // a call that took no time stays visible
+    peaks[bin] = Math.max(peaks[bin]!, running, 1)
+    last = bin
+  }
+  return peaks
+}
+
+/** Equal lanes show how many of them ran at each moment. */
+export const drawFold = (canvas: Canvas, axis: Axis, { first, lanes }: Fold, y: number, height: number): void => {
+  const counts = peaksOf(lanes, axis)
+  const most = Math.max(1, ...counts)
   canvas.kinds.add("fold")
   const color = first.outcome === undefined ? "muted" : colors[outcomes[first.outcome]]
-  const steps = counts.map((count) => Math.round((count / most) * height * 2) / 2)
+  const steps = counts.map((count) => (count === 0 ? 0 : Math.max(1.5, Math.round((count / most) * height * 2) / 2)))
   for (let i = 0; i < bins;) {
     let end = i + 1
     while (end < bins && steps[end] === steps[i]) end++
-    const tall = counts[i]! > 0 ? Math.max(1.5, steps[i]!) : 0
+    const tall = steps[i]!
     if (tall > 0)
       canvas.bar(
         i / bins,
@@ -148,7 +161,7 @@ export const drawFold = (canvas: Canvas, axis: Axis, { first, lanes }: Fold, y: 
         y + height / 2 - tall,
         tall,
         `class="${color}"`,
-        `up to ${grouped(counts[i]!)} of ${grouped(lanes.length)} at the same time`
+        `up to ${grouped(Math.max(...counts.slice(i, end)))} of ${grouped(lanes.length)} at the same time`
       )
     i = end
   }

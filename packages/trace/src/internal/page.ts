@@ -18,6 +18,7 @@ button{font:inherit;color:var(--fg);background:var(--soft);border:1px solid var(
 button[aria-pressed=false]{text-decoration:line-through;color:var(--muted)}
 .quiet{position:absolute;clip-path:inset(50%);height:1px;overflow:hidden}
 output{display:block;min-height:1.5em;padding:8px 0;overflow-wrap:anywhere}
+output:not(:empty){position:sticky;bottom:0;background:var(--bg)}
 .chosen{stroke:var(--fg)!important;stroke-width:2.5px!important}g.off{opacity:.12}tr.off{display:none}
 .scroll{overflow-x:auto}table{border-collapse:collapse;width:100%}summary{color:var(--muted);padding:6px 0;cursor:pointer}
 th,td{text-align:left;vertical-align:top;padding:4px 12px 4px 0;border-top:1px solid var(--line);overflow-wrap:break-word;max-width:420px}

@@ -15,8 +15,6 @@ export const width = 960
 const margin = 24
 const time = { x: 224, width: 550 } as const
 const right = time.x + time.width + 10
-/** The rows begin here. */
-const top = 132
 
 export interface Picture {
   readonly height: number
@@ -33,14 +31,14 @@ export const pictureOf = (fanout: Fanout, prefix: string): Picture => {
   // a large plan gets lower rows
   const [call, policy] = rows.length > 40 ? [20, 20] : [30, 26]
   const heights = rows.map((row) => (row.kind === "policy" ? policy : call))
+  const top = drawHeader(canvas, header) + 44
   const bottom = top + heights.reduce((sum, height) => sum + height, 0)
-  drawHeader(canvas, header)
-  drawLabels(canvas, rows, heights)
+  drawLabels(canvas, rows, heights, top)
 
   canvas.raw(
     `<svg x="${time.x}" y="${top - 34}" width="${time.width}" height="${bottom - top + 62}"><svg class="zoom" width="100%">`
   )
-  drawTime(canvas, fanout, axis, bottom)
+  drawTime(canvas, fanout, axis, bottom - top)
   let y = 34
   for (const [i, row] of rows.entries()) {
     const middle = y + heights[i]! / 2
@@ -69,22 +67,32 @@ const groupOf = (row: Row): string => {
   return `<g data-o="${outcome ?? ""}"${row.kind === "call" ? ` data-name="${safe(path, 100)}"` : ""}>`
 }
 
-const drawHeader = (canvas: Canvas, { counts, details, glyph, title, verdict }: Header): void => {
+/** Returns the baseline of its last line. */
+const drawHeader = (canvas: Canvas, { counts, details, glyph, title, verdict }: Header): number => {
   canvas.raw(`<g transform="translate(${margin + 9} 33) scale(1.4)">`)
   canvas.glyph(glyph, 0, 0)
   canvas.raw("</g>")
   canvas.text(margin + 26, 40, fit(title, 560, 19), "h")
   canvas.text(width - margin, 38, verdict.text, `n ${verdict.color}`, true)
-  canvas.text(margin, 64, fit(details.join(" · "), width - 2 * margin), "m")
-  let x = margin
+  const room = width - 2 * margin
+  const lines: Array<string> = []
+  for (const detail of details) {
+    const longer = `${lines.at(-1)} · ${detail}`
+    if (lines.length > 0 && pixelsOf(longer) <= room) lines[lines.length - 1] = longer
+    else lines.push(fit(detail, room))
+  }
+  for (const [i, line] of lines.entries()) canvas.text(margin, 64 + i * 20, line, "m")
+  let [x, y] = [margin, 68 + lines.length * 20]
   for (const { glyph, text } of counts) {
-    canvas.glyph(glyph, x + 7, 84)
-    canvas.text(x + 19, 88, text)
+    if (x + 19 + pixelsOf(text) > width - margin) [x, y] = [margin, y + 20]
+    canvas.glyph(glyph, x + 7, y - 4)
+    canvas.text(x + 19, y, text)
     x += Math.ceil(pixelsOf(text)) + 37
   }
+  return y
 }
 
-const drawLabels = (canvas: Canvas, rows: ReadonlyArray<Row>, heights: ReadonlyArray<number>): void => {
+const drawLabels = (canvas: Canvas, rows: ReadonlyArray<Row>, heights: ReadonlyArray<number>, top: number): void => {
   let y = top
   for (const [i, row] of rows.entries()) {
     const height = heights[i]!
@@ -97,7 +105,8 @@ const drawLabels = (canvas: Canvas, rows: ReadonlyArray<Row>, heights: ReadonlyA
       const name = row.isNested || row.path === "/" ? "" : lastOf(row.path)
       drawName(canvas, name, row.words.join(", "), x, base, room)
     } else if (row.kind === "fold") {
-      canvas.text(x, base, `${fit(row.first.tool, room - 60)} × ${grouped(row.lanes.length)}`, "n")
+      const name = row.lanes.every(({ tool }) => tool === row.first.tool) ? row.first.tool : "various tools"
+      canvas.text(x, base, `${fit(name, room - 60)} × ${grouped(row.lanes.length)}`, "n")
       canvas.text(right, base, fit(endingOf(row.first), width - margin - right))
     } else drawLabel(canvas, row, x, base, room)
     y += height
@@ -144,9 +153,8 @@ const firstBelow = (rows: ReadonlyArray<Row>, index: number): number | undefined
 }
 
 /** The grid, the stretch of the stops, and the decision. The lines are behind the lanes. */
-const drawTime = (canvas: Canvas, fanout: Fanout, axis: Axis, end: number): void => {
+const drawTime = (canvas: Canvas, fanout: Fanout, axis: Axis, height: number): void => {
   const { root, stoppedAt } = fanout
-  const height = end - top
   // the scale is above many lanes, too
   const scales = height > 480 ? [12, height + 50] : [height + 50]
   for (const { at, label } of axis.ticks) {

@@ -17,7 +17,7 @@ for (const button of all("button[data-o]"))
 for (const section of all("section")) {
   const [picture, area, said, scroll] = ["figure", ".zoom", "output", "[type=range]"].map((each) => section.querySelector(each))
   const rows = all("g[data-o]", area).map((row) => all("title", row).map((title) => title.parentNode))
-  let [row, column, zoom, chosen] = [0, -1, 1, undefined]
+  let [row, column, zoom, chosen] = [-1, -1, 1, undefined]
   const show = () => {
     scroll.disabled = zoom === 1
     area.setAttribute("width", zoom * 100 + "%")
@@ -37,6 +37,8 @@ for (const section of all("section")) {
     column = rows[row]?.indexOf(event) ?? -1
     const name = event.closest("[data-name]")?.dataset.name
     if (name !== undefined) said.textContent = name + ": " + said.textContent
+    const { top, bottom } = event.getBoundingClientRect()
+    if (top < 0 || bottom > innerHeight - said.offsetHeight) scrollBy(0, top - innerHeight / 2)
     if (zoom === 1) return
     const at = parseFloat(event.getAttribute("x") ?? event.getAttribute("x1"))
     scroll.value = Math.min(100, Math.max(0, ((at * zoom - 50) / (zoom - 1))))
@@ -52,9 +54,9 @@ for (const section of all("section")) {
   }
   const keys = {
     ArrowLeft: () => move(0, -1),
-    ArrowRight: () => move(0, 1),
+    ArrowRight: () => (row < 0 ? move(1, 0) : move(0, 1)),
     ArrowUp: () => move(-1, 0),
-    ArrowDown: () => (column < 0 ? move(0, 1) : move(1, 0)),
+    ArrowDown: () => move(1, 0),
     "+": () => zoomTo(zoom * 2),
     "=": () => zoomTo(zoom * 2),
     "-": () => zoomTo(zoom / 2),

@@ -42,7 +42,9 @@ const widthOf = (text: string): number => {
         ? 0.88
         : char > "\u2e80"
           ? 1.05
-          : 0.58
+          : /\p{Lu}/u.test(char)
+            ? 0.7
+            : 0.58
   return width
 }
 
@@ -76,4 +78,4 @@ export const duration = (millis: number): string => {
 export const amount = (n: number, thing: string): string => `${grouped(n)} ${thing}${n === 1 ? "" : "s"}`
 
 /** With a comma between thousands, wherever this runs. */
-export const grouped = (n: number): string => String(n).replace(/\B(?=(\d{3})+$)/g, ",")
+export const grouped = (n: number): string => String(n).replace(/(?<!\.\d*)\B(?=(\d{3})+(\.|$))/g, ",")

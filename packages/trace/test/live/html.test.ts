@@ -9,7 +9,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import type { Browser, BrowserContextOptions, Page } from "playwright-core"
-import { hostile, mail, planner, trip } from "../runs.ts"
+import { hostile, mail, many, planner, trip } from "../runs.ts"
 import { launch } from "./chromium.ts"
 
 let browser: Browser
@@ -86,6 +86,44 @@ describe("the page", () => {
     await page.keyboard.press("Space")
     assert.isTrue(await page.getByRole("rowheader", { name: "/booking/hotel" }).isVisible())
     assert.deepStrictEqual(trouble, [])
+  })
+
+  it("skips hidden calls, and keeps the chosen event and its description in view", async () => {
+    const { page } = await open("many.html", htmlOf(await many(120)))
+    await page.getByRole("button", { name: "Succeeded" }).click()
+    await page.locator("figure").press("ArrowDown")
+    assert.match(await said(page), /^\/5: /)
+    for (let i = 0; i < 3; i++) {
+      for (const selector of [".chosen", "output"]) {
+        const { y } = (await page.locator(selector).boundingBox())!
+        assert.isTrue(y >= 0 && y < 800, `${selector} is at ${y}`)
+      }
+      await page.keyboard.press("ArrowDown")
+    }
+  })
+
+  it("wraps a header that does not fit on its lines", async () => {
+    const [trace] = Trace.make(await mail())
+    const fanout = trace!.fanouts[0]!
+    const lane = fanout.rows.find((row) => row.kind === "call")!
+    const marks = (["unknown", "compensated", "compensationFailed", "late"] as const).map((kind) => ({
+      kind,
+      at: 0,
+      text: ""
+    }))
+    const rows = (["Succeeded", "Failed", "Cancelled", "Unknown", "Skipped"] as const).map((outcome) => ({
+      ...lane,
+      outcome,
+      marks
+    }))
+    const budget = Object.fromEntries(
+      Array.from({ length: 9 }, (_, i) => [`cost${i}`, { limit: 100_000, used: 5, reserved: 0 }])
+    )
+    const { page } = await open("full.svg", Svg.render({ ...trace!, fanouts: [{ ...fanout, rows, budget }] }))
+    for (const hasText of ["5 answers too late", "cost8 5 of 100,000"]) {
+      const { width, x } = (await page.locator("text", { hasText }).boundingBox())!
+      assert.isBelow(x + width, 960, hasText)
+    }
   })
 
   it("says what was clicked", async () => {

@@ -80,7 +80,7 @@ const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, 
       mayAsk: flags.plan !== "-"
     })
     if (tracing === undefined || ended._tag !== "report") return ended
-    return { ...ended, unwritten: yield* tracing.writeTrace(flags.trace!, stored, running.events, ended.report) }
+    return { ...ended, unwritten: yield* tracing.writeTrace(flags.trace!, stored.log, id) }
   })
 
 const readPlan = async (path: string): Promise<Step<unknown>> => {

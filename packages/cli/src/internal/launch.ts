@@ -45,8 +45,6 @@ export interface Running {
   readonly flags: RunFlags
   /** The events so far. */
   readonly scene: Scene
-  /** The events themselves, if `--trace` will draw them. */
-  readonly events: Array<Journal.Event>
   /** Stops the run, and waits for its calls. */
   stop: (reason: string) => void
 }
@@ -64,7 +62,6 @@ export const launch = async ({ flags, foreign, options, output, runId }: Launch,
     output,
     flags,
     scene: new Scene(),
-    events: [],
     stop: () => {}
   }
   foreign.onCrash = () => {
@@ -158,7 +155,7 @@ export const endedBefore = (session: string): string =>
 
 /** Makes a journal that notes the events of a run, and writes them into a file. */
 export const record = (
-  { events, flags, scene }: Running,
+  { flags, scene }: Running,
   file: JournalFile | undefined,
   { id, isContinued }: Pick<Stored, "id" | "isContinued">
 ): Effect.Effect<Journal.Journal> =>
@@ -169,7 +166,6 @@ export const record = (
         // the file may contain the first part of this run
         if (file !== undefined) Object.assign(event, { seq: event.seq + file.firstSeq })
         scene.note(event)
-        if (flags.trace !== undefined) events.push(event)
         file?.write(event)
       },
       flush: file?.flush ?? Effect.void

@@ -1,7 +1,7 @@
 /**
  * Writes pictures of sessions into files.
  */
-import { type Journal, type Report, Session } from "@toolscope/core"
+import { type Log, Session } from "@toolscope/core"
 import { Html, Svg, Trace } from "@toolscope/trace"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -9,7 +9,6 @@ import { existsSync } from "node:fs"
 import { access, constants, writeFile } from "node:fs/promises"
 import { dirname, extname } from "node:path"
 import { describe, fault } from "./refusal.ts"
-import type { Stored } from "./session.ts"
 import type { Step } from "./sources.ts"
 
 const renderers: { readonly [extension: string]: (trace: Trace.Trace) => string } = {
@@ -29,23 +28,11 @@ export const checkFile = async (path: string): Promise<Step<void>> => {
   }
 }
 
-/**
- * Draws a run, or returns the reason why that failed. A continued run is drawn from its log, which has the events of earlier
- * processes but no budget.
- */
-export const writeTrace = (
-  path: string,
-  { id, isContinued, log }: Stored,
-  seen: ReadonlyArray<Journal.Event>,
-  { budget }: Report.Json
-): Effect.Effect<string | undefined> =>
-  (isContinued ? Session.journal(log, id) : Effect.succeed(seen)).pipe(
+/** Draws a session from its log, which also has what earlier processes did. Returns why it cannot, if it cannot. */
+export const writeTrace = (path: string, log: Log.Log, session: string): Effect.Effect<string | undefined> =>
+  Session.journal(log, session).pipe(
     Effect.flatMap((events) => {
-      const text = Trace.make(events)
-        .filter(({ session }) => session === id)
-        .map((trace) => ({ ...trace, fanouts: trace.fanouts.map((fanout) => ({ ...fanout, budget })) }))
-        .map(renderers[extname(path)]!)
-        .join("")
+      const text = Trace.make(events).map(renderers[extname(path)]!).join("")
       return Effect.promise(() => writeFile(path, text))
     }),
     Effect.as(undefined),

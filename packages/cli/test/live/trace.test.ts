@@ -78,14 +78,13 @@ describe("toolscope run --trace", () => {
     assert.match(it.read("run.svg"), /^<svg /)
   })
 
-  it("draws everything that the journal has, and the budget of a run that continues", async () => {
+  it("draws the budget of a suspended run, and of the same run when it has continued", async () => {
     using it = place("room", {}, { budget: { calls: 9 } })
     const args = ["--session", "s", "--trace", it.path("run.svg")]
-    await it.run(...args, "--journal", it.path("journal"))
+    await it.run(...args)
     assert.include(it.read("run.svg"), "calls 2 of 9")
-    assert.strictEqual(it.read("run.svg"), (await it.trace(it.path("journal"), "--svg", "-")).stdout)
     await it.run(...args, "--answer", "s.1/b?0=204")
-    assert.match(it.read("run.svg"), /calls \d of 9.*2 succeeded/)
+    assert.match(it.read("run.svg"), /calls 2 of 9.*2 succeeded/)
   })
 
   it("refuses other files before anything starts", async () => {

@@ -313,6 +313,8 @@ export interface Opening extends Identity {
   /** How long stopped attempts, and undos, were given when it was opened; milliseconds. Only its journal says so. */
   readonly drain: number
   readonly undo: number
+  /** The finite limits of its own budget. Only reports that are read from the log use them. */
+  readonly budget?: ReadonlyArray<readonly [name: string, limit: number]>
   /** Calls that a person has to approve, each with what the person is asked. */
   readonly approvals: ReadonlyMap<number, string>
   /** Does every attempt need a grant of the session, because its permits or budgets are limited? */

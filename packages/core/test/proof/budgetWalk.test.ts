@@ -259,6 +259,6 @@ describe("a budget, in every interleaving of up to three calls", () => {
       assert.isAbove(count.transitions, 150_000, counted)
       assert.isAbove(count.refused, 500, counted)
       assert.isAbove(count.overBudget, 50, counted)
-    }, 120_000)
+    })
   }
 })

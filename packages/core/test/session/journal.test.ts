@@ -8,8 +8,8 @@ import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 
-/** Events that only a live journal has. The log stores neither charges nor anything that happens between two ticks. */
-const unknown = new Set(["session.opened", "session.closed", "stop.observed", "budget.settled", "budget.reserved"])
+/** Events that only a live journal has. */
+const unknown = new Set(["session.opened", "session.closed"])
 
 const plain = (events: ReadonlyArray<Journal.Event>): unknown =>
   JSON.parse(
@@ -19,10 +19,10 @@ const plain = (events: ReadonlyArray<Journal.Event>): unknown =>
     )
   )
 
-const both = (plan: Plan.Plan<any, any, any>) =>
+const both = (plan: Plan.Plan<any, any, any>, options?: Fanout.Options) =>
   Effect.gen(function* () {
     const [log, written] = [Log.memory(), Journal.memory()]
-    const program = Effect.exit(Fanout.run(plan, { drain: 100 }))
+    const program = Effect.exit(Fanout.run(plan, { drain: 100, ...options }))
     const running = yield* Effect.forkChild(
       Session.run(program, { id: "trip", log }).pipe(Effect.provideService(Journal.Current, written))
     )
@@ -38,6 +38,16 @@ const wait = (millis: number) => Plan.effect(Effect.sleep(millis), Contract.read
 describe("the journal of a log has what was written while the session ran:", () => {
   const plans: { readonly [what: string]: Plan.Plan<any, any, any> } = {
     "a quorum that stops a call": Plan.quorum(1, { a: wait(10), b: wait(99) }),
+    "a stopped call that cleans up slowly": Plan.quorum(1, {
+      a: wait(10),
+      b: Plan.effect(
+        Effect.andThen(
+          Effect.addFinalizer(() => Effect.sleep(20)),
+          Effect.never
+        ),
+        Contract.readOnly
+      )
+    }),
     "a retry that fails": Plan.effect(Effect.fail("no"), Contract.readOnly, { retry: Schedule.recurs(1) }),
     "a change that is undone": Plan.atomic(
       Plan.all({
@@ -61,6 +71,20 @@ describe("the journal of a log has what was written while the session ran:", () 
       Effect.gen(function* () {
         const { read, written } = yield* both(plan)
         assert.deepStrictEqual(plain(read), plain(written))
+      })
+    )
+
+  const asks = Plan.effect(Question.ask({ prompt: "Which?", schema: Schema.Number }), Contract.readOnly)
+  const budgetsIn = (events: ReadonlyArray<Journal.Event>) =>
+    events.flatMap((event) => (event.type === "fanout.closed" ? [event.report.budget] : []))
+  for (const [what, plan] of Object.entries({ ...plans, "a suspended run": Plan.all({ a: wait(10), asks }) }))
+    it.effect(`the budget of ${what}`, () =>
+      Effect.gen(function* () {
+        // a program waits a moment before it is suspended, and the log does not count that time
+        const time = what in plans ? { wallClock: 500 } : {}
+        const { read, written } = yield* both(plan, { budget: { calls: 9, attempts: 9, ...time } })
+        assert.isAbove(budgetsIn(written).at(-1)!["calls"]!.used, 0)
+        assert.deepStrictEqual(budgetsIn(read), budgetsIn(written))
       })
     )
 })

@@ -108,16 +108,13 @@ const modelAt = models["@effect/ai-openai-compat"]
 
 describe("an agent with a real provider package", () => {
   for (const [name, model] of Object.entries(models)) {
-    it.live(
-      `gives the model one true result for every call, in 200 random conversations (${name})`,
-      () =>
-        Effect.gen(function* () {
-          const first = Number(process.env.SEED ?? Date.now() % 1_000_000)
-          const seeds = Array.from({ length: process.env.SEED === undefined ? 200 : 1 }, (_, i) => first + i)
-          const faults = yield* Effect.forEach(seeds, (seed) => conversation(seed, model), { concurrency: 100 })
-          assert.deepStrictEqual(faults.flat().slice(0, 10), [])
-        }),
-      120_000
+    it.live(`gives the model one true result for every call, in 200 random conversations (${name})`, () =>
+      Effect.gen(function* () {
+        const first = Number(process.env.SEED ?? Date.now() % 1_000_000)
+        const seeds = Array.from({ length: process.env.SEED === undefined ? 200 : 1 }, (_, i) => first + i)
+        const faults = yield* Effect.forEach(seeds, (seed) => conversation(seed, model), { concurrency: 100 })
+        assert.deepStrictEqual(faults.flat().slice(0, 10), [])
+      })
     )
   }
 

@@ -14,10 +14,11 @@ import { launch } from "./chromium.ts"
 
 let browser: Browser
 let folder: string
+// the first run on a machine installs Chromium
 beforeAll(async () => {
   browser = await launch()
   folder = mkdtempSync(join(tmpdir(), "toolscope-trace-"))
-})
+}, 900_000)
 afterAll(async () => {
   await browser.close()
   rmSync(folder, { recursive: true, force: true })

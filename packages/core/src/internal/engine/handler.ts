@@ -132,7 +132,7 @@ const closeScope = (
   onAnswer(live, attempt, false)
   // nobody waits any more for an attempt that was left behind
   if (!attempt.isOver && live.callOf(attempt).stop !== undefined)
-    live.recorder.writeNow({ type: "stop.observed", call: attempt.spec.id, attempt: attempt.number })
+    live.note({ type: "stopObserved", node: attempt.spec.index, attempt: attempt.number })
   const cleaned =
     cleanup === undefined
       ? Effect.void

@@ -77,12 +77,13 @@ const open = (plan: Node, request: Request): Effect.Effect<LiveRun, PlanError> =
   const place = placeOf(request, program)
   const context = contextOf(request, place, limits, permits)
   const { account, admission, pace, top } = context
-  const { budget: _, ...times } = limits
+  const { budget, ...times } = limits
+  const finite = budget && { budget: [...budget].filter(([, limit]) => limit !== Infinity) }
   const past = engine.storage?.past.of(place.place)
   const isShared = needsPermits(program, admission) || account !== undefined || pace !== undefined
   const opening =
     past === undefined
-      ? { ...place, top, ...times, approvals: approvalsOf(program, context), isShared }
+      ? { ...place, top, ...times, ...finite, approvals: approvalsOf(program, context), isShared }
       : decodeOpening(past[0]!.opened!).opening
   const run = new Run(program, opening)
   const tracer = tracerOf(fiber)

@@ -149,6 +149,7 @@ const notes = new Set<string>([
   "withdrawn",
   "childClosed",
   "late",
+  "stopObserved",
   "cleanupFailed",
   "strayed",
   "notBegun"

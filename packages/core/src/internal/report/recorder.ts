@@ -249,6 +249,8 @@ export class Recorder implements Trace, Builder {
   note(note: Note, call: CallFacts): void {
     const { id } = call.spec
     switch (note.type) {
+      case "stopObserved":
+        return this.write({ type: "stop.observed", call: id, attempt: note.attempt })
       case "intended":
         return this.write({ type: "effect.intended", call: id, attempt: note.attempt, key: note.effect.key })
       case "effectRefused":

@@ -156,6 +156,8 @@ export type Note =
       readonly answer: "success" | "failure" | "noAnswer"
       readonly isUndo?: true
     }
+  /** A handler has ended after its stop, and its cleanup begins. */
+  | { readonly type: "stopObserved"; readonly node: number; readonly attempt: number }
   /** A handler that ended because its run was suspended has failed to clean up. */
   | { readonly type: "cleanupFailed"; readonly node: number; readonly cleanup: string }
   /** Something of this call had not ended at its bound: an undo, or an attempt whose run is being suspended. */

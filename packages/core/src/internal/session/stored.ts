@@ -6,6 +6,7 @@
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import type { Amounts } from "../../Budget.ts"
 import type * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { Suspended } from "../../FanoutError.ts"
@@ -14,6 +15,7 @@ import * as Plan from "../../Plan.ts"
 import type { Question } from "../../Question.ts"
 import * as Report from "../../Report.ts"
 import * as Tool from "../../Tool.ts"
+import { Account } from "../admission/account.ts"
 import { compile } from "../compile.ts"
 import { readStored } from "../document.ts"
 import { isPause } from "../engine/program.ts"
@@ -24,6 +26,7 @@ import { decodeOpening, isSamePlan, type Opened, partsByRun, type PastPart, type
 import { type Compiled, type Node, pathAround } from "../node.ts"
 import { type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
+import type { Event } from "../run/event.ts"
 import { Run } from "../run/run.ts"
 import { questionsOf } from "./mail.ts"
 import type { StoredRun } from "./types.ts"
@@ -33,6 +36,9 @@ interface Replayed {
   readonly recorder: Recorder
   readonly startedAt: number
   readonly plan: Schema.Json
+  readonly account: Account
+  /** The reservations of attempts that have not ended, by call. */
+  readonly reserved: Map<number, Amounts>
   state: StoredRun["state"]
   /** Made when the run closes: what ends later does not change it. */
   report: Report.Report | undefined
@@ -67,7 +73,7 @@ const replayAll = (
   let now = 0
   let before: Tick | undefined
 
-  const open = (place: string, opened: Schema.Json): Replayed | undefined => {
+  const open = (place: string, opened: Schema.Json, age: number): Replayed | undefined => {
     const decoded = decodeOpening(opened)
     const { opening, shown: plan } = decoded
     const run = restore(decoded)
@@ -76,7 +82,17 @@ const replayAll = (
     if (inside === undefined) epoch++
     const source = { journal, stored: Effect.void, session, epoch, now: () => now, inside, isAsleep: () => false }
     const recorder = new Recorder(source, run)
-    const replayed: Replayed = { run, recorder, startedAt: now, plan, state: "unfinished", report: undefined }
+    const account = new Account(new Map(opening.budget), inside?.account, age)
+    const replayed: Replayed = {
+      run,
+      recorder,
+      account,
+      reserved: new Map(),
+      startedAt: now,
+      plan,
+      state: "unfinished",
+      report: undefined
+    }
     if (recorder.isRead) run.trace = recorder
     runs.set(place, replayed)
     const { concurrency, drain, timeout, undo } = opening
@@ -86,7 +102,7 @@ const replayAll = (
 
   const close = (replayed: Replayed, questions: ReadonlyArray<Question>): void => {
     const { recorder, run } = replayed
-    const report = (replayed.report = reportIn(run, questions))
+    const report = (replayed.report = reportIn(replayed, questions))
     replayed.state = run.isClosed ? "ended" : "suspended"
     recorder.closed(report.drained, report.drainMillis, () => report)
   }
@@ -107,25 +123,39 @@ const replayAll = (
     before = tick
     now = time
     for (const part of parts) {
-      const replayed = part.opened === undefined ? runs.get(part.run) : open(part.run, part.opened)
+      const replayed = part.opened === undefined ? runs.get(part.run) : open(part.run, part.opened, age)
       if (replayed === undefined) continue
       replayPart(replayed.run, { ...part, age, time })
+      for (const event of part.events) charge(replayed, event as Event)
       if (replayed.run.isClosed && replayed.state === "unfinished") close(replayed, questionsIn(replayed.run))
     }
   }
+  // an attempt without an end counts with the most that it may cost
+  for (const { account, reserved } of runs.values())
+    for (const amounts of reserved.values()) account.settle({}, amounts)
   for (const replayed of runs.values()) {
     const { run, state } = replayed
     if (state !== "unfinished") continue
     const asked = questionsIn(run)
     const waits = Decision.isIdle(run.core, 0) && asked.some(({ state }) => state === "open")
     if (waits) close(replayed, asked)
-    else replayed.report = reportIn(run, asked)
+    else replayed.report = reportIn(replayed, asked)
   }
   return [...runs.values()]
 }
 
+const charge = ({ account, reserved }: Replayed, event: Event): void => {
+  if (event.type === "granted" && event.reserved !== undefined) reserved.set(event.node, event.reserved)
+  if (event.type !== "ended" && event.type !== "leftBehind") return
+  reserved.delete(event.node)
+  account.settle({}, event.charged ?? {})
+}
+
 /** The attempt that a run is inside of. The place of the run begins with that of its caller (invariant I14). */
-const callerOf = (place: string, runs: ReadonlyMap<string, Replayed>): Place | undefined => {
+const callerOf = (
+  place: string,
+  runs: ReadonlyMap<string, Replayed>
+): (Place & Pick<Replayed, "account">) | undefined => {
   const end = place.lastIndexOf("@")
   if (end === -1) return undefined
   const path = place.slice(0, end)
@@ -134,7 +164,7 @@ const callerOf = (place: string, runs: ReadonlyMap<string, Replayed>): Place | u
     if (caller === undefined) continue
     const call = path.slice(at) || "/"
     const attempt = caller.run.calls.values().find(({ spec }) => spec.id === call)?.attempts
-    if (attempt !== undefined) return { runId: caller.run.id, call, attempt }
+    if (attempt !== undefined) return { runId: caller.run.id, call, attempt, account: caller.account }
   }
   return undefined
 }
@@ -228,14 +258,14 @@ export const begunIn = (
 }
 
 /** The report of a run as it is now. */
-const reportIn = (run: Run, questions: Report.Report["questions"]): Report.Report => {
+const reportIn = ({ account, run }: Replayed, questions: Report.Report["questions"]): Report.Report => {
   const isOpen = !run.isClosed
   return reportOf(run, {
-    reason: isOpen ? new Suspended({ calls: [], questions }) : reasonOf(run, () => undefined),
+    reason: isOpen ? new Suspended({ calls: [], questions }) : reasonOf(run, () => account.timeIsUp(run.now.age)),
     isSuspended: isOpen,
     drained: ![...run.calls.values()].some(({ history }) => history.leftBehind),
     drainMillis: run.decidedAt === undefined ? 0 : Math.round(run.now.age - run.decidedAt),
-    budget: {},
+    budget: account.usage(run.now.age),
     questions,
     journalRefused: undefined
   })

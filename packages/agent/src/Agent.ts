@@ -112,10 +112,11 @@ export interface Options<T extends Tools> {
    */
   readonly strict?: boolean
   /**
-   * Repairs arguments that are not JSON, and returns them as an object. If it returns `undefined`, the call does not run,
-   * and the model reads what is wrong. Not called for half a call that the provider may have cut off.
+   * Repairs arguments that are not JSON, and returns them as an object or as JSON text. It must be synchronous.
+   * If it returns `undefined`, the call does not run, and the model reads what is wrong.
+   * Not called for half a call that the provider may have cut off.
    */
-  readonly repair?: (broken: BrokenArguments) => unknown
+  readonly repair?: (broken: BrokenArguments) => { readonly [name: string]: unknown } | string | undefined
   /**
    * How much the model reads of the result of a call (default 50,000 characters), and of all results of a turn (default
    * 200,000). Longer texts lose their middle, which the model can read with the tool `toolscope_read_more`.

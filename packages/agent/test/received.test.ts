@@ -96,6 +96,35 @@ describe("arguments that are not JSON", () => {
     })
   )
 
+  it.effect("have a position, whatever the mistake is", () =>
+    Effect.gen(function* () {
+      const texts = ['{"text": True}', "position 99", '{"text":[1,]}', "undefined"]
+      const history = yield* world().run([texts.map((params) => ({ call: "write", params }))])
+      assert.deepStrictEqual(
+        resultsIn(history).map(({ result }) => /not JSON: .* at position (\d+)/.exec(String(result.message))?.[1]),
+        ["9", "0", "11", "0"]
+      )
+    })
+  )
+
+  it.effect("may be repaired to JSON text", () =>
+    Effect.gen(function* () {
+      const { run, written } = world()
+      yield* run([calls(["1", "write", "{'text':'a'}"])], { repair: ({ text }) => text.replaceAll("'", '"') })
+      assert.deepStrictEqual(written, ["a"])
+    })
+  )
+
+  it.effect("stay as the model wrote them if the repair returns a promise, an Effect or broken text", () =>
+    Effect.gen(function* () {
+      const repairs = [async () => ({ text: "a" }), () => Promise.reject(new Error("no")), () => Effect.void, () => "{"]
+      for (const repair of repairs) {
+        const history = yield* world().run([calls(["1", "write", broken])], { repair: repair as never })
+        assert.deepStrictEqual(argumentsIn(history), [{ invalid: broken }])
+      }
+    })
+  )
+
   it.effect("because a number in them is too large affect no other call", () =>
     Effect.gen(function* () {
       const { run, written } = world()

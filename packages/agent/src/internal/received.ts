@@ -2,6 +2,7 @@
  * Reads calls as providers deliver them. Afterwards, each id is unique in the conversation, and arguments that came as
  * text are parsed.
  */
+import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
 
 export interface Received {
@@ -57,14 +58,18 @@ const readArguments = (name: string, params: Json, repair: Repair): Json => {
   // the text may contain an object that is text again
   if (error === undefined) return readArguments(name, JSON.parse(params) as Json, repair)
   try {
-    return JSON.parse(JSON.stringify(repair?.({ name, text: params, error }) ?? params)) as Json
+    const repaired = repair?.({ name, text: params, error }) ?? params
+    if (repaired instanceof Promise) repaired.catch(() => {})
+    // As JSON, a promise is `{}`: the call would run without its arguments.
+    if (repaired instanceof Promise || Effect.isEffect(repaired)) return params
+    const json = JSON.parse(typeof repaired === "string" ? repaired : JSON.stringify(repaired)) as Json
+    return typeof json === "string" ? params : json
   } catch {
     return params
   }
 }
 
-/** Says why a text is not JSON, and where, or returns `undefined`. */
-export const faultOf = (text: string): string | undefined => {
+const syntaxErrorOf = (text: string): string | undefined => {
   try {
     JSON.parse(text)
     return undefined
@@ -73,11 +78,26 @@ export const faultOf = (text: string): string | undefined => {
   }
 }
 
+const position = /JSON at position (\d+)/
+
+/** Says why a text is not JSON, and where, or returns `undefined`. */
+export const faultOf = (text: string): string | undefined => {
+  const error = syntaxErrorOf(text)
+  if (error === undefined || position.test(error) || isCutOff(text)) return error
+  // V8 gives no position for an unexpected token, so we search for the longest prefix without a mistake.
+  let [good, bad] = [0, text.length]
+  while (bad - good > 1) {
+    const prefix = text.slice(0, (good + bad) >> 1)
+    if (isCutOff(prefix) || syntaxErrorOf(prefix) === undefined) good = prefix.length
+    else bad = prefix.length
+  }
+  return `${error} at position ${good}`
+}
+
 /** Whether a text ends before the JSON in it does. */
 export const isCutOff = (text: string): boolean => {
-  const fault = faultOf(text)
-  const at = /position (\d+)/.exec(fault ?? "")?.[1]
-  return fault?.startsWith("Unexpected end") === true || Number(at) >= text.length
+  const error = syntaxErrorOf(text) ?? ""
+  return error.startsWith("Unexpected end") || Number(position.exec(error)?.[1]) >= text.length
 }
 
 /** The arguments for the conversation. Providers accept only objects there. */

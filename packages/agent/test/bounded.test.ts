@@ -63,6 +63,14 @@ describe("a long result", () => {
     })
   )
 
+  it.effect("can be read from a plan that the model wrote", () =>
+    Effect.gen(function* () {
+      const plan = { call: "toolscope_read_more", params: { id: "r", from: log.length - 10 } }
+      const [, more] = yield* run([calls(["r", "read"]), calls(["p", "fanout", { toolscope: 1, plan }]), "Done."])
+      assert.strictEqual(more!.result.calls[0].value, "line 19999")
+    })
+  )
+
   it.effect("can be read to its end, also after the next message of a person", () =>
     Effect.gen(function* () {
       let text = ""

@@ -55,6 +55,27 @@ describe("toModelOutput", () => {
     })
   )
 
+  it.effect("applies to the calls of a plan that the model wrote", () =>
+    Effect.gen(function* () {
+      const file = { type: "file", mediaType: "image/png", data: "AAAA" } as const
+      const handler = () => Effect.succeed(value)
+      const tools = [
+        kinds["an Effect"],
+        Tool.make("shoot", { ...options, toModelOutput: () => [file], handler }),
+        Tool.make("json", { ...options, toModelOutput: (value) => JSON.stringify(value), handler })
+      ]
+      const plan = { all: tools.map(({ name }) => ({ id: name, call: name })) }
+      const model = ScriptedModel.layer([calls(["1", "fanout", { toolscope: 1, plan }]), "Done."])
+      const { modelOutput, result } = resultsOf(yield* Effect.provide(Agent.run({ prompt: "go", tools }), model))["1"]!
+      assert.deepStrictEqual(result.calls, [
+        { id: "/look", tool: "look", value: "20 degrees" },
+        { id: "/shoot", tool: "shoot", value: "[attached file 1]" },
+        { id: "/json", tool: "json", value }
+      ])
+      assert.containSubset(modelOutput, [{ type: "text", text: JSON.stringify(result) }, file])
+    })
+  )
+
   it.effect("does not fail the call if it throws: the model then reads the value", () =>
     Effect.gen(function* () {
       const broken = () => {

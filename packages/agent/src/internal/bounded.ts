@@ -12,13 +12,15 @@ export type CutTexts = Map<string, string>
 const Place = Schema.Struct({ id: Schema.String, from: Schema.Int })
 
 /** Says only where to read on: how much fits is known when all results of the turn are. */
-export const readMore = (texts: CutTexts): Tool.Any =>
+export const readMore = (texts: CutTexts, limits: Excerpt.Limits): Tool.Any =>
   Tool.make(Excerpt.toolName, {
     description: "Reads the part of a long result that was left out",
     parameters: Place,
     success: Place,
     failure: Schema.String,
     contract: Contract.readOnly,
+    // Used for calls inside a plan, whose result is then cut as a whole.
+    toModelOutput: ({ from, id }) => Excerpt.read(texts.get(id)!, from, limits.call, id),
     handler: (place) =>
       texts.has(place.id)
         ? Effect.succeed(place)
@@ -34,8 +36,10 @@ export const boundResults = (
   const most = Math.min(limits.call, Excerpt.shareOf(lengths, limits.turn))
   return results.map((result) => {
     const place = placeIn(result)
-    if (place !== undefined)
-      return { ...result, result: Excerpt.read(texts.get(place.id)!, place.from, most, place.id) }
+    if (place !== undefined) {
+      const { modelOutput: _, ...rest } = result
+      return { ...rest, result: Excerpt.read(texts.get(place.id)!, place.from, most, place.id) }
+    }
     let { id } = result
     while (texts.has(id)) id += "_"
     const bounded = bound(result, most, id)

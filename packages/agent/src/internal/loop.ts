@@ -121,7 +121,7 @@ const loop = (run: Run, state: State): Effect.Effect<End.End, RunError, any> =>
     const { maxTurns = defaultTurns } = run.options
     const last = state.turns + maxTurns
     state.refusals = 0
-    const more = readMore(run.texts)
+    const more = readMore(run.texts, run.limits)
     while (state.turns < last) {
       const own = run.texts.size === 0 ? [] : [more]
       run.tools = yield* toolsOf(run.options.tools, own, declarationsOf(run.options), run.tools)

@@ -46,7 +46,7 @@ export const observe = <E>(
         asked.add(question)
         const id = ids.get(call)
         if (id === undefined) return
-        const place = { id, call, tool: tools.get(call)! }
+        const place = { id, call, tool: tools.get(call)!.name }
         const shown = { id: question, kind, prompt, ...(params === undefined ? {} : { params }) }
         emit(state.turns, { _tag: "Asked", ...place, question: shown })
       }
@@ -58,7 +58,7 @@ export const observe = <E>(
         if (event.type === "question.asked") return emitQuestion({ ...event, id: event.question })
         const { call } = event
         const id = ids.get(call)
-        const detail = id === undefined ? undefined : detailOf(event, { id, call, tool: tools.get(call)! })
+        const detail = id === undefined ? undefined : detailOf(event, { id, call, tool: tools.get(call)!.name })
         if (detail !== undefined) emit(state.turns, detail)
       }
       yield* Effect.acquireRelease(

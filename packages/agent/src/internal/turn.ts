@@ -3,10 +3,10 @@
  * result. An invalid call (an unknown tool, parameters that do not fit, a faulty plan) gets its result at once, and the
  * others run.
  */
-import { Plan, PlanDocument, Report } from "@toolscope/core"
+import { Plan, PlanDocument, Report, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import type { Call } from "../Agent.ts"
-import { maxDepth, type ModelCall, modelOutput, type Result, textPart } from "./ai.ts"
+import { maxDepth, type ModelCall, modelOutput, type Prompt, type Result, textPart } from "./ai.ts"
 import { explain, type Explanation, faulty, gravity, isSuccess, lateness, notRun } from "./explain.ts"
 import { fanoutName } from "./fanoutTool.ts"
 import { faultOf, isCutOff } from "./received.ts"
@@ -143,8 +143,8 @@ export const declaredPlan = (calls: ReadonlyArray<Planned>): Plan.Plan<unknown, 
 /** Finds the calls of the model in the plan of the turn. Numbers are indices of `Turn.planned`. */
 export interface Places {
   readonly byPath: ReadonlyMap<string, number>
-  /** The names of the tools, by path. */
-  readonly tools: ReadonlyMap<string, string>
+  /** The tools, by path. */
+  readonly tools: ReadonlyMap<string, Tool.Any>
   /** The paths at which the calls, and the plans that the model wrote, begin. */
   readonly roots: ReadonlyMap<number, Plan.Place>
 }
@@ -152,7 +152,7 @@ export interface Places {
 export const placesOf = (plan: Plan.Any, planned: ReadonlyArray<Planned>): Places => {
   const byPath = new Map<string, number>()
   const roots = new Map<number, Plan.Place>()
-  const tools = new Map<string, string>()
+  const tools = new Map<string, Tool.Any>()
   const places = Plan.places(
     plan,
     planned.map(({ plan }) => plan)
@@ -160,7 +160,7 @@ export const placesOf = (plan: Plan.Any, planned: ReadonlyArray<Planned>): Place
   const unknown = places.filter(({ part, tool }) => part === undefined && tool !== undefined)
   for (const place of places) {
     const { id, isPart, part, tool } = place
-    if (tool !== undefined) tools.set(id, tool.name)
+    if (tool !== undefined) tools.set(id, tool)
     if (part === undefined) continue
     if (isPart && !roots.has(part)) roots.set(part, place)
     if (tool !== undefined) byPath.set(id, part)
@@ -192,7 +192,7 @@ export const resultsOf = (turn: Turn, places: Places, report: Report.Report): Re
       places.byPath.get(call.id) === part ? [{ call, outcome: report.calls[i]!.outcome }] : []
     )
     const readable = readableFor(turn, places, part)
-    if (planned.tool === undefined) return { id, name, ...resultOfPlan(root.node, runs, json, readable) }
+    if (planned.tool === undefined) return { id, name, ...resultOfPlan(root.node, runs, json, readable, places.tools) }
     // The plan of an application may run a call more than once. The run that was used counts.
     const { call, outcome } =
       runs.find(({ call }) => call.used && isSuccess(call)) ??
@@ -236,17 +236,33 @@ const resultOfPlan = (
   node: string,
   runs: ReadonlyArray<Run>,
   json: Report.Json,
-  readable: (text: string) => string
-): Pick<Result, "isFailure" | "result"> => {
+  readable: (text: string) => string,
+  tools?: Places["tools"]
+): Pick<Result, "isFailure" | "result" | "modelOutput"> => {
+  const files: Array<Prompt.ToolModelOutputPart> = []
+  const show = ({ call: { id, value = null }, outcome }: Run): unknown => {
+    const tool = tools?.get(id)
+    const parts = tool !== undefined && outcome._tag === "Succeeded" ? modelOutput(tool, outcome.value) : undefined
+    const text = parts
+      ?.map((part) => (part.type === "text" ? part.text : `[attached file ${files.push(part)}]`))
+      .join("\n")
+    // JSON text inside JSON would be escaped twice
+    return text === undefined || text === JSON.stringify(value) ? value : text
+  }
   const decided = json.nodes.find((one) => one.node === node)?.decision ?? runs[0]?.call.verdict ?? "succeeded"
   const isFailure = decided !== "succeeded" && decided !== "some"
   const calls = runs.map(({ call, outcome }) => {
     const message = lateness(call, readable)
     const late = message === undefined ? {} : { message }
-    const told = isSuccess(call) ? { ...late, value: call.value ?? null } : explain(call, outcome, readable)
+    const told = isSuccess(call) ? { ...late, value: show({ call, outcome }) } : explain(call, outcome, readable)
     return { id: readable(call.id), tool: call.tool, ...told }
   })
-  return { isFailure, result: { plan: isFailure ? "failed" : "succeeded", calls } }
+  const result = { plan: isFailure ? "failed" : "succeeded", calls }
+  return {
+    isFailure,
+    result,
+    ...(files.length === 0 ? {} : { modelOutput: [textPart(JSON.stringify(result)), ...files] })
+  }
 }
 
 /**

@@ -63,6 +63,13 @@ describe("a long result", () => {
     })
   )
 
+  it.effect("is cut at the default limit if its limit is undefined", () =>
+    Effect.gen(function* () {
+      const resultLimits = { call: undefined, turn: undefined } as never
+      assert.isAtMost(lengthOf(yield* run([calls(["r", "read"]), "Done."], { resultLimits })), 50_000)
+    })
+  )
+
   it.effect("can be read from a plan that the model wrote", () =>
     Effect.gen(function* () {
       const plan = { call: "toolscope_read_more", params: { id: "r", from: log.length - 10 } }

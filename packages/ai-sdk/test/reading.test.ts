@@ -41,7 +41,7 @@ const readIn = (prompt: ReadonlyArray<any>): ReadonlyArray<string> =>
 for (const [name, generate] of both)
   describe(`with ${name}, the model`, () => {
     it("never reads more of a turn than its limit, and your program gets everything", async () => {
-      await using ts = await toolscope(tools, { resultLimits: { turn: 60_000 } })
+      await using ts = await toolscope(tools, { resultLimits: { call: undefined as never, turn: 60_000 } })
       const names = Object.keys(tools)
       const { model, shown } = modelOf([...names, ...names].map((name, i) => said(`${name}${i}`, name)))
       const { results } = await generate({ model, tools: ts.tools })

@@ -43,6 +43,7 @@ const open = (
 ): Effect.Effect<Run, RunError, any> =>
   Effect.gen(function* () {
     const { model = {}, resultLimits = {}, session = {} } = options
+    const { call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn } = resultLimits
     const tools = yield* toolsOf(options.tools, [], declarationsOf(options))
     // limits may name tools that an Effect returns later
     const known =
@@ -51,7 +52,7 @@ const open = (
       hasAsked: false,
       tools,
       texts: new Map(Ai.textsIn(history)),
-      limits: { ...Excerpt.defaultLimits, ...resultLimits },
+      limits: { call, turn },
       session: isSession(session) ? session : yield* Session.make({ ...known, ...session }),
       options,
       model: {

@@ -35,8 +35,8 @@ export class Reading {
   /** The texts that the model has read only in part. */
   private readonly texts = new Map<string, string>()
 
-  constructor(limits: Partial<Excerpt.Limits>) {
-    this.limits = { ...Excerpt.defaultLimits, ...limits }
+  constructor({ call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn }: Partial<Excerpt.Limits>) {
+    this.limits = { call, turn }
   }
 
   /** The model will read the result of this call. The calls of a turn have the same messages. */

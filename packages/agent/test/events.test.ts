@@ -123,3 +123,18 @@ describe("the stream of an agent", () => {
     })
   )
 })
+
+it.effect("the stream shows the end of a call before the start of the call that waited for its resource", () =>
+  Effect.gen(function* () {
+    const contract = Contract.make({ effect: "mutating", resource: "file" })
+    const Edit = Tool.make("edit", { contract, handler: () => Effect.void })
+    const ids = ["a", "b", "c"]
+    const model = ScriptedModel.layer([ids.map((id) => ({ id, call: "edit" })), "Done."])
+    const stream = Agent.stream({ prompt: "Edit", tools: [Edit] })
+    const events = yield* Effect.provide(Stream.runCollect(stream), model)
+    assert.deepStrictEqual(
+      events.flatMap((event) => ("id" in event ? [`${event._tag} ${event.id}`] : [])),
+      ids.flatMap((id) => [`Started ${id}`, `Settled ${id}`])
+    )
+  })
+)

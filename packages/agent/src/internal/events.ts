@@ -34,3 +34,30 @@ export const sinkOf = (own: Sink | undefined): Effect.Effect<Sink | undefined> =
       around({ ...event, path: event.path === "/" ? place : `${place}${event.path}` })
     }
   })
+
+/** Keeps events in order when some of them arrive late. Events behind a reserved place wait until it is filled. */
+export const inOrder = (sink: Sink | undefined) => {
+  /** A string is the key of a reserved place. */
+  let waiting: Array<Event | string> = []
+  const flush = () => {
+    while (typeof waiting[0] === "object") {
+      const event = waiting.shift() as Event
+      sink?.(event)
+    }
+  }
+  return {
+    reserve: (key: string): void => {
+      if (!waiting.includes(key)) waiting.push(key)
+    },
+    send: (event: Event, key?: string): void => {
+      const reserved = key === undefined ? -1 : waiting.indexOf(key)
+      waiting[reserved === -1 ? waiting.length : reserved] = event
+      flush()
+    },
+    /** Drops the places that are still empty. */
+    release: (): void => {
+      waiting = waiting.filter((one) => typeof one !== "string")
+      flush()
+    }
+  }
+}

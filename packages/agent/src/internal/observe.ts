@@ -6,32 +6,39 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Detail, OfCall } from "../Event.ts"
 import * as Ai from "./ai.ts"
-import { receiving } from "./events.ts"
+import { inOrder, receiving } from "./events.ts"
 import type { Run, State } from "./run.ts"
 import type { Places, Turn } from "./turn.ts"
 
 /** `fanout` runs in the session of the run. */
 export const observe = <E>(
-  { emit, session, sink }: Run,
+  { session, sink }: Run,
   state: State,
   turn: Turn,
   { byPath, tools }: Places,
   fanout: Effect.Effect<unknown, E, any>
 ): Effect.Effect<Report.Report, E, any> => {
   const ids = new Map([...byPath].map(([path, part]) => [path, turn.planned[part]!.id]))
-  const reported = Effect.flatMap(receiving(sink, Effect.provideService(fanout, Ai.CallIds, ids)), () => {
-    const report = session.reports().at(-1)
-    return report === undefined
-      ? Effect.die(new Error("an agent needs the last report of its session: open the session with keep: 1 or more"))
-      : Effect.succeed(report)
-  })
-  if (emit === undefined) return reported
+  const events = inOrder(sink)
+  const reported = Effect.flatMap(
+    receiving(sink && events.send, Effect.provideService(fanout, Ai.CallIds, ids)),
+    () => {
+      const report = session.reports().at(-1)
+      return report === undefined
+        ? Effect.die(new Error("an agent needs the last report of its session: open the session with keep: 1 or more"))
+        : Effect.succeed(report)
+    }
+  )
+  if (sink === undefined) return reported
+  const emit = (detail: Detail, key?: string): void => {
+    events.send({ path: "/", turn: state.turns, ...detail }, key)
+  }
   const emitted = new Set<string>()
   const emitCall = (call: Report.CallReport): void => {
     const id = ids.get(call.id)
     if (id === undefined || emitted.has(call.id)) return
     emitted.add(call.id)
-    emit(state.turns, { _tag: "Settled", id, call })
+    emit({ _tag: "Settled", id, call }, call.id)
   }
   const emitRest = ({ calls }: Report.Report) =>
     Effect.sync(() => {
@@ -48,7 +55,7 @@ export const observe = <E>(
         if (id === undefined) return
         const place = { id, call, tool: tools.get(call)!.name }
         const shown = { id: question, kind, prompt, ...(params === undefined ? {} : { params }) }
-        emit(state.turns, { _tag: "Asked", ...place, question: shown })
+        emit({ _tag: "Asked", ...place, question: shown })
       }
       const listener = (event: Journal.Event) => {
         if (event.session !== session.id || event.epoch !== epoch) return
@@ -58,9 +65,13 @@ export const observe = <E>(
         if (event.type === "question.asked") return emitQuestion({ ...event, id: event.question })
         const { call } = event
         const id = ids.get(call)
-        const detail = id === undefined ? undefined : detailOf(event, { id, call, tool: tools.get(call)!.name })
-        if (detail !== undefined) emit(state.turns, detail)
+        if (id === undefined) return
+        // The report of the call arrives later, through `session.outcomes`.
+        if (event.type === "call.settled" && !emitted.has(call)) events.reserve(call)
+        const detail = detailOf(event, { id, call, tool: tools.get(call)!.name })
+        if (detail !== undefined) emit(detail)
       }
+      yield* Effect.addFinalizer(() => Effect.sync(events.release))
       yield* Effect.acquireRelease(
         Effect.sync(() => session.journal.listen(listener)),
         (forget) => Effect.sync(forget)

@@ -138,7 +138,7 @@ export interface Options<T extends Tools> {
     readonly ceiling?: Budget.Amounts
     /** Computes the actual cost of a call. Default: `{ tokens: inputTokens + outputTokens }`. */
     readonly charge?: (usage: { readonly inputTokens: number; readonly outputTokens: number }) => Budget.Amounts
-    /** Limits each attempt. Default 2 minutes. */
+    /** How long the model may stay silent. Every streamed part of its answer restarts this time. Default 2 minutes. */
     readonly timeout?: Duration.Input
     /**
      * How many further attempts may follow an error that the provider marks as temporary, after 0.5 s, 1 s, 2 s, … If the

@@ -6,6 +6,7 @@ import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Log, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import { LanguageModel } from "effect/ai"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
 import { calls, resultsOf } from "./support.ts"
@@ -25,6 +26,37 @@ describe("an agent in a tool", () => {
       const fiber = yield* Effect.forkChild(Effect.provide(Agent.run({ prompt: "Research", tools: [Research] }), model))
       for (let i = 0; i < 30; i++) yield* TestClock.adjust("10 seconds")
       assert.strictEqual(resultsOf(yield* Fiber.join(fiber))["1"]!.result, "Nine pages read.")
+    })
+  )
+
+  it.effect("outlasts both timeouts while its model writes, but not when the model falls silent", () =>
+    Effect.gen(function* () {
+      const think = (timeout: number, rest: Stream.Stream<never>) =>
+        Effect.gen(function* () {
+          const parts = Stream.fromIterable([
+            { type: "reasoning-start", id: "r" } as const,
+            ...Array.from({ length: 20 }, () => ({ type: "reasoning-delta", id: "r", delta: "hm" }) as const),
+            { type: "reasoning-end", id: "r" } as const,
+            { type: "finish", reason: "stop", usage: { inputTokens: {}, outputTokens: {} } } as const
+          ]).pipe(
+            Stream.rechunk(1),
+            Stream.tap(() => Effect.sleep("1 second")),
+            Stream.concat(rest)
+          )
+          const slow = yield* LanguageModel.make({ generateText: () => Effect.never, streamText: () => parts })
+          const inner = Agent.run({ prompt: "Think", tools: [], model: { timeout: "4 seconds" } }).pipe(
+            Effect.provideService(LanguageModel.LanguageModel, slow),
+            Effect.map(({ _tag }) => _tag),
+            Effect.orDie
+          )
+          const Think = Tool.make("think", { contract: Contract.readOnly, timeout, handler: () => inner })
+          const model = ScriptedModel.layer([calls(["1", "think"]), "Done."])
+          const fiber = yield* Effect.forkChild(Effect.provide(Agent.run({ prompt: "go", tools: [Think] }), model))
+          for (let i = 0; i < 60; i++) yield* TestClock.adjust("1 second")
+          return resultsOf(yield* Fiber.join(fiber))["1"]!.result
+        })
+      assert.strictEqual(yield* think(3_000, Stream.empty), "Answered")
+      assert.strictEqual(yield* think(30_000, Stream.never), "ModelFailed")
     })
   )
 

@@ -1,6 +1,7 @@
 /**
  * The answer of a model: how we ask for it, and how we read it. With `ai.ts`, the adapter to `effect/ai`.
  */
+import { Attempt } from "@toolscope/core"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -61,10 +62,12 @@ export const ask = (
       LanguageModel.LanguageModel
     >
     const read = Stream.runForEach(parts, (part) =>
-      Effect.sync(() => {
+      Effect.suspend(() => {
         received.push(part)
         if (part.type === "text-delta") onText("Text", part.delta)
         if (part.type === "reasoning-delta") onText("Reasoning", part.delta)
+        // A model that keeps writing must not time out.
+        return Attempt.progress({ done: received.length })
       })
     )
     let mayRepair = repair

@@ -26,13 +26,13 @@ const busyUntil = (free: number) =>
     return { asked, layer }
   })
 /** The error of a provider package for a status other than 429. */
-const unavailable = (status: number, retryAfter: string) =>
+const unavailable = (status: number, retryAfter: string, name = "retry-after") =>
   AiError.make({
     module: "model",
     method: "answer",
     reason: new AiError.InternalProviderError({
       description: "overloaded",
-      http: { response: { status, headers: { "retry-after": retryAfter } } }
+      http: { response: { status, headers: { [name]: retryAfter } } }
     })
   })
 const run = Agent.run({ prompt: "Hello?", tools: [], session: { budget: { costs: { tokens: 1_000 } } } })
@@ -77,9 +77,10 @@ describe("a provider that says how long to wait", () => {
 
   it.effect("is not asked earlier, whatever status and form the time comes with", () =>
     Effect.gen(function* () {
-      for (const [status, header] of [
+      for (const [status, header, name] of [
         [503, () => "30"],
         [503, () => "29.5"],
+        [503, () => "29500", "retry-after-ms"],
         [529, (now: number) => new Date(now + 30_000).toUTCString()]
       ] as const) {
         const start = yield* Clock.currentTimeMillis
@@ -87,7 +88,7 @@ describe("a provider that says how long to wait", () => {
         const clock = yield* Clock.Clock
         const layer = ScriptedModel.layer(() => {
           times.push(clock.currentTimeMillisUnsafe() - start)
-          return times.length === 1 ? { fail: unavailable(status, header(start)) } : "Hello."
+          return times.length === 1 ? { fail: unavailable(status, header(start), name) } : "Hello."
         })
         const fiber = yield* Effect.forkChild(Effect.provide(run, layer))
         yield* TestClock.adjust("5 minutes")

@@ -224,8 +224,9 @@ export const retryAfter = (error: unknown, now: number): number => {
   if (!AiError.isAiError(error)) return 0
   const { reason } = error
   if (error.retryAfter !== undefined) return Duration.toMillis(error.retryAfter)
-  const header = "http" in reason ? reason.http?.response?.headers["retry-after"] : undefined
-  if (typeof header !== "string") return 0
+  const headers = "http" in reason ? reason.http?.response?.headers : undefined
+  const header = headers?.["retry-after"]
+  if (typeof header !== "string") return Math.max(0, Number(headers?.["retry-after-ms"]) || 0)
   // some providers write fractions of a second
   if (/^\s*\d+\.\d+\s*$/.test(header)) return Math.ceil(Number(header) * 1_000)
   const read = Headers.parseRetryAfter(header)

@@ -80,7 +80,7 @@ describe("the journal of a log has what was written while the session ran:", () 
   for (const [what, plan] of Object.entries({ ...plans, "a suspended run": Plan.all({ a: wait(10), asks }) }))
     it.effect(`the budget of ${what}`, () =>
       Effect.gen(function* () {
-        // a program waits a moment before it is suspended, and the log does not count that time
+        // the log counts time up to its last tick, and the test clock moves on before a program is suspended
         const time = what in plans ? { wallClock: 500 } : {}
         const { read, written } = yield* both(plan, { budget: { calls: 9, attempts: 9, ...time } })
         assert.isAbove(budgetsIn(written).at(-1)!["calls"]!.used, 0)

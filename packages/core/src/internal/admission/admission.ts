@@ -16,7 +16,8 @@
  *   kind that it needs is set aside for it.
  * - **A3 Waiting costs no permit.** So a child run can always get the permits of its caller.
  * - **A4 Refusals first.** A run hears of its grants after all refusals of the instant, because a refusal may stop what was about to start.
- * - **A5 One change at a time.** Two calls that change the same resource never run at the same time, unless the application allows it.
+ * - **A5 One change at a time.** Two calls that change the same resource never hold its permit together, unless the application allows it. A
+ *   handler gives that permit back while it waits for a person or a child run (A3).
  *
  * Pure: the state follows from the requests alone. It is updated in place.
  */

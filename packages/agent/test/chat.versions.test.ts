@@ -82,6 +82,23 @@ describe("an answer that another version of the tools began", () => {
     }).pipe(Effect.scoped)
   )
 
+  it.effect("shows the model a stored value through toModelOutput", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const account = Tool.make("account", {
+        success: Schema.Struct({ opened: Schema.Date, notes: Schema.String }),
+        contract: Contract.readOnly,
+        handler: () => Effect.succeed({ opened: new Date(0), notes: "not for the model" }),
+        toModelOutput: ({ opened }) => `opened in ${opened.getUTCFullYear()}`
+      })
+      const model = ScriptedModel.make([calls(["a", "account", {}], ["b", "pay", { to: "the rent" }]), "Sorry."])
+      const tools = [account, ...bank({ approval: "always" }).tools]
+      suspendedBy(yield* Effect.flip(chatIn(log, { tools }, model).post("the rent")))
+      yield* chatIn(log, { tools: [account, ...renamed([])] }, model).run
+      assert.include(JSON.stringify(model.prompts().at(-1)), "opened in 1970")
+    })
+  )
+
   it.effect("does not run a call that the earlier version refused", () =>
     Effect.gen(function* () {
       const log = yield* SqliteLog.make(":memory:")

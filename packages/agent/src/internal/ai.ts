@@ -102,9 +102,11 @@ const approvalOf = ({ needsApproval }: AiTool.Any, context: ApprovalContext): To
   }
 }
 
+export type Output = Partial<Pick<Tool.Any, "toModelOutput">>
+
 /** The text that the model reads of a success. Returns `undefined` if the tool does not say, or fails to. */
 export const modelOutput = (
-  { toModelOutput }: Tool.Any,
+  { toModelOutput }: Output,
   value: unknown
 ): ReadonlyArray<Prompt.ToolModelOutputPart> | undefined => {
   try {

@@ -5,8 +5,9 @@
  */
 import { Plan, PlanDocument, Report, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import type { Call } from "../Agent.ts"
-import { maxDepth, type ModelCall, modelOutput, type Prompt, type Result, textPart } from "./ai.ts"
+import { maxDepth, type ModelCall, modelOutput, type Output, type Prompt, type Result, textPart } from "./ai.ts"
 import { explain, type Explanation, faulty, gravity, isSuccess, lateness, notRun } from "./explain.ts"
 import { fanoutName } from "./fanoutTool.ts"
 import { faultOf, isCutOff } from "./received.ts"
@@ -21,6 +22,7 @@ export interface Planned extends Call {
 }
 
 export interface Turn {
+  readonly tools: AgentTools["byName"]
   readonly calls: ReadonlyArray<ModelCall>
   readonly planned: ReadonlyArray<Planned>
   /** The results of calls that do not run, by id. */
@@ -62,7 +64,7 @@ export const readTurn = (tools: AgentTools, calls: ReadonlyArray<ModelCall>): Ef
       )
       return false
     })
-    return { calls, planned: kept, refused }
+    return { tools: tools.byName, calls, planned: kept, refused }
   })
 
 /** The turn without some of its calls, which get these results. */
@@ -210,8 +212,9 @@ export const resultsOf = (turn: Turn, places: Places, report: Report.Report): Re
 }
 
 /** The results of a turn that ran with other tools: its calls are found by their ids, or by the names of their tools. */
-export const resultsOfBegun = ({ calls }: Turn, report: Report.Report): ReadonlyArray<Result> => {
+export const resultsOfBegun = ({ calls, tools }: Turn, report: Report.Report): ReadonlyArray<Result> => {
   const json = Report.toJson(report)
+  const outputs = new Map(json.calls.map(({ id, tool }) => [id, forStoredValue(tools.get(tool))]))
   const keys = new Set<string>()
   return calls.map((call): Result => {
     const path = `/${keyOf(call, keys)}`
@@ -223,11 +226,21 @@ export const resultsOfBegun = ({ calls }: Turn, report: Report.Report): Readonly
     if (first === undefined)
       return { id, name, isFailure: true, result: notRun("an earlier process has refused this call") }
     const readable = (text: string) => text
-    if (runs.length > 1 || name === fanoutName) return { id, name, ...resultOfPlan("", runs, json, readable) }
-    return isSuccess(first.call)
-      ? { id, name, isFailure: false, result: first.call.value ?? null }
-      : { id, name, isFailure: true, result: explain(first.call, first.outcome, readable) }
+    if (runs.length > 1 || name === fanoutName) return { id, name, ...resultOfPlan("", runs, json, readable, outputs) }
+    if (!isSuccess(first.call))
+      return { id, name, isFailure: true, result: explain(first.call, first.outcome, readable) }
+    const { value = null } = first.call
+    const shown = modelOutput(outputs.get(first.call.id)!, value)
+    return { id, name, isFailure: false, result: value, ...(shown === undefined ? {} : { modelOutput: shown }) }
   })
+}
+
+/** The log holds encoded values, and `toModelOutput` expects decoded ones. */
+const forStoredValue = (tool: Tool.Any | undefined): Output => {
+  if (tool?.toModelOutput === undefined || !Schema.isSchema(tool.success)) return tool ?? {}
+  const { success, toModelOutput } = tool
+  const decode = Schema.decodeUnknownSync(Schema.toCodecJson(success as Schema.Codec<unknown>))
+  return { toModelOutput: (json) => toModelOutput(decode(json) as never) }
 }
 
 type Run = Pick<Report.CallReport, "outcome"> & { readonly call: Report.Json["calls"][number] }
@@ -237,11 +250,11 @@ const resultOfPlan = (
   runs: ReadonlyArray<Run>,
   json: Report.Json,
   readable: (text: string) => string,
-  tools?: Places["tools"]
+  tools: ReadonlyMap<string, Output>
 ): Pick<Result, "isFailure" | "result" | "modelOutput"> => {
   const files: Array<Prompt.ToolModelOutputPart> = []
   const show = ({ call: { id, value = null }, outcome }: Run): unknown => {
-    const tool = tools?.get(id)
+    const tool = tools.get(id)
     const parts = tool !== undefined && outcome._tag === "Succeeded" ? modelOutput(tool, outcome.value) : undefined
     const text = parts
       ?.map((part) => (part.type === "text" ? part.text : `[attached file ${files.push(part)}]`))

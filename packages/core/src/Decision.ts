@@ -162,6 +162,18 @@ export const undoing = (state: State): ReadonlyArray<number> => {
 }
 
 /**
+ * The calls whose effects this scope is undoing, in plan order.
+ *
+ * @since 0.1.0
+ */
+export const undoneBy = (state: State, scope: number): ReadonlyArray<number> => {
+  const calls: Array<number> = []
+  for (let i = scope; i < state.program.nodes[scope]!.end; i++)
+    if (state.effect[i] === beingUndone + scope) calls.push(i)
+  return calls
+}
+
+/**
  * The scopes that contain a node, the inner ones first, including the node itself if it is one.
  *
  * @since 0.1.0

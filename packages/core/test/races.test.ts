@@ -154,6 +154,115 @@ const found: { readonly [guarantee: string]: Scenario } = {
     },
     interruption: { by: "stop", at: { step: 116 } },
     schedule: { order: "any", seed: 484216, yields: 5, changes: 2 }
+  },
+  "a call that has settled with a lost undo stays as it is when its siblings are undone": {
+    questions: { when: "suspend", seed: 367110 },
+    plan: {
+      toolscope: 1,
+      plan: {
+        quorum: 1,
+        of: [
+          {
+            id: "a",
+            call: "agent",
+            params: { does: "session", plan: { toolscope: 1, plan: { call: "reads", params: { then: "ask" } } } }
+          },
+          {
+            id: "b",
+            quorum: 2,
+            of: [
+              {
+                id: "a",
+                call: "agent",
+                params: {
+                  after: 20,
+                  does: "fanout",
+                  plan: {
+                    toolscope: 1,
+                    plan: {
+                      call: "agent",
+                      params: {
+                        does: "fanout",
+                        plan: { toolscope: 1, plan: { call: "t1", params: { then: "gate", next: { then: "ask" } } } }
+                      }
+                    }
+                  }
+                }
+              },
+              { id: "b", call: "t1", params: { then: "gate", does: { then: "commit", next: { then: "fail" } } } },
+              { id: "c", call: "reads", params: { then: "answer" } }
+            ]
+          }
+        ],
+        surplus: "undo"
+      }
+    },
+    schedule: { order: "plain", seed: 0 },
+    tools: {
+      reads: { contract: "readOnly" },
+      t1: {
+        contract: {
+          effect: "additive",
+          repeat: "keyed",
+          failure: "maybe",
+          interruption: "beforeCommit",
+          commit: "marked",
+          compensate: "custom"
+        }
+      }
+    }
+  },
+  "a run that has just closed undoes nothing when its owner leaves in the same instant": {
+    tools: {
+      reads: { contract: "readOnly" },
+      t2: {
+        contract: {
+          effect: "destructive",
+          repeat: "natural",
+          failure: "maybe",
+          interruption: "anywhere",
+          compensate: "custom"
+        }
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        deadline: 10,
+        of: {
+          call: "acting",
+          params: {
+            does: "fanout",
+            plan: {
+              toolscope: 1,
+              plan: {
+                firstSuccess: [
+                  {
+                    id: "a",
+                    call: "agent",
+                    params: {
+                      does: "fanout",
+                      plan: { toolscope: 1, plan: { call: "reads", params: { after: 10, then: "answer" } } }
+                    }
+                  },
+                  {
+                    id: "b",
+                    call: "agent",
+                    params: {
+                      after: 10,
+                      does: "fanout",
+                      plan: { toolscope: 1, plan: { atomic: { call: "t2", params: { then: "answer" } } } }
+                    }
+                  }
+                ]
+              }
+            }
+          }
+        }
+      }
+    },
+    questions: { when: "suspend", seed: 0 },
+    schedule: { order: "any", seed: 206120, yields: 5 }
   }
 }
 

@@ -189,7 +189,8 @@ export class TheEngine implements Engine {
     for (const live of ready) {
       const events = live.takeInbox()
       this.news.delete(live)
-      if (live.isOver || (events.length === 0 && !canStartMore(live))) continue
+      // the outcomes of a closed run are fixed, even if its owner leaves before `look` hands them over
+      if (live.isOver || live.run.isClosed || (events.length === 0 && !canStartMore(live))) continue
       if (live.caller !== undefined) waiting.showLife(live.caller.live, live.caller.own)
       const commands = live.run.apply(events, now)
       applied.push([live, commands])

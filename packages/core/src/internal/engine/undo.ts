@@ -135,10 +135,14 @@ class Undo implements Undoing {
     const { live } = this
     // an undo of what was left behind concerns no policy
     if (live.isOver || live.run.isClosed) return
-    const isClean = this.items.every(({ call }) => live.actedOf(call.spec.index) === "no")
+    const isClean = undoneBy(live, this.scope).every(({ spec }) => live.actedOf(spec.index) === "no")
     live.push({ type: "undone", node: this.scope, result: isClean ? "success" : "failure" })
   }
 }
+
+/** The calls that wait for the undo of this scope. That includes those whose undo was lost, or failed in an earlier process. */
+const undoneBy = ({ run }: LiveRun, scope: number): ReadonlyArray<CallFacts> =>
+  Decision.undoneBy(run.core, scope).map((call) => run.calls.get(call)!)
 
 /** An undo that was given at a commit is lost with its process, unless its handler has run again. */
 const tellLost = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void => {
@@ -161,7 +165,7 @@ export const undoScope = (live: LiveRun, scope: number): void => {
     // what was left behind may still act: it is undone when it has ended
     if (call !== undefined && !call.history.leftBehind) below.push(call)
   }
-  tellLost(live, below)
+  tellLost(live, undoneBy(live, scope))
   begin(live, new Undo(live, scope, take(live, below)))
 }
 

@@ -160,19 +160,22 @@ export class HttpConnection implements Connection {
     this.downFor ??= why
   }
 
-  private streamable(): Transport {
+  private get options() {
     const { login } = this
-    return new StreamableHTTPClientTransport(this.url, {
+    return {
       fetch: this.watch.fetch,
       requestInit: { headers: this.headers },
-      reconnectionOptions: resumption,
       ...(login === undefined ? {} : { authProvider: login.tokens })
-    })
+    }
+  }
+
+  private streamable(): Transport {
+    return new StreamableHTTPClientTransport(this.url, { ...this.options, reconnectionOptions: resumption })
   }
 
   private older(): Transport {
     // eslint-disable-next-line @typescript-eslint/no-deprecated -- some servers know no other transport
-    return new SSEClientTransport(this.url, { fetch: this.watch.fetch, requestInit: { headers: this.headers } })
+    return new SSEClientTransport(this.url, this.options)
   }
 
   private async open(inner: Transport): Promise<void> {

@@ -4,6 +4,7 @@
 import {
   auth,
   type AuthProvider,
+  extractWWWAuthenticateParams,
   type OAuthClientProvider,
   type OAuthDiscoveryState,
   type StoredOAuthClientInformation,
@@ -15,7 +16,7 @@ import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { homedir } from "node:os"
-import { dirname, join } from "node:path"
+import { dirname, isAbsolute, join } from "node:path"
 
 /** Refreshing a token needs no address to return to, but without one the SDK would not refresh. */
 const nowhere = "http://127.0.0.1/callback"
@@ -26,15 +27,17 @@ interface Stored {
 }
 
 export class Login {
-  private readonly url: string
+  /** The server, with the metadata address and the scope that its last refusal named. */
+  private target: { readonly serverUrl: string; readonly resourceMetadataUrl?: URL; readonly scope?: string }
   /** Shows a person the address at which they log in. */
   private readonly show: (url: string) => void
   private readonly path: string
 
   constructor(url: string, show: (url: string) => void) {
-    this.url = url
+    this.target = { serverUrl: url }
     this.show = show
-    const folder = process.env.XDG_CONFIG_HOME ?? join(homedir(), ".config")
+    const { XDG_CONFIG_HOME = "" } = process.env
+    const folder = isAbsolute(XDG_CONFIG_HOME) ? XDG_CONFIG_HOME : join(homedir(), ".config")
     const digest = createHash("sha256").update(url).digest("hex").slice(0, 32)
     this.path = join(folder, "toolscope", "mcp-login", `${digest}.json`)
   }
@@ -42,9 +45,12 @@ export class Login {
   /** Gives the SDK's transport the token, and refreshes it when the server refuses it. Asks nobody. */
   readonly tokens: AuthProvider = {
     token: () => Promise.resolve(this.read().tokens?.access_token),
-    onUnauthorized: async () => {
+    onUnauthorized: async ({ response }) => {
+      const { resourceMetadataUrl, scope } = extractWWWAuthenticateParams(response)
+      if (resourceMetadataUrl !== undefined) this.target = { ...this.target, resourceMetadataUrl }
+      if (scope !== undefined) this.target = { ...this.target, scope }
       const provider = this.provider(nowhere, () => {})
-      const refresh = () => auth(provider, { serverUrl: this.url }).catch(() => "REDIRECT")
+      const refresh = () => auth(provider, this.target).catch(() => "REDIRECT")
       const canRefresh = this.read().tokens?.refresh_token !== undefined
       if (!canRefresh || (await refresh()) !== "AUTHORIZED") throw new UnauthorizedError()
     }
@@ -68,7 +74,7 @@ export class Login {
       // the old tokens were refused, and the old client knows another address to return to
       this.write({})
       const provider = this.provider(redirectUrl, this.show, state)
-      if ((await auth(provider, { serverUrl: this.url })) === "AUTHORIZED") return
+      if ((await auth(provider, this.target)) === "AUTHORIZED") return
       const stopped = new Promise<never>((_, reject) => {
         signal.addEventListener(
           "abort",
@@ -82,7 +88,7 @@ export class Login {
       const code = query.get("code")
       if (code === null) throw new Error(`the login was refused: ${query.get("error") ?? "no reason"}`)
       const iss = query.get("iss") ?? undefined
-      await auth(provider, { serverUrl: this.url, authorizationCode: code, ...(iss === undefined ? {} : { iss }) })
+      await auth(provider, { ...this.target, authorizationCode: code, ...(iss === undefined ? {} : { iss }) })
     } finally {
       server.close()
     }

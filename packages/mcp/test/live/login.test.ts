@@ -17,6 +17,7 @@ import { config, folder, newFile, reportOf, web } from "../support.ts"
 const site = Effect.acquireRelease(
   Effect.promise(async () => {
     let token = 0
+    let stream: ServerResponse | undefined
     const challenges = new Map<string, string>()
     const json = (response: ServerResponse, body: object, status = 200, headers = {}) =>
       response.writeHead(status, { "content-type": "application/json", ...headers }).end(JSON.stringify(body))
@@ -24,6 +25,8 @@ const site = Effect.acquireRelease(
       void (async () => {
         const body = Buffer.concat((await request.toArray()) as Array<Buffer>).toString()
         const { pathname, searchParams } = new URL(request.url!, base)
+        // only the header of the refusal leads to the metadata of /sse
+        if (pathname === "/about") return json(response, { resource: `${base}/sse`, authorization_servers: [base] })
         if (pathname.startsWith("/.well-known/oauth-protected-resource")) {
           return json(response, { resource: `${base}/mcp`, authorization_servers: [base] })
         }
@@ -66,10 +69,15 @@ const site = Effect.acquireRelease(
           })
         }
         if (token === 0 || request.headers.authorization !== `Bearer token${token}`) {
-          const metadata = `Bearer resource_metadata="${base}/.well-known/oauth-protected-resource/mcp"`
+          const path = pathname === "/mcp" ? "/.well-known/oauth-protected-resource/mcp" : "/about"
+          const metadata = `Bearer resource_metadata="${base}${path}"`
           return json(response, { error: "who are you?" }, 401, { "www-authenticate": metadata })
         }
-        if (request.method !== "POST") return response.writeHead(405).end()
+        if (pathname === "/sse" && request.method === "GET") {
+          stream = response.writeHead(200, { "content-type": "text/event-stream" })
+          return stream.write("event: endpoint\ndata: /messages\n\n")
+        }
+        if (pathname === "/sse" || request.method !== "POST") return response.writeHead(405).end()
         const { id, method } = JSON.parse(body) as { id?: number; method: string }
         const results: Record<string, object> = {
           initialize: {
@@ -82,11 +90,14 @@ const site = Effect.acquireRelease(
         }
         if (id === undefined) return response.writeHead(202).end()
         const result = results[method]
-        return json(response, {
+        const answer = {
           jsonrpc: "2.0",
           id,
           ...(result === undefined ? { error: { code: -32601, message: "no" } } : { result })
-        })
+        }
+        if (pathname === "/mcp") return json(response, answer)
+        stream!.write(`data: ${JSON.stringify(answer)}\n\n`)
+        return response.writeHead(202).end()
       })()
     })
     await once(server.listen(0, "127.0.0.1"), "listening")
@@ -127,6 +138,19 @@ describe("a server that requires a login", () => {
       )
     })
   )
+
+  for (const type of [{}, { type: "sse" }] as const) {
+    it.live(`may use SSE, and name its metadata only in a header: ${JSON.stringify(type)}`, () =>
+      Effect.gen(function* () {
+        process.env.XDG_CONFIG_HOME = `${newFile()}-config`
+        const { revoke, url } = yield* site
+        const login = (_: string, address: string) => void fetch(address)
+        const tools = yield* McpTools.connect(config({ s: { url: url.replace("/mcp", "/sse"), ...type } }), { login })
+        revoke()
+        assert.strictEqual((yield* reportOf(tools, { call: "s__who" })).value, "Bearer token3")
+      })
+    )
+  }
 
   it.live("but offers none is refused with the reason", () =>
     Effect.gen(function* () {

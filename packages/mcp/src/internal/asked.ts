@@ -4,6 +4,7 @@
 import { type ElicitResult, isInputRequiredResult } from "@modelcontextprotocol/client"
 import { CallError, type Tool } from "@toolscope/core"
 import * as Result from "effect/Result"
+import { Lost } from "./connection.ts"
 import { fromJsonSchema } from "./jsonSchema.ts"
 import type { Ask } from "./live.ts"
 import { cleaned, cleanedSchema } from "./text.ts"
@@ -38,7 +39,8 @@ export const answerQuestions = async (
   send: (more: object) => Promise<unknown>
 ): Promise<unknown> => {
   let last = result
-  for (let round = 0; isInputRequiredResult(last) && round < maxRounds; round++) {
+  for (let round = 0; isInputRequiredResult(last); round++) {
+    if (round === maxRounds) throw new Lost(`it still asks for input after ${maxRounds} rounds of questions`)
     const { inputRequests = {}, requestState } = last
     const answers = Object.entries(inputRequests).map(
       async ([id, { method, params }]): Promise<[string, ElicitResult]> => [

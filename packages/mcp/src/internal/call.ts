@@ -113,9 +113,16 @@ const exchange = (called: Called, live: Live, params: unknown, context: Tool.Pro
       id = sent.id
       return sent.answer
     }
+    // the tool may have acted before its question, so a refusal no longer proves that nothing happened
+    const resume = (more: object) =>
+      send(more).catch((error: unknown) => {
+        if (!(error instanceof NotSent || error instanceof Refused || error instanceof ProtocolError)) throw error
+        const why = supervisor.resolved.secrets.redactAnswer(error.message) || "the connection was closed"
+        throw new Lost(`the call could not continue after its question: ${why}`)
+      })
     send({})
       // since 2026-07-28 a question ends the request, and its answer comes with another
-      .then((result) => answerQuestions(result, listener.ask!, send))
+      .then((result) => answerQuestions(result, listener.ask!, resume))
       .then(
         (result) => {
           if (isTooDeep(result)) throw unreadable(called, "it is nested too deeply")

@@ -11,10 +11,14 @@ const refusals: ReadonlySet<number> = new Set([-32600, -32601, -32602, -32042])
  * codes that refuse a request. "Error executing tool NAME" alone hides any exception, also one about the result.
  */
 const aboutTheAnswer =
-  /timed out|connection closed|MCP error -320(?!42)\d\d|invalid tools\/call result|output validation error|structured content|^Error executing tool [^:\n]*$/i
+  /MCP error -320(?!42)\d\d|invalid tools\/call result|output validation error|structured content|^Error executing tool [^:\n]*$/i
+
+/** Words of a proxy or an HTTP client that got no answer, and of our own gateway when it is the server. */
+const noAnswer =
+  /timed out|timed?-?out|deadline.?exceeded|bad gateway|connection (?:closed|reset)|ECONNRESET|socket hang up|(?:may have|has) acted/i
 
 /** Is this error about the answer, and not about the tool? */
-export const isAboutTheAnswer = (message: string): boolean => aboutTheAnswer.test(message)
+export const isAboutTheAnswer = (message: string): boolean => aboutTheAnswer.test(message) || noAnswer.test(message)
 
 /** Does this JSON-RPC error say that the request was refused? */
 export const refusesRequest = (code: number, message: string): boolean =>

@@ -69,7 +69,7 @@ export class HttpConnection implements Connection {
       this.url.username = this.url.password = ""
     }
     this.watch = new Watch(limit, login !== undefined, {
-      onTooLarge: (id, error) => {
+      onUnread: (id, error) => {
         this.onmessage?.(failed(id, error))
       },
       onSessionOver: (status) => {

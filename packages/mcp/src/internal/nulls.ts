@@ -2,8 +2,9 @@
  * Many servers write `null` for an optional field that they leave out. The SDK's schemas refuse that, so we drop such fields from every
  * message before the SDK reads it.
  */
-import { TooLarge } from "./connection.ts"
-import { Lines } from "./lines.ts"
+import { JSONRPCMessageSchema } from "@modelcontextprotocol/core"
+import { Lost, TooLarge } from "./connection.ts"
+import { idOf, Lines } from "./lines.ts"
 
 /** Fields whose content belongs to tools and people: `null` is a value there. */
 const foreign = new Set(["structuredContent", "_meta", "data", "arguments", "default", "const", "enum", "examples"])
@@ -38,22 +39,39 @@ const rewritten = (text: string): string => {
   }
 }
 
+/** The id of the request that this event answers, if the SDK cannot read the event and would skip it. */
+const unreadId = (data: string): number | undefined => {
+  if (!data.includes('"jsonrpc"')) return undefined
+  try {
+    const json = JSON.parse(data) as object
+    if ("method" in json || JSONRPCMessageSchema.safeParse(json).success) return undefined
+  } catch {
+    // the id may still be readable
+  }
+  return idOf({ first: data, last: data })
+}
+
 /**
  * The same for the body of an HTTP response: a stream has a message in each `data:` line, any other body is one message. A message of more than `limit` bytes
- * ends the body.
+ * ends the body. `onUnread` reports an answer that will never reach the SDK, with the id of its request if the answer names one.
  */
 export const messagesOf = (
   isStream: boolean,
   limit: number,
-  onTooLarge: (error: TooLarge) => void
+  onUnread: (error: Lost | TooLarge, id?: number) => void
 ): TransformStream<Uint8Array, Uint8Array> => {
   const chunks: Array<Uint8Array> = []
   let size = 0
   let lines: Lines
   return new TransformStream({
     start: (controller) => {
+      const event: Array<string> = []
       const onLine = (line: string) => {
-        controller.enqueue(Buffer.from(line.startsWith("data:") ? `data:${rewritten(line.slice(5))}\n` : `${line}\n`))
+        const data = line.startsWith("data:") ? rewritten(line.slice(5)) : undefined
+        controller.enqueue(Buffer.from(data === undefined ? `${line}\n` : `data:${data}\n`))
+        if (data !== undefined) event.push(data)
+        const id = line === "" || line === "\r" ? unreadId(event.splice(0).join("\n")) : undefined
+        if (id !== undefined) onUnread(new Lost("it is not valid JSON-RPC"), id)
       }
       lines = new Lines(Infinity, onLine, () => {})
     },
@@ -62,7 +80,7 @@ export const messagesOf = (
       size = end === -1 ? size + chunk.length : chunk.length - end
       if (size > limit) {
         const error = new TooLarge(limit)
-        onTooLarge(error)
+        onUnread(error)
         throw error
       }
       if (isStream) lines.push(Buffer.from(chunk))

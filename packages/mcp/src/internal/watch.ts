@@ -8,8 +8,8 @@ import { messagesOf } from "./nulls.ts"
 const maxErrorBytes = 64 * 1024
 
 interface Listener {
-  /** Called when the answer to the request with this id is too large. */
-  readonly onTooLarge: (id: number, error: TooLarge) => void
+  /** Called when the answer to the request with this id is too large or invalid. */
+  readonly onUnread: (id: number, error: Lost | TooLarge) => void
   /** Called when the server no longer knows the session. */
   readonly onSessionOver: (status: number) => void
   /** Called when the server wants to be left alone for so many milliseconds. */
@@ -71,8 +71,8 @@ export class Watch {
     const { body, headers, status, statusText } = response
     if (body === null || status >= 300) return response
     const isStream = (headers.get("content-type") ?? "").includes("text/event-stream")
-    const messages = messagesOf(isStream, this.limit, (error) => {
-      if (id !== undefined) this.listener.onTooLarge(id, error)
+    const messages = messagesOf(isStream, this.limit, (error, answered = id) => {
+      if (answered !== undefined) this.listener.onUnread(answered, error)
     })
     return new Response(body.pipeThrough(messages), { status, statusText, headers })
   }

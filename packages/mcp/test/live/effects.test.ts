@@ -5,7 +5,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
-import { config, outcomesOf, reportOf, serverOf, unwrap } from "../support.ts"
+import { once } from "node:events"
+import { createServer, type ServerResponse } from "node:http"
+import type { AddressInfo } from "node:net"
+import { json } from "node:stream/consumers"
+import { config, errorOf, outcomesOf, reportOf, serverOf, unwrap } from "../support.ts"
 
 const raw = serverOf("raw.ts")
 const promises = { effect: "additive", repeat: "never", failure: "nothing" } as const
@@ -45,6 +49,12 @@ describe("a call whose contract promises that failures change nothing", () => {
         "the server's SDK refused the result": error(-32602, "Invalid tools/call result: expected record"),
         "proxy timed out, as a tool error": tool("MCP error -32001: Request timed out"),
         "the server's SDK refused the result, as a tool error": tool("Output validation error: expected string"),
+        "proxy passes an HTTP status on, as a tool error": tool("504 Gateway Time-out"),
+        "proxy in Go timed out": tool("context deadline exceeded"),
+        "HTTP client of a proxy timed out": tool("timeout of 5000ms exceeded"),
+        "socket of a proxy timed out": tool("read ETIMEDOUT"),
+        "socket of a proxy broke": tool("socket hang up"),
+        "our own gateway lost the answer": tool("book: OUTCOME UNKNOWN; it may have acted: check before you repeat it"),
         "the server's SDK hides the exception": tool("Error executing tool answers"),
         "neither result nor error": {},
         "error without a code": { error: "no" },
@@ -72,6 +82,75 @@ describe("a call whose contract promises that failures change nothing", () => {
         })
       })
   )
+})
+
+type Answer = (response: ServerResponse, id: number) => unknown
+
+const sends =
+  (body: object): Answer =>
+  (response, id) =>
+    response.setHeader("content-type", "application/json").end(JSON.stringify({ jsonrpc: "2.0", id, ...body }))
+
+/** Calls a server of 2026-07-28 over HTTP. `first` answers a new call, and `later` a call that continues after a question. */
+const overHttp = (first: Answer, later: Answer = first) =>
+  Effect.gen(function* () {
+    let acted = 0
+    const result = {
+      supportedVersions: ["2026-07-28"],
+      capabilities: { tools: {} },
+      tools: [{ name: "book", inputSchema: {} }],
+      ttlMs: 0,
+      cacheScope: "private"
+    }
+    const server = createServer((request, response) => {
+      void json(request).then((body) => {
+        const { id, method, params } = body as { id: number; method: string; params: object }
+        if (method !== "tools/call") return sends({ result })(response, id)
+        if ("requestState" in params) return later(response, id)
+        acted++
+        return first(response, id)
+      })
+    })
+    yield* Effect.addFinalizer(() => Effect.sync(() => server.close()))
+    yield* Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening"))
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
+    const tools = yield* McpTools.connect(config({ s: { url, toolscope: { tools: { book: promises } } } }))
+    const report = yield* reportOf(tools, { call: "s__book", retry: 1 })
+    return [outcomesOf(report)[0], errorOf(report)?._tag, acted]
+  })
+
+describe("a call that may have acted before its question is Unknown and not repeated", () => {
+  const asks = sends({ result: { resultType: "input_required", requestState: "booked" } })
+  for (const [when, later] of Object.entries<Answer>({
+    "the token has expired": (response) => response.writeHead(401).end(),
+    "the server is busy": (response) => response.writeHead(429).end(),
+    "the server has forgotten the question": sends(error(-32602, "Invalid requestState")),
+    "the questions never end": asks
+  })) {
+    it.live(`when ${when}`, () =>
+      Effect.map(overHttp(asks, later), (seen) => {
+        assert.deepStrictEqual(seen, ["Unknown", "McpAnswerLost", 1])
+      })
+    )
+  }
+})
+
+describe("an answer in a stream that stays open ends its call", () => {
+  for (const [when, result, expected] of [
+    ["is not JSON", '{"price":NaN}', ["Unknown", "McpAnswerLost", 1]],
+    ["is not JSON-RPC", '"done"', ["Unknown", "McpAnswerLost", 1]],
+    ["spans two lines", '\r\ndata: {"content":[]}', ["Succeeded", undefined, 1]]
+  ] as const) {
+    const streams: Answer = (response, id) =>
+      response
+        .setHeader("content-type", "text/event-stream")
+        .write(`data: {"jsonrpc":"2.0","id":${id},"result":${result}}\r\n\r\n`)
+    it.live(`when it ${when}`, () =>
+      Effect.map(overHttp(streams), (seen) => {
+        assert.deepStrictEqual(seen, [...expected])
+      })
+    )
+  }
 })
 
 describe("null for an optional field", () => {

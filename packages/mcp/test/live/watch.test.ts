@@ -14,7 +14,7 @@ const request = { jsonrpc: "2.0", id: 7, method: "tools/call" }
 const post = async (status: number, body: string, type = "application/json"): Promise<unknown> => {
   const server = createServer((_, response) => response.writeHead(status, { "content-type": type }).end(body))
   await once(server.listen(0, "127.0.0.1"), "listening")
-  const watch = new Watch(1_000, false, { onTooLarge: () => {}, onSessionOver: () => {}, onBusy: () => {} })
+  const watch = new Watch(1_000, false, { onUnread: () => {}, onSessionOver: () => {}, onBusy: () => {} })
   const headers = { "mcp-session-id": "abc" }
   try {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`

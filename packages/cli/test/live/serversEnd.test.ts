@@ -84,3 +84,13 @@ describe("a server that never becomes ready ends", () => {
     })
   }
 })
+
+it("a server that has cleared its environment ends when the command is killed", async () => {
+  using files = folder()
+  const args = ["-i", process.execPath, fixture, "stubborn", files.write("notes", "")]
+  const { child } = start(["mcp", "--mcp", files.write("mcp.json", { mcpServers: { s: { command: "env", args } } })])
+  child.stdin.write(request("initialize", greeting) + request("tools/call", { name: "s__slow" }))
+  await until(() => read(files.path("notes")).includes("slow began"))
+  child.kill("SIGKILL")
+  await until(() => !pidsOf(files).some(isAlive))
+})

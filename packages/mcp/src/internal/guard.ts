@@ -2,9 +2,8 @@
  * Ends servers whose owner was killed, and so could not end them: `guard.ts OWNER`.
  *
  * The owner holds our input open for as long as it lives. When that closes, the servers have a moment to end by themselves, because their inputs have
- * closed, too. Then we kill whatever carries a mark of this owner. Where we cannot see marks, we kill the process groups that the owner has named.
+ * closed, too. Then we kill the servers that the owner has named, and whatever carries its mark. A server may have cleared its environment, and the mark with it.
  */
-import { existsSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import { killTrees } from "./tree.ts"
 
@@ -33,7 +32,7 @@ for await (const chunk of process.stdin) {
 if (!isOver) {
   await sleep(graceMillis)
   for (let round = 0; round < rounds; round++) {
-    killTrees(existsSync("/proc/self/stat") ? [{ pid: undefined, mark }] : [...pids].map((pid) => ({ pid, mark })))
+    killTrees([undefined, ...pids].map((pid) => ({ pid, mark })))
     await sleep(betweenMillis)
   }
 }

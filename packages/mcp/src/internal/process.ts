@@ -138,6 +138,8 @@ export class ServerProcess implements Connection {
       this.ended = { exitCode: exitCode ?? undefined, signal: signal ?? undefined }
       // the system may now reuse the process number, unless others of the group still run
       this.groupIsGone = !this.signal(0)
+      // on Linux the watchdog finds the rest of the group by its mark
+      if (this.groupIsGone || process.platform === "linux") tellGuard("ended", child.pid!)
       // read the last output, but do not wait forever: a child of the server may keep the pipes open
       setTimeout(() => {
         this.finish()
@@ -215,16 +217,15 @@ export class ServerProcess implements Connection {
       return this.finish()
     }
     const until = performance.now() + millis
-    const isLeftAlone = this.isUp
     child.stdin?.end()
-    const endsByItself = (await this.endsWithin(millis / 2)) && isLeftAlone
+    await this.endsWithin(millis / 2)
     if (this.isUp) {
       this.signal("SIGTERM")
       await this.endsWithin(until - performance.now())
     }
     if (!this.isUp) await this.endGroup(until)
-    // a server that crashed, or that we had to end, may have left processes outside its group
-    if (!endsByItself && this.killed === undefined) {
+    // even a server that exits in order may have left processes outside its group
+    if (this.killed === undefined) {
       const { isUp, target } = this
       const found = await Tree.killTogether(target)
       if (isUp) {

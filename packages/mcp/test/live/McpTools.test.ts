@@ -22,6 +22,7 @@ import {
   reportOf,
   run,
   serverOf,
+  until,
   written
 } from "../support.ts"
 
@@ -249,6 +250,15 @@ describe("closing the scope", () => {
       yield* Scope.close(scope, Exit.void)
       yield* Fiber.await(ready)
       assert.deepStrictEqual(servers.failures, [])
+    })
+  )
+
+  it.live.runIf(process.platform === "linux")("ends the daemon of a server that exits when its input closes", () =>
+    Effect.gen(function* () {
+      const file = newFile()
+      yield* Effect.scoped(McpTools.connect(config({ s: server("daemon", file) })))
+      assert.lengthOf(pidsOf(file), 2)
+      yield* until(() => !pidsOf(file).some(isAlive))
     })
   )
 

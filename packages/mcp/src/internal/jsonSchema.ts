@@ -58,26 +58,46 @@ const compile = (schema: object): ValidateFunction | string => {
  * Lets parameters be absent that are required but have a default. Schemas that are generated from code require them all the same, and clients leave them
  * out.
  */
-export const withOptionalDefaults = <S extends object>(schema: S): S => {
-  const { properties, required } = schema as Schema
-  if (typeof properties !== "object" || properties === null) return schema
-  const inner = Object.fromEntries(
-    Object.entries(properties).map(([name, one]) => [name, isSchema(one) ? withOptionalDefaults(one) : one])
-  )
-  const isNeeded = (name: unknown) => !hasDefault(properties[name as string])
-  return { ...schema, properties: inner, ...(Array.isArray(required) ? { required: required.filter(isNeeded) } : {}) }
+export const withOptionalDefaults = <S>(schema: S): S => {
+  if (Array.isArray(schema)) return schema.map(withOptionalDefaults) as S
+  if (!isSchema(schema)) return schema
+  const relaxed = Object.entries(schema).map(([key, value]: [string, unknown]) => {
+    if (["items", "allOf", "anyOf"].includes(key)) return [key, withOptionalDefaults(value)]
+    if (key === "required" && Array.isArray(value)) {
+      return [key, value.filter((name: string) => !hasDefault((schema as Schema).properties?.[name]))]
+    }
+    const hasSchemas =
+      key === "properties" || (["$defs", "definitions"].includes(key) && !negates.test(JSON.stringify(schema)))
+    if (!hasSchemas || !isSchema(value) || Array.isArray(value)) return [key, value]
+    return [key, Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withOptionalDefaults(one)]))]
+  })
+  return Object.fromEntries(relaxed) as S
+}
+
+/** Below these keywords, a reference to a more lenient definition could refuse a valid value. */
+const negates = /"(?:oneOf|not|if)":/
+
+/** Looks through a choice between one schema and `null`, and through a reference to a definition. */
+const targetOf = (schema: Schema, root: Schema): Schema => {
+  const choices = [schema.anyOf ?? schema.allOf]
+    .flat()
+    .filter((one) => isSchema(one) && (one as Schema).type !== "null")
+  const chosen = choices.length === 1 ? (choices[0] as Schema) : schema
+  const [, name = ""] = /^#\/(?:\$defs|definitions)\/(.+)$/.exec(chosen.$ref ?? "") ?? []
+  return { ...(root.$defs ?? root.definitions)?.[name], ...chosen, ...schema }
 }
 
 /** Fills in the defaults of properties that the server requires, because it may check the parameters itself. */
-export const withDefaults = (schema: object, value: unknown): unknown => {
-  const { properties, required } = schema as Schema
+export const withDefaults = (schema: object, value: unknown, root = schema): unknown => {
+  const { items, properties, required } = targetOf(schema, root)
+  if (Array.isArray(value) && isSchema(items)) return value.map((one) => withDefaults(items, one, root))
   if (!isSchema(value) || Array.isArray(value) || typeof properties !== "object" || properties === null) return value
   const names = Array.isArray(required) ? (required as ReadonlyArray<string>) : []
   const missing = names.filter((name) => !Object.hasOwn(value, name) && hasDefault(properties[name]))
   return Object.fromEntries([
     ...Object.entries(value).map(([name, one]) => {
       const property = Object.hasOwn(properties, name) ? properties[name] : undefined
-      return [name, isSchema(property) ? withDefaults(property, one) : one]
+      return [name, isSchema(property) ? withDefaults(property, one, root) : one]
     }),
     ...missing.map((name) => [name, (properties[name] as { readonly default: unknown }).default])
   ]) as object
@@ -86,6 +106,13 @@ export const withDefaults = (schema: object, value: unknown): unknown => {
 interface Schema {
   readonly properties?: { readonly [name: string]: unknown } | null
   readonly required?: unknown
+  readonly type?: unknown
+  readonly items?: unknown
+  readonly allOf?: unknown
+  readonly anyOf?: unknown
+  readonly $ref?: string
+  readonly $defs?: { readonly [name: string]: Schema }
+  readonly definitions?: { readonly [name: string]: Schema }
 }
 
 const isSchema = (u: unknown): u is object => typeof u === "object" && u !== null

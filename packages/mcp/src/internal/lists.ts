@@ -61,13 +61,17 @@ export const listOf = async (
     if (seen.size > maxPages) throw bad(`its list of ${kind}s has more than ${maxPages} pages`)
     seen.add(cursor)
     const result = (await page(cursor)) as (Item & { readonly nextCursor?: string }) | null
-    if (isTooDeep(result)) throw bad(`its list of ${kind}s is nested too deeply`)
     const all = result?.[list]
     if (!Array.isArray(all)) throw bad(`its list of ${kind}s is no list`)
     for (const one of all as ReadonlyArray<unknown>) {
-      const text = JSON.stringify(one)
+      const isDeep = isTooDeep(one)
+      const text = isDeep ? nameOf(one, id) : JSON.stringify(one)
       if (known.has(text)) continue
       known.add(text)
+      if (isDeep) {
+        leftOut.push({ kind, name: text, why: "it is nested too deeply" })
+        continue
+      }
       const read = schemas[list].safeParse(list === "tools" ? repaired(one) : one)
       if (read.success) items.push(list === "tools" ? { ...read.data, ...schemasOf(one) } : read.data)
       else leftOut.push({ kind, name: nameOf(one, id), why: issueOf(read.error) })

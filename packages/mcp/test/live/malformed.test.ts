@@ -72,16 +72,14 @@ describe("a schema of a server", () => {
     })
   )
 
-  it.live("that is nested too deeply makes only its own server unusable", () =>
+  it.live("that is nested too deeply makes only its own tool unusable", () =>
     Effect.gen(function* () {
-      const { failures, tools } = yield* McpTools.open(config({ s: raw("plain"), deep: raw("deepList") }), {
-        unusable: "leaveOut"
-      })
+      const { leftOut, tools } = yield* McpTools.open(config({ s: raw("deepList") }))
+      assert.deepStrictEqual(leftOut, [{ server: "s", kind: "tool", name: "deep", why: "it is nested too deeply" }])
       assert.deepStrictEqual(
-        failures.map(({ reason, server }) => [server, reason._tag]),
-        [["deep", "BadAnswer"]]
+        (yield* tools).map(({ name }) => name),
+        ["s__ok"]
       )
-      assert.isNotEmpty(yield* tools)
     })
   )
 })

@@ -35,7 +35,7 @@ import * as Stream from "effect/Stream"
 import { fanout, hosted, listing } from "./internal/gateway/listing.ts"
 import { Offer } from "./internal/gateway/offer.ts"
 import { Requests } from "./internal/gateway/requests.ts"
-import { Rest } from "./internal/gateway/rest.ts"
+import { fitLog, Rest } from "./internal/gateway/rest.ts"
 import { HttpHosts } from "./internal/gateway/httpHosts.ts"
 import { serverOf, type Shared, subscribe } from "./internal/gateway/server.ts"
 import type { Servers } from "./McpTools.ts"
@@ -230,7 +230,7 @@ const sharedOf = (
       const onNotice = (notice: Notification) =>
         Effect.sync(() => {
           if (notice.method !== "notifications/message") tell(notice)
-          else for (const log of logs) void log(notice.params as Parameters<typeof log>[0]).catch(() => {})
+          else for (const log of logs) void log(fitLog(notice.params as Parameters<typeof log>[0])).catch(() => {})
         })
       yield* Effect.forkScoped(
         Stream.runForEach(servers.changes, () => onChange),

@@ -38,6 +38,12 @@ describe("a result that is too large", () => {
     assert.isTrue(repeated.texts.length === 1 && repeated.texts[0] === json)
   })
 
+  it("says that the call succeeded if the output schema forces it to be an error", () => {
+    const { content, isError } = new Rest(() => {}).fit({ content: [], structuredContent: { a: large } }, true)
+    assert.isTrue(isError)
+    assert.include(JSON.stringify(content[0]).slice(0, 100), "The call succeeded")
+  })
+
   it("keeps structured content that fits", () => {
     const structuredContent = { calls: 3 }
     const content = [{ type: "text", text: large } as const]

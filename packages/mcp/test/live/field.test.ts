@@ -143,6 +143,42 @@ describe("the host of a gateway", () => {
     })
   )
 
+  it.live("gets data that only looks like a content block, and the images of a plan that failed", () =>
+    Effect.gen(function* () {
+      const host = yield* hostOf(yield* open())
+      const fanout = (plan: object) => Effect.promise(() => host.callTool({ name: "fanout", arguments: { plan } }))
+      assert.include(JSON.stringify((yield* fanout({ call: "s__machine" })).content), "vm1")
+      const { content } = yield* fanout({
+        all: [
+          { id: "a", call: "s__chart" },
+          { id: "b", call: "s__failsInData" }
+        ]
+      })
+      assert.deepInclude(content, { type: "image", data: "R0lG", mimeType: "image/gif" })
+      assert.lengthOf(JSON.stringify(content).match(/R0lG/g)!, 1)
+    })
+  )
+
+  it.live("gets the tool's own error when the outcome is unknown", () =>
+    Effect.gen(function* () {
+      const host = yield* hostOf(yield* open())
+      const { content } = yield* Effect.promise(() => host.callTool({ name: "s__timesOut" }))
+      assert.deepStrictEqual(content[0], { type: "text", text: "Timeout while clicking" })
+      assert.include(JSON.stringify(content[1]), "OUTCOME UNKNOWN")
+    })
+  )
+
+  it.live("gets only the beginning of a log message that would close its connection", () =>
+    Effect.gen(function* () {
+      const host = yield* hostOf(yield* open())
+      const logged = new Promise((resolve) => {
+        host.setNotificationHandler("notifications/message", resolve)
+      })
+      yield* Effect.promise(() => host.callTool({ name: "s__logs" }))
+      assert.isBelow(JSON.stringify(yield* Effect.promise(() => logged)).length, 1_000_000)
+    })
+  )
+
   it.live("is greeted while a server is still starting, and gets its tools later", () =>
     Effect.gen(function* () {
       const file = newFile()

@@ -20,6 +20,9 @@ const part = 250_000
 /** Characters of all results that we keep for later. */
 const maxKept = 64 * 1024 * 1024
 
+const succeeded =
+  "The call succeeded: do not repeat it. This result is marked as an error only because its structured content is too large to send."
+
 export const restTool: Listed = {
   name: readRest,
   title: "Read the rest of a large result",
@@ -68,6 +71,7 @@ export class Rest {
       }
     }
     const isError = result.isError === true || (needsStructure && !fits)
+    if (isError && result.isError !== true) content.unshift({ type: "text", text: succeeded })
     return {
       content,
       ...(fits ? { structuredContent: result.structuredContent } : {}),
@@ -124,6 +128,14 @@ export const checkSize = <A>(answer: A): A => {
   if (bytes <= 2 * maxBytes) return answer
   const message = `the answer has ${bytes} bytes, and hosts accept at most ${2 * maxBytes}: ask for less`
   throw new ProtocolError(ProtocolErrorCode.InternalError, message)
+}
+
+/** Cuts the data of a log message that would close the connection. */
+export const fitLog = <A extends { readonly data?: unknown }>(said: A): A => {
+  const bytes = bytesOf(said)
+  if (bytes <= maxBytes) return said
+  const text = typeof said.data === "string" ? said.data : JSON.stringify(said.data ?? null)
+  return { ...said, data: `${text.slice(0, part)}\n[cut: the log message has ${bytes} bytes]` }
 }
 
 const withoutSpace = (text: string): string => text.replace(/\s+/g, "")

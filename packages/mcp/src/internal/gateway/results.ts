@@ -9,6 +9,7 @@
  */
 import type { CallToolResult, ContentBlock } from "@modelcontextprotocol/server"
 import { type PlanError, Report } from "@toolscope/core"
+import { isDeepStrictEqual } from "node:util"
 import { callText, reportText } from "./words.ts"
 
 /** The key in `_meta` for the call's part of the report. */
@@ -25,9 +26,13 @@ export const ofCall = (report: Report.Json, raw: CallToolResult | undefined): Ca
     return raw === undefined ? ofValue(value) : forOlderHosts(raw)
   }
   // the tool's own words about its failure
-  const own = raw?.isError === true && call.outcome === "Failed" ? raw.content : []
+  const own = raw?.isError === true && ["Failed", "Unknown"].includes(call.outcome) ? raw.content : []
   const said = callText(call, report)
-  const isPlain = own.length > 0 && !call.leftBehind && call.effects.every(({ state }) => state === "compensated")
+  const isPlain =
+    own.length > 0 &&
+    call.outcome === "Failed" &&
+    !call.leftBehind &&
+    call.effects.every(({ state }) => state === "compensated")
   return {
     content: isPlain ? own : [...own, text(`${call.tool}: ${said}`)],
     isError: true,
@@ -57,10 +62,13 @@ const maxTwice = 16_384
 
 /** The result of a plan. `raws`: the answers of the servers, by call. */
 export const ofPlan = (whole: Report.Json, raws: ReadonlyMap<string, CallToolResult> = new Map()): CallToolResult => {
-  const report = withoutMedia(whole) as Report.Json
+  const blocks = [...raws.values()].flatMap(({ content }) => content)
+  const report = withoutMedia(whole, blocks) as Report.Json
   const content = report.calls.flatMap(({ id, outcome, used }) => {
     const media = (raws.get(id)?.content ?? []).filter((part) => isMedia(part))
-    return outcome === "Succeeded" && used && media.length > 0 ? [text(`${id} returned:`), ...media] : []
+    // a plan without a value shows the values of all successful calls
+    const isShown = outcome === "Succeeded" && (used || !("value" in report))
+    return isShown && media.length > 0 ? [text(`${id} returned:`), ...media] : []
   })
   // each value once
   const calls = "value" in report ? report.calls.map(({ value: _, ...call }) => call) : report.calls
@@ -78,15 +86,15 @@ const isMedia = (part: unknown): part is ContentBlock => {
   return (type === "resource_link" && typeof uri === "string") || (type === "resource" && typeof resource === "object")
 }
 
-/** Replaces the data of images, audio and resources, which follow as blocks of their own. */
-const withoutMedia = (json: unknown): unknown => {
-  if (Array.isArray(json)) return json.map(withoutMedia)
+/** Replaces the data of images, audio and resources, which follow as blocks of their own. Data that only looks like a block stays. */
+const withoutMedia = (json: unknown, blocks: ReadonlyArray<ContentBlock>): unknown => {
+  if (Array.isArray(json)) return json.map((one) => withoutMedia(one, blocks))
   if (typeof json !== "object" || json === null) return json
-  if (isMedia(json) && json.type !== "resource_link") {
+  if (isMedia(json) && json.type !== "resource_link" && blocks.some((block) => isDeepStrictEqual(block, json))) {
     const mimeType = "mimeType" in json ? json.mimeType : undefined
     return { type: json.type, ...(mimeType === undefined ? {} : { mimeType }), see: "the content of this result" }
   }
-  return Object.fromEntries(Object.entries(json).map(([key, one]) => [key, withoutMedia(one)]))
+  return Object.fromEntries(Object.entries(json).map(([key, one]) => [key, withoutMedia(one, blocks)]))
 }
 
 /** The result of a refused call, with the faults of its arguments. */

@@ -53,9 +53,9 @@ export const serverOf = (
     logs.add(log)
     server.onclose = () => logs.delete(log)
   }
-  server.setRequestHandler("tools/list", async () => ({
-    tools: [...(await offer.list()), ...(rest.isNeeded ? [restTool] : [])]
-  }))
+  server.setRequestHandler("tools/list", async () =>
+    checkSize({ tools: [...(await offer.list()), ...(rest.isNeeded ? [restTool] : [])] })
+  )
   server.setRequestHandler("tools/call", async ({ params }, { mcpReq }) => {
     const { arguments: args = {}, name } = params
     if (name === readRest && rest.isNeeded) return rest.read(args)

@@ -151,6 +151,8 @@ const Inputs = Schema.Array(
     options: Schema.optionalKey(Schema.Array(Schema.String))
   })
 )
+/** Keys with which other clients exclude servers or tools for a whole file. We ignore the other top-level keys, such as a theme. */
+const globalFilters = ["mcp", "allowMCPServers", "excludeMCPServers", "includeTools", "excludeTools"]
 const readInputs = Schema.decodeUnknownResult(Inputs, { errors: "all" })
 const readOwn = Schema.decodeUnknownResult(Own, { errors: "all", onExcessProperty: "error" })
 
@@ -187,6 +189,10 @@ export const decode = (json: unknown): Effect.Effect<Config, McpError> =>
     }
     if (key === "mcpServers" && json.servers !== undefined)
       faults.push({ pointer: "/servers", message: `means the same as "mcpServers": keep one of them` })
+    for (const filter of globalFilters.filter((name) => json[name] !== undefined)) {
+      const message = `settings for all servers are not supported: remove this key, and write "disabled" or "excludeTools" for each server`
+      faults.push({ pointer: `/${filter}`, message })
+    }
     const servers: Array<readonly [string, Server]> = []
     const parts = new Map<string, string>()
     const inputs = json.inputs === undefined ? undefined : readInputs(json.inputs)

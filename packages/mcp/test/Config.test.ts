@@ -91,6 +91,21 @@ describe("a configuration", () => {
     })
   )
 
+  it.effect("is refused if it has a filter that would be ignored", () =>
+    Effect.gen(function* () {
+      const mcpServers = {
+        a: { command: "x", enabled: "false" },
+        b: { command: "x", disabledTools: ["delete_*"] },
+        fine: { url: "$URL", enabled: true, tools: ["*"] }
+      }
+      const error = yield* Effect.flip(Config.decode({ mcpServers, mcp: { excluded: ["a"] }, excludeTools: ["drop"] }))
+      assert.sameMembers(
+        faultsOf(error).map(({ pointer }) => pointer),
+        ["/mcp", "/excludeTools", "/mcpServers/a/enabled", "/mcpServers/b/disabledTools"]
+      )
+    })
+  )
+
   it.effect("is refused if it says the same under two names, of which one would be lost", () =>
     Effect.gen(function* () {
       const error = yield* Effect.flip(

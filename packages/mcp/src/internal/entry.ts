@@ -89,7 +89,8 @@ export const readServer = (
       message: `means the same as ${JSON.stringify(first)}: keep one of them`
     }))
   })
-  if (twice.length > 0) return Result.fail(twice)
+  const unclear = [...twice, ...filterFaults(at, entry)]
+  if (unclear.length > 0) return Result.fail(unclear)
   const known = ownKeys(entry)
   if (url === undefined && (transport === undefined || transport === "stdio")) {
     if (command === undefined) {
@@ -109,7 +110,7 @@ export const readServer = (
   const { headers, ...rest } = read.success
   const server = headers === undefined ? rest : { ...rest, headers: texts(headers) }
   // a URL with variables is checked once they are known
-  const wrong = /\$\{/.test(server.url) ? undefined : urlFault(server)
+  const wrong = /^\$|\$\{/.test(server.url) ? undefined : urlFault(server)
   if (wrong !== undefined) faults.push({ ...wrong, pointer: `${at}/${wrong.pointer}` })
   if (faults.length > 0) return Result.fail(faults)
   // "remote" leaves open which of the two HTTP transports it is
@@ -118,6 +119,14 @@ export const readServer = (
     ...(transport === undefined || type === "remote" || transport === "stdio" ? {} : { type: transport })
   })
 }
+
+/** Finds filters that would exclude nothing, and so offer what the operator has forbidden. */
+const filterFaults = (at: string, entry: Record<string, unknown>): ReadonlyArray<ConfigFault> => [
+  ...(typeof (entry.enabled ?? true) === "boolean" ? [] : [{ pointer: `${at}/enabled`, message: "Expected boolean" }]),
+  ...exclude
+    .filter((key) => [entry[key]].flat().some((name) => typeof name === "string" && /^[^(]*\*/.test(name)))
+    .map((key) => ({ pointer: `${at}/${key}`, message: `patterns with "*" are not supported: name each tool` }))
+]
 
 const texts = (values: { readonly [name: string]: string | number | boolean }): { readonly [name: string]: string } =>
   Object.fromEntries(Object.entries(values).map(([name, value]) => [name, String(value)]))

@@ -11,13 +11,17 @@ import { Fanout, PlanDocument } from "@toolscope/core"
 import { Config, McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import assert from "node:assert"
-import { spawnSync } from "node:child_process"
+import { execFile, spawnSync } from "node:child_process"
+import { once } from "node:events"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
 import { createRequire } from "node:module"
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
+import { promisify } from "node:util"
 
 const here = fileURLToPath(new URL("./", import.meta.url))
 const kills = 20
@@ -27,42 +31,61 @@ if (!existsSync(join(here, "node_modules"))) {
 }
 
 const folder = mkdtempSync(join(tmpdir(), "toolscope-servers-"))
-const server = (bin: string, args: ReadonlyArray<string> = [], more: object = {}) => ({
+
+/** Stands in for the web services behind three servers, and never answers a request for "slow". */
+const service = createServer((request, response) => {
+  if (!request.url!.includes("slow")) response.setHeader("content-type", "application/json").end("[]")
+})
+await once(service.listen(0, "127.0.0.1").unref(), "listening")
+const api = `http://127.0.0.1:${(service.address() as AddressInfo).port}`
+
+/** `reads`: the tools that the plan calls. None of them changes anything here. */
+const server = (bin: string, reads: ReadonlyArray<string>, args: ReadonlyArray<string> = [], env: object = {}) => ({
   command: join(here, "node_modules/.bin", bin),
   args,
-  ...more
+  env,
+  toolscope: { tools: Object.fromEntries(reads.map((name) => [name, "readOnly"])) }
 })
-const reads = { toolscope: { tools: { echo: "readOnly", "trigger-long-running-operation": "readOnly" } } }
+const supabase = ["--access-token", "sbp_none", "--features", "database,development", "--api-url", api]
 const json = {
   mcpServers: {
-    everything: server("mcp-server-everything", ["stdio"], reads),
-    files: server("mcp-server-filesystem", [folder], { toolscope: { tools: { list_directory: "readOnly" } } }),
-    memory: server("mcp-server-memory", [], {
-      env: { MEMORY_FILE_PATH: join(folder, "memory.jsonl") },
-      toolscope: { tools: { read_graph: "readOnly" } }
-    }),
-    thinking: server("mcp-server-sequential-thinking"),
-    notion: server("notion-mcp-server", [], { env: { NOTION_TOKEN: "ntn_none" } }),
-    browser: server("playwright-mcp", ["--headless"]),
-    supabase: server("mcp-server-supabase", ["--access-token", "sbp_none", "--features", "database,development"]),
-    docs: server("context7-mcp")
+    everything: server("mcp-server-everything", ["echo", "trigger-long-running-operation"], ["stdio"]),
+    files: server("mcp-server-filesystem", ["list_directory"], [folder]),
+    memory: server("mcp-server-memory", ["read_graph"], [], { MEMORY_FILE_PATH: join(folder, "memory.jsonl") }),
+    thinking: server("mcp-server-sequential-thinking", ["sequentialthinking"]),
+    notion: server("notion-mcp-server", ["API-get-user"], [], { NOTION_TOKEN: "ntn_none", BASE_URL: api }),
+    browser: server("playwright-mcp", ["browser_close"], ["--headless"]),
+    supabase: server("mcp-server-supabase", ["list_migrations"], supabase),
+    docs: server("context7-mcp", ["query-docs"], [], { CONTEXT7_API_URL: api })
   }
 }
 const names = Object.keys(json.mcpServers)
 const config = join(folder, "mcp.json")
 writeFileSync(config, JSON.stringify(json))
 
-/** The first of three answers is enough, and the slow call is stopped in the middle. */
 const slow = { call: "everything__trigger-long-running-operation", params: { duration: 60, steps: 60 } }
+const thought = { thought: "hello", thoughtNumber: 1, totalThoughts: 1, nextThoughtNeeded: false }
+const webCalls = (word: string) => [
+  { id: `${word}User`, call: "notion__API-get-user", params: { user_id: word } },
+  { id: `${word}Migrations`, call: "supabase__list_migrations", params: { project_id: word } },
+  { id: `${word}Docs`, call: "docs__query-docs", params: { libraryId: "/a/b", query: word } }
+]
+/** Every server has to answer one call. The four slow calls are then stopped in the middle. */
 const plan = {
-  quorum: 3,
+  quorum: 8,
   of: [
     { id: "echo", call: "everything__echo", params: { message: "hello" } },
     { id: "list", call: "files__list_directory", params: { path: folder } },
     { id: "graph", call: "memory__read_graph" },
+    { id: "think", call: "thinking__sequentialthinking", params: thought },
+    // answers with an error if no browser is installed
+    { id: "close", settled: { call: "browser__browser_close" } },
+    ...webCalls("quick"),
+    ...webCalls("slow"),
     { id: "slow", ...slow }
   ]
 }
+const succeeded = /The plan succeeded(?:.*cancelled without an effect){4}/
 
 /** The processes of the servers that still run. */
 const left = (): ReadonlyArray<string> =>
@@ -100,9 +123,13 @@ await Effect.gen(function* () {
   )
   const decoded = yield* PlanDocument.decode({ toolscope: 1, plan }, tools)
   const report = yield* (yield* Fanout.start(decoded.plan, decoded.settings)).report
-  assert.deepStrictEqual([report.status, report.calls[3]!.outcome._tag], ["succeeded", "Cancelled"])
+  assert.deepStrictEqual(
+    [report.status, ...report.calls.slice(8).map(({ outcome }) => outcome._tag)],
+    ["succeeded", "Cancelled", "Cancelled", "Cancelled", "Cancelled"],
+    JSON.stringify(report.calls.map(({ outcome }) => outcome))
+  )
   console.log(
-    `client: ${tools.length} tools of ${names.length} servers; the plan succeeded, and the slow call was stopped`
+    `client: ${tools.length} tools of ${names.length} servers; each answered, and four slow calls were stopped`
   )
 }).pipe(Effect.scoped, Effect.runPromise)
 console.log(`client: no server left after ${await ended()} ms`)
@@ -147,7 +174,7 @@ for (const [how, connect] of Object.entries({ "host of the first SDK": older, "h
     `${how}: ${JSON.stringify(prompts)}`
   )
   const result = await host.callTool({ name: "fanout", arguments: { plan } })
-  assert.match(JSON.stringify(result.content), /The plan succeeded.*cancelled without an effect/)
+  assert.match(JSON.stringify(result.content), succeeded)
   void host.callTool({ name: slow.call, arguments: slow.params }).catch(() => {})
   await sleep(100)
   await host.close()
@@ -157,16 +184,20 @@ for (const [how, connect] of Object.entries({ "host of the first SDK": older, "h
 const bins = createRequire(new URL("../../cli/package.json", import.meta.url))
 // it looks for its own package.json from the folder in which it is started
 const inspector = join(dirname(bins.resolve("@modelcontextprotocol/inspector-cli/package.json")), "build")
-const inspect = (...args: ReadonlyArray<string>) => {
+const inspect = async (...args: ReadonlyArray<string>) => {
   const how = ["cli.js", "--cli", gateway.command, ...gateway.args, ...args]
-  const { stderr, stdout } = spawnSync(process.execPath, how, { cwd: inspector, encoding: "utf8", maxBuffer: 2 ** 26 })
+  const { stderr, stdout } = await promisify(execFile)(process.execPath, how, {
+    cwd: inspector,
+    encoding: "utf8",
+    maxBuffer: 2 ** 26
+  })
   assert.match(stdout, /^\{/m, stderr)
   return JSON.parse(stdout.slice(stdout.search(/^\{/m))) as {
     readonly tools: ReadonlyArray<{ readonly name: string; readonly description: string }>
     readonly content: unknown
   }
 }
-const { tools } = inspect("--method", "tools/list")
+const { tools } = await inspect("--method", "tools/list")
 for (const name of names) {
   // a slow server is named in the description of fanout until its tools have come
   const isListed = tools.some((tool) => tool.name.startsWith(`${name}__`))
@@ -175,8 +206,15 @@ for (const name of names) {
     `inspector: nothing of ${name}`
   )
 }
-const called = inspect("--method", "tools/call", "--tool-name", "fanout", "--tool-arg", `plan=${JSON.stringify(plan)}`)
-assert.match(JSON.stringify(called.content), /The plan succeeded.*cancelled without an effect/)
+const called = await inspect(
+  "--method",
+  "tools/call",
+  "--tool-name",
+  "fanout",
+  "--tool-arg",
+  `plan=${JSON.stringify(plan)}`
+)
+assert.match(JSON.stringify(called.content), succeeded)
 console.log(`inspector: listed ${tools.length} tools, and ran the plan; no server left after ${await ended()} ms`)
 
 const times: Array<number> = []

@@ -45,8 +45,8 @@ export interface QuestionOptions<S extends AnySchema> {
   /** Treats the question as denied after this time. Default: never. */
   readonly expires?: Duration.Input
   /**
-   * Lets a tool ask that commits at start, where the run waits for people instead of being suspended. Such a question cannot survive its process.
-   * Default `false`.
+   * Allows a question from a tool that commits at start, if the run waits for people or asks them itself, as on a terminal. Such a question cannot
+   * survive its process, so it is denied where the run would be suspended. Default `false`.
    */
   readonly mayHaveActed?: boolean
 }

@@ -196,6 +196,18 @@ describe("a question from a handler", () => {
     }).pipe(Effect.scoped)
   )
 
+  it.effect("from a tool that has acted reaches a policy that suspends, and is denied if it stays open", () =>
+    Effect.gen(function* () {
+      const late = Question.askResult({ prompt: "Which room?", schema: Schema.Number, mayHaveActed: true })
+      const run = (asked: Questions.Policy["asked"]) =>
+        Fanout.run(Plan.effect(late, Contract.irreversible)).pipe(
+          Effect.provideService(Questions.Current, { whenOnlyQuestionsRemain: "suspend", asked })
+        )
+      assert.containSubset(yield* run(({ id }, { answer }) => answer(id, 7)), { success: 7 })
+      assert.containSubset(yield* run(() => Effect.void), { failure: { _tag: "Denied" } })
+    })
+  )
+
   it.effect("inside a nested fan-out reaches the top, and pauses the call around it", () =>
     wait(
       Effect.gen(function* () {

@@ -42,7 +42,9 @@ export class Answering {
       const failed = (cause: unknown) =>
         Effect.ignore(desk.deny(question.id, { reason: messageOf(cause) ?? String(cause) }))
       asking.set(question.id, one)
-      const asked = ask(question, this.answersOf(one))
+      const asked = Effect.flatMap(ask(question, this.answersOf(one)), () =>
+        desk.needsReply(question.id) ? failed("nobody answered, and the call cannot be suspended") : Effect.void
+      )
       const fiber = this.fork(Effect.catchCause(asked, (cause) => failed(Cause.squash(cause))))
       one.fiber = fiber
       this.fibers.add(fiber)

@@ -37,6 +37,8 @@ export interface Asker {
   readonly run: string
   /** Has that run been suspended? The runs around it may still go on. */
   readonly hasLeft: () => boolean
+  /** The question must not stay open, because that would suspend a handler that may have acted. */
+  readonly needsReply?: boolean
   /** Reads an answer. */
   readonly codec: Pick<Codec, "decode" | "mask">
   /** Called once, unless the question is withdrawn before. `value`: the decoded answer. */
@@ -110,6 +112,10 @@ export class Desk implements Answers {
   isOpen(id: string): boolean {
     const entry = this.entries.get(id)
     return entry?.isSuspended === false && entry.question().state === "open"
+  }
+
+  needsReply(id: string): boolean {
+    return this.isOpen(id) && this.entries.get(id)?.needsReply === true
   }
 
   /** If the handler that asked this has to ask again before it can take a reply: what makes it run. */

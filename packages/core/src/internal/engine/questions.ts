@@ -39,7 +39,8 @@ export const ask = (caller: Caller, options: QuestionOptions<any>): Effect.Effec
     const { spec } = attempt
     const violated = (rule: ContractViolation["rule"]) =>
       Effect.die(new CallError({ reason: new ContractViolation({ rule }) }))
-    const mayWait = options.mayHaveActed === true && live.whenOnlyQuestionsRemain === "wait"
+    const suspends = live.whenOnlyQuestionsRemain === "suspend"
+    const mayWait = options.mayHaveActed === true && (!suspends || live.context.questions?.asked !== undefined)
     if (!mayWait && isInsideActing(caller)) return violated("asks")
     if (fiber.getRef(IsAtGate)) return violated("asksAtGate")
     if (attempt.hasEnded) return violated("hasEnded")
@@ -60,7 +61,7 @@ export const ask = (caller: Caller, options: QuestionOptions<any>): Effect.Effec
       schema: sanitize({ ...answers.jsonSchema(), ...(isSecret(answers) ? { writeOnly: true } : {}) })
     })
     const { kept } = live.recorder
-    const waited = waitFor(live, attempt, question, ordinal, answers)
+    const waited = waitFor(live, attempt, question, ordinal, answers, suspends && isInsideActing(caller))
     // an answer is stored before anything is done with it
     return kept === Effect.void
       ? waited
@@ -75,7 +76,8 @@ const waitFor = (
   attempt: Attempt,
   question: Question,
   ordinal: number,
-  answers: codec.Codec
+  answers: codec.Codec,
+  needsReply: boolean
 ): Effect.Effect<Reaction> =>
   Effect.interruptible(
     Effect.callback<Reaction>((resume) => {
@@ -99,8 +101,9 @@ const waitFor = (
       const isNew = before?.state !== "open" || before.prompt !== question.prompt
       if (isNew) live.note({ type: "question", node, attempt: attempt.number, ordinal, question })
       opened(live, node, id)
-      live.context.desk.ask(
-        askerOf(live, question, answers, (reply, value) => {
+      live.context.desk.ask({
+        needsReply,
+        ...askerOf(live, question, answers, (reply, value) => {
           isOpen = false
           live.note({ type: "reply", node, question: id, reply })
           closed(live, node, id, () => {
@@ -108,7 +111,7 @@ const waitFor = (
             resume(Effect.succeed(reactionTo(reply, value)))
           })
         })
-      )
+      })
       return Effect.sync(() => {
         // of several that it asks, the first to hear of a stop may end the others
         leave(attempt.signal.reason?.reason ?? "its handler continued without an answer")

@@ -3,11 +3,12 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
+import { Log, Questions, Session } from "@toolscope/core"
 import { McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import { fileURLToPath } from "node:url"
 import { calls, resultsIn } from "../../../agent/test/support.ts"
-import { config, everything, newFile, reads } from "../../../mcp/test/support.ts"
+import { config, everything, newFile, reads, serverOf } from "../../../mcp/test/support.ts"
 
 describe("an agent", () => {
   it.live("can call a tool that its MCP server has added during the run", () =>
@@ -33,6 +34,17 @@ describe("an agent", () => {
         [true, false, false, false]
       )
       assert.strictEqual(results[3]!.result, "two")
+    })
+  )
+
+  it.live("passes on the question of an MCP server, and the answer", () =>
+    Effect.gen(function* () {
+      const tools = yield* McpTools.connect(config({ s: serverOf("newest.ts")("plain") }))
+      const end = yield* Session.run(Agent.run({ prompt: "go", tools }), { id: "s", log: Log.memory() }).pipe(
+        Effect.provide(ScriptedModel.layer([calls(["1", "s__asks"]), "Done."])),
+        Effect.provide(Questions.answering(({ id }, { answer }) => answer(id, { room: 7 })))
+      )
+      assert.strictEqual(resultsIn(end.history)[0]!.result, 'accept: {"room":7}')
     })
   )
 

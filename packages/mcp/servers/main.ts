@@ -74,15 +74,16 @@ const webCalls = (word: string) => [
 const plan = {
   quorum: 8,
   of: [
+    // first, so that they have started before the quorum is reached
+    { id: "slow", ...slow },
+    ...webCalls("slow"),
     { id: "echo", call: "everything__echo", params: { message: "hello" } },
     { id: "list", call: "files__list_directory", params: { path: folder } },
     { id: "graph", call: "memory__read_graph" },
     { id: "think", call: "thinking__sequentialthinking", params: thought },
     // answers with an error if no browser is installed
     { id: "close", settled: { call: "browser__browser_close" } },
-    ...webCalls("quick"),
-    ...webCalls("slow"),
-    { id: "slow", ...slow }
+    ...webCalls("quick")
   ]
 }
 const succeeded = /The plan succeeded(?:.*cancelled without an effect){4}/
@@ -124,7 +125,7 @@ await Effect.gen(function* () {
   const decoded = yield* PlanDocument.decode({ toolscope: 1, plan }, tools)
   const report = yield* (yield* Fanout.start(decoded.plan, decoded.settings)).report
   assert.deepStrictEqual(
-    [report.status, ...report.calls.slice(8).map(({ outcome }) => outcome._tag)],
+    [report.status, ...report.calls.slice(0, 4).map(({ outcome }) => outcome._tag)],
     ["succeeded", "Cancelled", "Cancelled", "Cancelled", "Cancelled"],
     JSON.stringify(report.calls.map(({ outcome }) => outcome))
   )

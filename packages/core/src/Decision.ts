@@ -151,14 +151,14 @@ export const step = (state: State, events: Array<Event>, commands: Commands): vo
 export const isAbandoned = (state: State): boolean => state.isAbandoned
 
 /**
- * The scopes whose undo has begun and is not over.
+ * The scopes whose undo has begun and is not over, the inner ones first.
  *
  * @since 0.1.0
  */
 export const undoing = (state: State): ReadonlyArray<number> => {
   const scopes = new Set<number>()
   for (const effect of state.effect) if (effect >= beingUndone) scopes.add(effect - beingUndone)
-  return [...scopes]
+  return [...scopes].sort((a, b) => b - a)
 }
 
 /**

@@ -31,7 +31,7 @@ import { approve } from "./questions.ts"
 import { recover } from "./recovery.ts"
 import type { Storage } from "./storage.ts"
 import { Timers } from "./timers.ts"
-import { undoScope } from "./undo.ts"
+import { undoLeftovers, undoScope } from "./undo.ts"
 import * as waiting from "./waiting.ts"
 
 export class TheEngine implements Engine {
@@ -222,6 +222,7 @@ export class TheEngine implements Engine {
       if (live.owner?.succeeded !== undefined && Decision.decision(live.run.core, 0) === "succeeded")
         live.owner.succeeded()
     for (const [live, { undos }] of applied) for (const scope of undos) undoScope(live, scope)
+    for (const [live] of applied) for (const call of live.run.withLeftovers) undoLeftovers(live, call)
     for (const [live, { approvals, requests, resumes, starts }] of applied) {
       const { calls } = live.run
       for (const index of approvals) approve(live, calls.get(index)!.spec)
@@ -277,7 +278,7 @@ export class TheEngine implements Engine {
       if (live.run.isClosed) close(live, false)
       else if (live.phase === "suspending") {
         if (live.attempts.every((attempt) => attempt?.isOver !== false)) close(live, true)
-      } else if (Decision.isIdle(live.run.core, 0) && !isPassing(live) && !this.news.has(live)) {
+      } else if (isIdle(live) && !this.news.has(live)) {
         if (live.caller !== undefined) waiting.childIsIdle(live)
         else if (this.storage !== undefined) this.storage.idle()
         else if (!live.isWaitedFor) attempts.suspend(live)
@@ -294,6 +295,10 @@ const canStartMore = ({ phase, run }: LiveRun): boolean => phase === "open" && D
 const mayMove = (live: LiveRun): boolean => live.caller === undefined || waiting.mayMove(live, live.caller)
 
 const liveOf = (member: Member): LiveRun => member.owner as LiveRun
+
+/** Do only unanswered questions remain? */
+const isIdle = (live: LiveRun): boolean =>
+  Decision.isIdle(live.run.core, 0) && live.run.withLeftovers.length === 0 && !isPassing(live)
 
 /** Does an effect pass the gate somewhere below? */
 const isPassing = (live: LiveRun): boolean =>

@@ -2,6 +2,7 @@
  * The effects of calls whose process has ended. A handler that does not run again cannot say what its fan-outs did, or how to undo that. So we read the
  * effects from the log, and their undos from the tools that were given to `Session.run`.
  */
+import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Contract from "../../Contract.ts"
@@ -15,6 +16,10 @@ import type { BoundUndo } from "./context.ts"
 import { undoByContract } from "./ends.ts"
 import type { LiveRun } from "./live.ts"
 import type { Past } from "./storage.ts"
+import { lostUndo } from "./undo.ts"
+
+/** Stands in for an undo that this process lacks, so that a discarded scope reports the effect as `compensationFailed`. */
+const lost: BoundUndo = () => Effect.fail(lostUndo)
 
 /** How effects are undone, as far as the contract says it: what a handler said at its commit is lost with its process. */
 export const restoreUndos = (
@@ -24,11 +29,11 @@ export const restoreUndos = (
 ): void => {
   const { engine } = live
   for (const effect of effects) {
-    const undo = undoByContract(spec, effect.key)
+    const undo = undoByContract(spec, effect.key) ?? (Contract.canUndo(spec.contract) ? lost : undefined)
     if (undo !== undefined && hasActed(effect)) engine.undos.set(effect.order, undo)
   }
   const { past } = engine.storage!
-  const inside = past.tools.size === 0 ? [] : history.adopted.filter(hasActed)
+  const inside = history.adopted.filter(hasActed)
   if (inside.length === 0) return
   const undos = new Map(past.inside(placeInside(live.run.opening, spec)).flatMap((run) => undosOf(run, past.tools)))
   for (const { key, order } of inside) {
@@ -42,13 +47,16 @@ const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<r
   [...calls.values()].flatMap(({ history, spec }) => {
     const tool = tools.get(spec.tool.name)
     const contract = tool?.contract
-    if (contract === undefined || contract.effect === "none" || typeof contract.compensate !== "function") return []
+    const keys = [keyOf(opening, spec, 0), ...history.own.map(({ key }) => key)]
+    const missing = Contract.canUndo(spec.contract) ? keys.map((key) => [key, lost] as const) : []
+    if (contract === undefined || contract.effect === "none" || typeof contract.compensate !== "function")
+      return missing
     const { compensate } = contract
     const params = codec.of(tool!.parameters).decode(spec.paramsJson)
-    if (Result.isFailure(params)) return []
+    if (Result.isFailure(params)) return missing
     // the gate stores what an effect gave, and an end the encoded result of its tool
     const read = Contract.actsAtStart(contract) ? codec.of(tool!.success).decode : Result.succeed
-    return [keyOf(opening, spec, 0), ...history.own.map(({ key }) => key)].map((key) => [
+    return keys.map((key) => [
       key,
       (value) =>
         compensate({
@@ -59,25 +67,34 @@ const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<r
     ])
   })
 
-/** Adds what the child runs of a call did to its effects. Returns the keys of the effects that those runs still had to undo. */
-export const adoptInside = (live: LiveRun, call: CallFacts): ReadonlySet<string> => {
-  const { engine, run } = live
-  const { effects: known, spec } = call
-  const keys = new Set(known.map(({ key }) => key))
-  const discarded = new Set<string>()
-  const effects = engine.storage!.past.inside(placeInside(run.opening, spec)).flatMap((inside) => {
-    const done = inside.calls.values().flatMap((call) => {
-      const effects = doneBy(live, inside, call)
-      if (!inside.isClosed && isDiscarded(inside, call)) for (const { key } of effects) discarded.add(key)
-      return effects
-    })
-    // what an earlier process was told of may be undone by now
-    return inside.isClosed ? done.filter(({ key }) => !keys.has(key)) : done
-  })
-  if (effects.length === 0) return discarded
-  live.note({ type: "childClosed", node: spec.index, effects, hasLeftBehind: false })
+/** Adds what the child runs of an orphan did to the effects of its call. */
+export const adoptInside = (live: LiveRun, call: CallFacts): void => {
+  const { past } = live.engine.storage!
+  const inside = placeInside(live.run.opening, call.spec)
+  const runs = past.inside(inside)
+  const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
+  const effects: Array<EffectFact> = []
+  const callers = new Map([[inside, { running: call.tries, mustGo: false }]])
+  for (const run of runs) {
+    const { place } = run.opening
+    const at = place.lastIndexOf("@") + 1
+    const caller = callers.get(place.slice(0, at))
+    // an attempt that has ended lists the effects of its runs itself, in a newer state
+    const isListed = caller !== undefined && caller.running !== Number.parseInt(place.slice(at))
+    for (const call of run.calls.values()) {
+      const mustGo = caller?.mustGo === true || (!run.isClosed && isDiscarded(run, call))
+      callers.set(placeInside(run.opening, call.spec), {
+        running: call.isRunning && !isListed ? call.tries : 0,
+        mustGo
+      })
+      if (isListed) continue
+      for (const effect of doneBy(live, run, call))
+        effects.push({ origin: place, ...effect, ...(mustGo && undos.has(effect.key) ? { isLeftover: true } : {}) })
+    }
+  }
+  if (effects.length === 0) return
+  live.note({ type: "childClosed", node: call.spec.index, effects, hasLeftBehind: false })
   restoreUndos(live, call)
-  return discarded
 }
 
 /** Must the effects of this call go if its run stops now? */

@@ -213,13 +213,16 @@ export const close = (live: LiveRun, isSuspended: boolean): void => {
   // before its owner hears of the close: nothing may begin that a late undo would disturb
   for (const call of leftBehind) undoLate(live, call)
   if (caller !== undefined) {
-    const effects = run.calls.values().flatMap((call) => call.effects.filter(({ state }) => state !== "absent"))
+    const { place } = run.opening
+    const done = run.calls.values().flatMap((call) => call.effects.filter(({ state }) => state !== "absent"))
+    const effects = done.map((effect) => ({ origin: place, ...effect }))
     const { live: around, own } = caller
     const { index: node } = own.spec
     const strays = [live.strays, ...[...live.inner.values()].flat()].filter(({ size }) => size > 0)
     if (strays.length > 0) around.inner.set(node, [...(around.inner.get(node) ?? []), ...strays])
-    if (!own.isOver && (effects.length > 0 || strays.length > 0))
-      around.note({ type: "childClosed", node, effects, hasLeftBehind: strays.length > 0 })
+    const hasDoubts = around.callOf(own).history.adopted.some(({ state }) => state === "unknown")
+    if (!own.isOver && (effects.length > 0 || strays.length > 0 || hasDoubts))
+      around.note({ type: "childClosed", node, effects, place, hasLeftBehind: strays.length > 0 })
     childHasClosed(live, () => live.owner?.closed())
     own.onLess?.()
     engine.hasChanged(around)

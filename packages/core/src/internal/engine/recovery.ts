@@ -26,7 +26,7 @@ import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos } from "./inside.ts"
 import type { LiveRun } from "./live.ts"
 import { approve, decideApproval, refuseDenied, restoreQuestion } from "./questions.ts"
-import { undoOrphan, undoScope } from "./undo.ts"
+import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
 import { arm, watchBudget } from "./waiting.ts"
 
 /** Continues a run that an earlier process has begun. */
@@ -37,7 +37,7 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   if (why !== undefined) return engine.storage!.diverged(run.id, why)
   engine.hasChanged(live)
   restoreBudget(live, past)
-  if (run.isClosed) return restoreLeftBehind(live)
+  if (run.isClosed) return restoreClosed(live)
   if (recorder.isRead) run.trace = recorder
   recorder.resumed()
   revive(live)
@@ -200,11 +200,13 @@ const revive = (live: LiveRun): void => {
     }
   }
   for (const scope of Decision.undoing(run.core)) undoScope(live, scope)
+  for (const call of run.withLeftovers) undoLeftovers(live, call)
 }
 
-/** Calls that were left behind have ended with their process. They are undone once their run has closed again. */
-const restoreLeftBehind = (live: LiveRun): void => {
-  for (const call of live.run.calls.values()) if (call.history.leftBehind) restoreUndos(live, call)
+/** A closed run still needs undos: for calls that were left behind, and for a caller that may be discarded. */
+const restoreClosed = (live: LiveRun): void => {
+  for (const call of live.run.calls.values())
+    if (call.history.leftBehind || live.caller !== undefined) restoreUndos(live, call)
 }
 
 /** The process of this attempt is gone. May it have acted, and may it run again? */
@@ -273,6 +275,7 @@ const canUndo = (contract: Contract.Contract): boolean =>
 /** Nothing is decided before this undo is over, so that the outcome of the call says whether anything remains. */
 const endAfterUndo = (live: LiveRun, call: CallFacts): void => {
   const { index } = call.spec
+  adoptInside(live, call)
   restoreUndos(live, call)
   live.orphans.add(index)
   undoOrphan(live, call, () => {
@@ -282,18 +285,15 @@ const endAfterUndo = (live: LiveRun, call: CallFacts): void => {
 }
 
 const end = (live: LiveRun, call: CallFacts, result: "retry" | "failure", effect?: EffectFact): void => {
+  // also before a retry: a stop may come before the handler reaches its child runs again
+  adoptInside(live, call)
   if (result === "failure") {
     withdrawAll(live, call.spec.index, call.stop?.reason.reason ?? "the process of its handler has ended")
-    const discarded = adoptInside(live, call)
     chargeInside(live, call, (isLast) => isLast)
-    if (discarded.size > 0) {
-      live.orphans.add(call.spec.index)
-      const over = () => {
-        live.orphans.delete(call.spec.index)
+    if (call.leftovers.length > 0)
+      return undoLeftovers(live, call, () => {
         tellEnd(live, call, result, effect)
-      }
-      return undoOrphan(live, call, over, discarded)
-    }
+      })
   }
   tellEnd(live, call, result, effect)
 }

@@ -144,15 +144,17 @@ class Undo implements Undoing {
 const undoneBy = ({ run }: LiveRun, scope: number): ReadonlyArray<CallFacts> =>
   Decision.undoneBy(run.core, scope).map((call) => run.calls.get(call)!)
 
-/** An undo that was given at a commit is lost with its process, unless its handler has run again. */
+export const lostUndo =
+  "only its handler knew how to undo it, and the process of that handler has ended: undo it by hand"
+
+/** Reports the effects of earlier processes for which this process has no undo. */
 const tellLost = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void => {
   const { engine } = live
   for (const { attempts: attempt, effects, spec } of calls)
     for (const { order, state } of effects) {
       const isOpen = state === "committed" || state === "unknown"
       if (!isOpen || order >= engine.firstOrder || engine.undos.has(order)) continue
-      const error = "only its handler knew how to undo it, and the process of that handler has ended: undo it by hand"
-      live.note({ type: "effect", node: spec.index, attempt, order, state: "compensationFailed", error })
+      live.note({ type: "effect", node: spec.index, attempt, order, state: "compensationFailed", error: lostUndo })
     }
 }
 
@@ -172,6 +174,18 @@ export const undoScope = (live: LiveRun, scope: number): void => {
 /** Undoes what a call did whose process died: everything, or the effects with these keys. */
 export const undoOrphan = (live: LiveRun, call: CallFacts, onOver: () => void, keys?: ReadonlySet<string>): void => {
   begin(live, new Undo(live, call.spec.index, take(live, [call], keys), onOver))
+}
+
+/** Undoes the leftovers of a call. Its run decides nothing meanwhile (invariant I10). */
+export const undoLeftovers = (live: LiveRun, call: CallFacts, onOver?: () => void): void => {
+  const { index } = call.spec
+  live.orphans.add(index)
+  const over = () => {
+    live.orphans.delete(index)
+    live.engine.hasChanged(live)
+    onOver?.()
+  }
+  undoOrphan(live, call, over, new Set(call.leftovers.map(({ key }) => key)))
 }
 
 const begin = (live: LiveRun, undo: Undo): void => {

@@ -64,8 +64,13 @@ export const highestOrder = (ticks: ReadonlyArray<Tick>): number => {
   for (const { parts } of ticks)
     for (const { events } of parts)
       for (const event of events) {
-        const { effect } = event as { readonly effect?: { readonly order: number } }
+        const { effect, effects, inside } = event as {
+          readonly effect?: EffectFact
+          readonly effects?: ReadonlyArray<EffectFact>
+          readonly inside?: ReadonlyArray<EffectFact>
+        }
         if (effect !== undefined) highest = Math.max(highest, effect.order)
+        for (const { order } of effects ?? inside ?? []) highest = Math.max(highest, order)
       }
   return highest
 }

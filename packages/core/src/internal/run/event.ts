@@ -44,6 +44,10 @@ export interface EffectFact {
   readonly hasValue: boolean
   /** Why it could not be undone. */
   readonly error?: string
+  /** The place of the child run in which it happened. Absent for a call's own effects. */
+  readonly origin?: string
+  /** A crash has cut off the scope around it. Unless its child run continues, the caller undoes it before it settles. */
+  readonly isLeftover?: true
 }
 
 /** The end of an attempt, or of a call that will not start. `leftBehind`: the attempt had not ended at its bound. */
@@ -146,6 +150,8 @@ export type Note =
       readonly type: "childClosed"
       readonly node: number
       readonly effects: ReadonlyArray<EffectFact>
+      /** The place of that run. Absent if recovery has read the effects from the log. */
+      readonly place?: string
       readonly hasLeftBehind: boolean
     }
   /** An attempt that was left behind has ended; `isUndo`, the undo of an effect of this call. */

@@ -90,6 +90,15 @@ export class CallFacts {
     return adopted.length === 0 ? own : own.length === 0 ? adopted : [...own, ...adopted]
   }
 
+  /** The effects that this call must undo for child runs that did not continue after a crash. */
+  get leftovers(): ReadonlyArray<KnownEffect> {
+    const { adopted, leftBehind } = this.history
+    if (adopted.length === 0) return adopted
+    return leftBehind
+      ? []
+      : adopted.filter(({ isLeftover, state }) => isLeftover === true && (state === "committed" || state === "unknown"))
+  }
+
   /** Fixed when the call has settled. */
   get conclusion(): Conclusion | undefined {
     const { concluded, end, settledAt } = this
@@ -173,7 +182,7 @@ export class CallFacts {
           this.history.answered.delete(note.ordinal)
         return
       case "childClosed":
-        this.writable.adopted = adopt(this.history.adopted, note.effects)
+        this.writable.adopted = adopt(withoutDoubts(this.history.adopted, note.place), note.effects)
         if (note.hasLeftBehind) this.writable.leftBehind = true
         return
       case "late":
@@ -266,11 +275,27 @@ const adopt = (adopted: ReadonlyArray<KnownEffect>, effects: ReadonlyArray<Effec
   for (const effect of effects) {
     const before = byKey.get(effect.key)
     if (effect.state === "absent") continue
-    if (before === undefined || !hasActed(before) || before.order === effect.order || effect.state === "committed")
+    if (before === undefined || replaces(effect, before))
       byKey.set(effect.key, { before: "absent", isTold: false, ...effect })
   }
   return [...byKey.values()]
 }
+
+const replaces = (effect: EffectFact, before: EffectFact): boolean => {
+  const isSame = before.order === effect.order || (before.origin !== undefined && before.origin === effect.origin)
+  // a child run never learns that its caller has undone an effect
+  if (isSame) return before.state !== "compensated" && before.state !== "compensationFailed"
+  return !hasActed(before) || effect.state === "committed"
+}
+
+/** Removes the effects that were in doubt inside the run at this place. That run may have found out that they never happened. */
+const withoutDoubts = (adopted: ReadonlyArray<KnownEffect>, place: string | undefined): ReadonlyArray<KnownEffect> =>
+  place === undefined
+    ? adopted
+    : adopted.filter(({ origin = "", state }) => {
+        const isInside = origin === place || origin.startsWith(`${place}/`) || origin.startsWith(`${place}@`)
+        return !isInside || state !== "unknown"
+      })
 
 /** Adds the one effect of a tool that commits at start. What an earlier attempt committed stays committed. */
 export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact): ReadonlyArray<KnownEffect> => {

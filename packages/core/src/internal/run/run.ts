@@ -37,6 +37,8 @@ export class Run {
   /** When the root was decided, by the age of the session. */
   decidedAt: number | undefined
   now: Instant = { time: 0, age: 0 }
+  /** Calls that are over, and settle once their leftovers are undone. */
+  withLeftovers: ReadonlyArray<CallFacts> = []
   private readonly approved = new Set<number>()
   private readonly reasons = new Map<number, StopReason>()
   /** Calls that are over and whose effects may still be undone. */
@@ -124,14 +126,15 @@ export class Run {
     }
     call.note(note)
     this.trace?.note(note, call)
-    if (note.type !== "withdrawn" || this.over.length === 0) return []
+    const maySettle = note.type === "withdrawn" || this.withLeftovers.includes(call)
+    if (!maySettle || this.over.length === 0) return []
     const { settled } = (this.commands = new Commands())
     this.conclude()
     return settled
   }
 
   get isClosed(): boolean {
-    return Decision.isClosed(this.core)
+    return Decision.isClosed(this.core) && this.withLeftovers.length === 0
   }
 
   timeoutOf({ terms }: CallSpec): number {
@@ -300,12 +303,18 @@ export class Run {
     // nearly always sorted already, and sorting allocates
     if (over.some(({ spec }, i) => i > 0 && spec.index < over[i - 1]!.spec.index))
       over.sort((a, b) => a.spec.index - b.spec.index)
+    const withLeftovers: Array<CallFacts> = (this.withLeftovers = [])
     for (const call of over) {
-      if (Decision.isProvisional(this.core, call.spec.index)) this.over.push(call)
-      else if (this.hasAsked(call)) {
+      if (Decision.isProvisional(this.core, call.spec.index)) {
         this.over.push(call)
-        this.commands.withdrawals.push(call)
-      } else this.settle(call)
+        continue
+      }
+      const hasAsked = this.hasAsked(call)
+      const hasLeftovers = call.leftovers.length > 0
+      if (hasAsked) this.commands.withdrawals.push(call)
+      if (hasLeftovers) withLeftovers.push(call)
+      if (hasAsked || hasLeftovers) this.over.push(call)
+      else this.settle(call)
     }
   }
 

@@ -1,0 +1,41 @@
+import { assert, describe, it } from "@effect/vitest"
+import { faultsOf, type Shape } from "./crashes.ts"
+
+const booking: Shape = ["gate", 0, 0]
+/** A crash leaves this call in doubt, so it fails at the restart. */
+const fragile: Shape = ["atStart", 0, 60]
+const fails = (millis: number): Shape => ["fail", millis]
+const child = (plan: Shape, before = 0, after = 0): Shape => ["child", before, after, plan]
+const doomed = (plan: Shape): Shape => ["atomic", plan, fails(30)]
+
+const cases: Record<string, Shape> = {
+  "an inner undo ends before the outer one begins": ["atomic", ["gate", 0, 20], ["atomic", fragile, fragile, fails(1)]],
+  "a failed undo prevents the next alternative": ["inTurn", doomed(["broken", 0, 0]), booking],
+  "a lost undo is reported": ["atomic", ["atCommit", 0, 20], fails(1)],
+  "a lost undo of a child run is reported": doomed(child(["atCommit", 0, 0], 0, 5)),
+  "a child run that had closed is undone": doomed(child(booking, 0, 5)),
+  "a call that does not run again reports what its child run did": ["all", child(["gate", 0, 20]), fragile],
+  "a handler that does not reach its child run again is undone": [
+    "inTurn",
+    ["all", child(["gate", 0, 20], 20), fragile],
+    booking
+  ],
+  "an atomic is undone if its caller does not run again": ["all", child(doomed(booking)), fragile],
+  "an atomic is undone if its caller is stopped on the way to it": [
+    "all",
+    child(doomed(booking), 20),
+    ["all", child(fragile, 5)]
+  ],
+  "an atomic that does not continue undoes its child runs": [
+    "all",
+    child(doomed(child(["gate", 0, 5], 0, 5))),
+    fragile
+  ],
+  "a child run resolves its own doubts": child(doomed(["all", ["probed", 5, 5], ["keyed", 5, 5]]))
+}
+
+describe("after a crash at any tick", () => {
+  it.each(Object.entries(cases))("%s", async (_, shape) => {
+    for (const later of [[], [2], [4]]) assert.deepStrictEqual(await faultsOf(shape, later), [])
+  })
+})

@@ -210,7 +210,7 @@ interface Lazy {
 }
 
 /**
- * Only a journal in memory can wait: all others get the event at once.
+ * A journal in memory builds the event when somebody reads it. Every other journal gets it at once.
  *
  * @internal
  */

@@ -196,8 +196,7 @@ export const runs = (log: Log, id: string): Effect.Effect<ReadonlyArray<StoredRu
 /**
  * Reads the journal of a session from its log, in any process, without its program and its tools. `@toolscope/trace` draws it.
  *
- * A journal that was written while the session ran also has the events of the session itself, what each attempt was charged, and when a stopped
- * handler began to clean up.
+ * A journal that was written while the session ran also has the events of the session itself.
  *
  * @example
  * ```ts

@@ -159,7 +159,7 @@ export const pathIn = ({ node, path }: Level, child: number): string =>
 
 const noChildren: ReadonlyArray<never> = []
 
-/** The place and the checked settings of a call. Siblings that follow each other share one object if theirs are equal. */
+/** The place and the checked settings of a call. Adjacent siblings with the same tool and options can share one object. */
 export interface Terms {
   readonly level: Level
   /** Milliseconds, or `undefined` for the default. */

@@ -127,7 +127,7 @@ export class Attempt {
   guards = 0
   /** Once it was told to stop or has answered: when it has to be over, and what ends it for sure. */
   bound: { at: number; kill: (() => void) | undefined } | undefined
-  /** Absent until the handler first waits, and after one of them has elapsed. */
+  /** Absent until the handler first waits, and after a timeout has elapsed. */
   timeouts: Timeouts | undefined
   gate: AtGate | undefined
   /** The cost that the handler has reported. */

@@ -128,7 +128,7 @@ const resumeTimeouts = (live: LiveRun, attempt: Attempt): void => {
   const { timeouts } = attempt
   if (timeouts?.pausedAt === undefined) return
   const pause = live.engine.running() - timeouts.pausedAt
-  // a new object, so that the old timer still finds its timeouts paused
+  // the old object stays paused, so its timer does nothing
   attempt.timeouts = new Timeouts(timeouts.silentAt + pause, timeouts.totalAt + pause)
   watch(live, attempt, attempt.timeouts)
 }

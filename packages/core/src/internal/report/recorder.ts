@@ -322,7 +322,7 @@ export class Recorder implements Trace, Builder {
   }
 }
 
-/** Everything that this reads of the run was fixed when the event happened. */
+/** Reads only facts that cannot change after the event. */
 const usualFields = (
   { calls, compiled, core, opening }: Run,
   node: number,

@@ -263,6 +263,92 @@ const found: { readonly [guarantee: string]: Scenario } = {
     },
     questions: { when: "suspend", seed: 0 },
     schedule: { order: "any", seed: 206120, yields: 5 }
+  },
+  "a run that is stopped while its child run is being suspended ends as stopped": {
+    tools: { reads: { contract: "readOnly" } },
+    plan: {
+      toolscope: 1,
+      plan: {
+        call: "agent",
+        params: {
+          does: "fanout",
+          plan: {
+            toolscope: 1,
+            plan: { call: "reads", params: { cleanup: { after: 40, then: "end" }, times: 2, then: "ask" } }
+          }
+        }
+      }
+    },
+    interruption: { by: "stop", at: { millis: 25 } },
+    questions: { when: "suspend", seed: 4 },
+    schedule: { order: "plain", seed: 0 }
+  },
+  "an owner that leaves while a child run is being suspended does not wait forever": {
+    tools: { reads: { contract: "readOnly" } },
+    plan: {
+      toolscope: 1,
+      plan: {
+        call: "agent",
+        params: {
+          does: "fanout",
+          plan: { toolscope: 1, plan: { call: "reads", params: { onStop: { after: 100, then: "die" }, then: "ask" } } }
+        }
+      }
+    },
+    interruption: { by: "close", at: { millis: 55 } },
+    questions: { when: "suspend", seed: 707473 },
+    schedule: { order: "plain", seed: 0 }
+  },
+  "firstSuccess continues if a handler that ran again has restored its lost undo": {
+    tools: {
+      reads: { contract: "readOnly" },
+      t0: { contract: { effect: "none" }, approval: "always" },
+      t1: {
+        contract: {
+          effect: "mutating",
+          repeat: "natural",
+          failure: { Refused: "nothing", Broken: "maybe" },
+          interruption: "beforeCommit",
+          commit: "marked",
+          compensate: "atCommit"
+        }
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        firstSuccess: [
+          {
+            id: "a",
+            all: [
+              { id: "b", call: "t0", params: { then: "answer" } },
+              { id: "c", call: "t0", params: { then: "answer" } }
+            ]
+          },
+          {
+            id: "b",
+            firstSuccess: [
+              {
+                id: "a",
+                call: "t1",
+                params: {
+                  then: "gate",
+                  next: {
+                    times: 2,
+                    then: "ask",
+                    next: { then: "gate", does: { then: "commit", next: { then: "fail" } } }
+                  }
+                }
+              },
+              { id: "b", call: "reads", params: { then: "answer" } }
+            ],
+            stagger: "infinity"
+          }
+        ]
+      }
+    },
+    questions: { when: "suspend", seed: 999984 },
+    schedule: { order: "plain", seed: 0 }
   }
 }
 

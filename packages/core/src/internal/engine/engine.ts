@@ -277,7 +277,9 @@ export class TheEngine implements Engine {
       if (live.isOver || live.phase === "new") continue
       if (live.run.isClosed) close(live, false)
       else if (live.phase === "suspending") {
-        if (live.attempts.every((attempt) => attempt?.isOver !== false)) close(live, true)
+        // a child run that has just closed may have ended a stopped call, and with it this run
+        const hasNews = live.inbox.length > 0 && live.orphans.size === 0
+        if (!hasNews && live.attempts.every((attempt) => attempt?.isOver !== false)) close(live, true)
       } else if (isIdle(live) && !this.news.has(live)) {
         if (live.caller !== undefined) waiting.childIsIdle(live)
         else if (this.storage !== undefined) this.storage.idle()

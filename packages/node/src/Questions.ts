@@ -76,7 +76,7 @@ export const terminal = (options: TerminalOptions = {}): Layer.Layer<never> =>
             const isHidden = (question.schema as { readonly writeOnly?: boolean }).writeOnly === true
             const line = yield* lines.next(changed, () => (open > 1 ? `(${open - 1} more) > ` : "> "), isHidden)
             if (Option.isNone(line)) {
-              yield* show("\n" + says("the question stays open"))
+              yield* show("\n" + says("no answer was given"))
               return line
             }
             if (line.value.trim() === "") continue

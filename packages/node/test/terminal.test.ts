@@ -162,7 +162,7 @@ describe("a terminal", () => {
       yield* terminal.asks(1)
       yield* terminal.type("\u0004")
       yield* terminal.asks(2)
-      assert.include(terminal.shown(), "the question stays open")
+      assert.include(terminal.shown(), "no answer was given")
       yield* terminal.type("2\n")
       assert.deepStrictEqual(suspended(yield* Effect.flip(Fiber.join(fiber))), ["r/a?0"])
     })

@@ -96,15 +96,16 @@ class Undo implements Undoing {
   limit(millis: number): void {
     const { engine } = this.live
     engine.limit(this, engine.running() + millis, () => {
-      this.giveUp()
+      this.giveUp(millis)
     })
   }
 
   /** Its time is up: what has not been undone will not be. An undo that does not end even then is left behind. */
-  private giveUp(): void {
+  private giveUp(millis: number): void {
     if (this.isOver) return
     const { current } = this
-    const error = `not undone within ${this.live.context.limits.undo} ms`
+    const why = millis < this.live.context.limits.undo ? ", because its caller had to stop" : ""
+    const error = `not undone within ${Math.round(millis)} ms${why}`
     for (const item of this.items.slice(this.done)) this.tell(item, error)
     this.conclude()
     this.fiber?.interruptUnsafe()

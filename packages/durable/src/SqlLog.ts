@@ -180,7 +180,13 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       Effect.flatMap(
         persist(sql<{ readonly seq: number; readonly body: string }>`
           SELECT seq, body FROM toolscope_ticks WHERE session = ${session} ORDER BY seq`),
-        Effect.forEach(({ body, seq }) => decode<Json>(session, `tick ${seq}`, tickAt(session, seq), body))
+        Effect.forEach(({ body, seq }, expected) =>
+          seq === expected
+            ? decode<Json>(session, `tick ${seq}`, tickAt(session, seq), body)
+            : Effect.fail(
+                new LogError({ reason: new Unreadable({ session, row: `tick ${expected}`, why: "it is missing" }) })
+              )
+        )
       )
 
     const mailOf = (session: string) =>

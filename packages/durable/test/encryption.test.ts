@@ -53,6 +53,15 @@ describe("an encrypted log", () => {
     }).pipe(database)
   )
 
+  it.effect("refuses a session from which somebody has deleted a row", () =>
+    Effect.gen(function* () {
+      const { log, sql, whyUnreadable } = yield* stored
+      yield* sql`DELETE FROM toolscope_ticks WHERE seq = 0`
+      assert.strictEqual(yield* whyUnreadable(log), "tick 0 of session trip cannot be read: it is missing")
+      assert.strictEqual((yield* Effect.flip(log.open("trip"))).reason._tag, "Unreadable")
+    }).pipe(database)
+  )
+
   it.effect("reads rows of an old key while that is given, and writes with the new one", () =>
     Effect.gen(function* () {
       const { open, whyUnreadable } = yield* stored

@@ -15,7 +15,8 @@ import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { type Codec, entityOf, ownerOf } from "./internal/entity.ts"
+import { entityOf, ownerOf } from "./internal/entity.ts"
+import { type Codec, messagesOf } from "./internal/messages.ts"
 import { ProgramError, Unreachable } from "./ProgramError.ts"
 import { Runner } from "./Runner.ts"
 
@@ -58,7 +59,8 @@ export const make = <I, A = void, E = never>(
   schemas: { readonly input: Codec<I>; readonly success?: Codec<A>; readonly failure?: Codec<E> }
 ): Program<I, A, E> => {
   const { failure = Schema.Never, input, success = Schema.Void as unknown as Codec<A> } = schemas
-  const entity = entityOf(name, { input, success, failure })
+  const entity = entityOf(name)
+  const messages = messagesOf<I, A, E>(input, success, failure)
   const sessionOf = (id: string) =>
     Effect.flatMap(Runner, ({ cluster }) =>
       Effect.map(Context.get(cluster, Sharding).makeClient(entity), (client) => client(id))
@@ -66,12 +68,16 @@ export const make = <I, A = void, E = never>(
   return {
     name,
     run: (id, input) =>
-      Effect.flatMap(Effect.all([Runner, sessionOf(id)]), ([{ lease }, session]) =>
-        reached(id, answered(session.Run(input), session.IsRunning(), lease))
-      ),
+      Effect.gen(function* () {
+        const { lease } = yield* Runner
+        const session = yield* sessionOf(id)
+        const request = yield* messages.request.encode(id, input)
+        const reply = yield* reached(id, answered(session.Run({ request }), session.IsRunning(), lease))
+        return yield* Effect.flatten(messages.reply.decode(id, reply))
+      }),
     start: (id, input) =>
-      Effect.flatMap(sessionOf(id), (session) =>
-        reached(id, session.Run<false, true>(input, { discard: true } as never))
+      Effect.flatMap(Effect.all([sessionOf(id), messages.request.encode(id, input)]), ([session, request]) =>
+        reached(id, session.Run({ request }, { discard: true }))
       ),
     stop: (id) => Effect.flatMap(sessionOf(id), (session) => reached(id, session.Stop())),
     events: (id) =>
@@ -84,7 +90,7 @@ export const make = <I, A = void, E = never>(
         Effect.map(Runner, ({ cluster }) =>
           Layer.provide(
             Layer.merge(
-              entity.toLayer(ownerOf(program, tools), { disableFatalDefects: true }),
+              entity.toLayer(ownerOf(program, tools, messages), { disableFatalDefects: true }),
               // the log has the results
               MessageRetention.make({ entity, retention: "1 hour" })
             ),

@@ -42,7 +42,7 @@ export class Diverged extends Schema.TaggedClass<Diverged>()("Diverged", { why: 
 }
 
 /**
- * The log of the session cannot be read by its runner: a newer version of Toolscope or another key wrote it.
+ * A runner cannot read the log, the input or the result of the session: it was written by another version, or with another key.
  *
  * @since 0.1.0
  */

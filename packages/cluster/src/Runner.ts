@@ -4,7 +4,7 @@
  * @since 0.1.0
  */
 import type { LogError } from "@toolscope/core/Log"
-import { PostgresLog, SqliteLog, type SqlLog } from "@toolscope/durable"
+import { type Encryption, PostgresLog, SqliteLog, type SqlLog } from "@toolscope/durable"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
@@ -42,6 +42,8 @@ export class Runner extends Context.Service<
   {
     /** The log that stores the sessions. All runners share it. */
     readonly log: SqlLog.SqlLog
+    /** The encryption of the log, which also covers the inputs and results that the cluster stores. */
+    readonly encryption: Encryption.RowCodec | undefined
     /** How long this runner may be silent before others take its sessions over. */
     readonly lease: Duration.Duration
     /** How long running calls may take to end before their session moves. */
@@ -82,7 +84,8 @@ const twentySeconds = Duration.seconds(20)
 const make = (
   log: Effect.Effect<SqlLog.SqlLog, LogError, Scope.Scope>,
   cluster: Layer.Layer<Cluster, unknown>,
-  timing: { readonly lease: Duration.Duration; readonly drain: Duration.Duration }
+  timing: { readonly lease: Duration.Duration; readonly drain: Duration.Duration },
+  { encryption }: SqlLog.Options
 ): Layer.Layer<Runner, RunnerError> =>
   Layer.effect(
     Runner,
@@ -90,7 +93,7 @@ const make = (
       const opened = yield* log
       // closes first: sessions that leave still write into the log
       const built = yield* Layer.build(cluster)
-      return { log: opened, ...timing, cluster: built }
+      return { log: opened, encryption, ...timing, cluster: built }
     }).pipe(Effect.mapError((cause) => new RunnerError({ cause })))
   )
 
@@ -104,7 +107,7 @@ export const sqlite = (filename: string, options: SqliteOptions = {}): Layer.Lay
   const { drain = fifteenSeconds } = options
   const timing = { drain: Duration.fromInputUnsafe(drain), lease: twentySeconds }
   const messages = filename === ":memory:" ? filename : `${filename}-runner`
-  return make(SqliteLog.make(filename, options), single(messages, timing), timing)
+  return make(SqliteLog.make(filename, options), single(messages, timing), timing, options)
 }
 
 /**
@@ -122,5 +125,5 @@ export const postgres = (
   const { address, drain = fifteenSeconds, lease = twentySeconds, listen } = options
   const timing = { drain: Duration.fromInputUnsafe(drain), lease: Duration.fromInputUnsafe(lease) }
   const secret = typeof url === "string" ? Redacted.make(url) : url
-  return make(PostgresLog.make(secret, options), several(secret, address, listen, timing), timing)
+  return make(PostgresLog.make(secret, options), several(secret, address, listen, timing), timing, options)
 }

@@ -12,33 +12,24 @@ import type { LogError } from "@toolscope/core/Log"
 import * as Session from "@toolscope/core/Session"
 import type { Diverged, Suspended } from "@toolscope/core/SessionError"
 import type * as Tool from "@toolscope/core/Tool"
+import * as Cause from "effect/Cause"
 import * as ClusterSchema from "effect/cluster/ClusterSchema"
 import * as Entity from "effect/cluster/Entity"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as ErrorReporter from "effect/ErrorReporter"
+import * as Exit from "effect/Exit"
 import * as Rpc from "effect/rpc/Rpc"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Errors from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
+import type { Messages } from "./messages.ts"
 
-/** A schema that needs no services. */
-export type Codec<A> = Schema.ConstraintCodec<A, any>
-
-export interface Schemas<I, A, E> {
-  readonly input: Codec<I>
-  readonly success: Codec<A>
-  readonly failure: Codec<E>
-}
-
-export const entityOf = <I, A, E>(name: string, { failure, input, success }: Schemas<I, A, E>) =>
+export const entityOf = (name: string) =>
   Entity.make(name, [
-    Rpc.make("Run", {
-      payload: input as Schema.Codec<I>,
-      success: success as Schema.Codec<A>,
-      error: Schema.Union([failure as Schema.Codec<E>, Errors.ProgramError])
-    })
+    Rpc.make("Run", { payload: { request: Schema.String }, success: Schema.String })
       .annotate(ClusterSchema.Persisted, true)
       // the session continues even if nobody waits for it
       .annotate(ClusterSchema.Uninterruptible, "client")
@@ -75,7 +66,8 @@ const over = { type: "toolscope/cluster/over" }
 /** Builds the owner of one session. */
 export const ownerOf = <I, A, E, R>(
   program: (input: I, id: string) => Effect.Effect<A, E, R>,
-  tools: ReadonlyArray<Tool.Any>
+  tools: ReadonlyArray<Tool.Any>,
+  messages: Messages<I, A, E>
 ) =>
   Effect.gen(function* () {
     const { drain, lease, log } = yield* Runner
@@ -116,6 +108,17 @@ export const ownerOf = <I, A, E, R>(
         )
       })
 
+    const replyTo = (request: string) =>
+      Effect.gen(function* () {
+        const exit = yield* Effect.exit(Effect.flatMap(messages.request.decode(id, request), run))
+        if (Exit.isFailure(exit)) {
+          // an interruption is not a result: the cluster decides whether to deliver the request again
+          if (Cause.hasInterruptsOnly(exit.cause)) return yield* Effect.failCause(exit.cause as Cause.Cause<never>)
+          yield* ErrorReporter.report(exit.cause)
+        }
+        return yield* messages.reply.encode(id, exit)
+      })
+
     const events = Stream.unwrap(
       Effect.map(journal.observe({ capacity: 16_384 }), (events) =>
         Stream.concat(
@@ -128,7 +131,7 @@ export const ownerOf = <I, A, E, R>(
       )
     )
     return {
-      Run: ({ payload }: { readonly payload: I }) => run(payload),
+      Run: ({ payload }: { readonly payload: { readonly request: string } }) => replyTo(payload.request),
       Stop: () =>
         Rpc.fork(Effect.suspend(() => (stopping === undefined ? Effect.void : Deferred.succeed(stopping, undefined)))),
       IsRunning: () => Rpc.fork(Effect.sync(() => isRunning)),

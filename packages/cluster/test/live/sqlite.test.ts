@@ -2,6 +2,7 @@
  * Sessions in one process, and in the one that follows it.
  */
 import { Commit, Contract, Fanout, Plan, Question, Session } from "@toolscope/core"
+import { Encryption } from "@toolscope/durable"
 import { assert, describe, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -10,9 +11,10 @@ import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { mkdtempSync, rmSync } from "node:fs"
+import { randomBytes } from "node:crypto"
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import { Program, Runner } from "../../src/index.ts"
 
 const Trip = Program.make("Trip", {
@@ -107,6 +109,39 @@ describe("a program on one runner", () => {
       })
     )
   })
+})
+
+describe("a runner with an encrypted log", () => {
+  const Echo = Program.make("Echo", { input: Schema.String, success: Schema.String, failure: Schema.String })
+  const live = Echo.layer((text, id) =>
+    id === "fails" ? Effect.fail(text) : id === "dies" ? Effect.die(new Error(text)) : Effect.succeed(text)
+  )
+  const secret = "the combination of the safe"
+  const encryption = Encryption.make([randomBytes(32)])
+
+  it.live("stores no input, result or error in plain text", () =>
+    Effect.gen(function* () {
+      const file = yield* newFile
+      const ends = Effect.all([
+        Echo.run("succeeds", secret),
+        Effect.flip(Echo.run("fails", secret)),
+        Effect.catchDefect(Echo.run("dies", secret), (defect) => Effect.succeed(String(defect)))
+      ])
+      const runner = Layer.provideMerge(live, Runner.sqlite(file, { encryption }))
+      assert.deepStrictEqual(yield* Effect.provide(ends, runner), [secret, secret, `Error: ${secret}`])
+      for (const name of readdirSync(dirname(file)))
+        assert.isFalse(readFileSync(join(dirname(file), name)).includes(secret), name)
+    })
+  )
+
+  it.live("refuses a request that was encrypted with another key", () =>
+    Effect.gen(function* () {
+      const other = { ...(yield* Runner.Runner), encryption: Encryption.make([randomBytes(32)]) }
+      const error = yield* Effect.flip(Effect.provideService(Echo.run("succeeds", secret), Runner.Runner, other))
+      assert(typeof error === "object" && error.reason._tag === "Unreadable")
+      assert.include(error.message, "needs the key")
+    }).pipe(Effect.provide(Layer.provideMerge(live, Runner.sqlite(":memory:", { encryption }))))
+  )
 })
 
 describe("a runner that starts after another", () => {

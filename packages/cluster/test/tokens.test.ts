@@ -11,6 +11,12 @@ describe("the tokens of a server", () => {
     )
   })
 
+  it("may not share a secret, because its user would see the sessions of another name", () => {
+    assert.deepStrictEqual(Server.readTokens("ada=0123456789abcdef bob=0123456789abcdef").faults, [
+      "tokens ada and bob have the same secret: give each its own"
+    ])
+  })
+
   it("are refused without showing their secrets", () => {
     const { faults } = Server.readTokens("short=abcde no.name=0123456789abcdef 0123456789abcdef")
     assert.lengthOf(faults, 3)

@@ -12,6 +12,7 @@ const minimum = 16
 /** Reads `NAME=SECRET`, separated by spaces or commas. Returns everything that is wrong, without the secrets. */
 export const parse = (text: string): { readonly tokens: Tokens; readonly faults: ReadonlyArray<string> } => {
   const faults: Array<string> = []
+  const names = new Map<string, string>()
   const tokens = text
     .split(/[\s,]+/)
     .filter((word) => word !== "")
@@ -23,6 +24,9 @@ export const parse = (text: string): { readonly tokens: Tokens; readonly faults:
       }
       if (secret.length < minimum)
         faults.push(`the secret of token ${name} must have at least ${minimum} characters, got ${secret.length}`)
+      const other = names.get(secret) ?? name
+      if (other !== name) faults.push(`tokens ${other} and ${name} have the same secret: give each its own`)
+      names.set(secret, name)
       return [[name, Redacted.make(secret)] as const]
     })
   return { tokens, faults }

@@ -174,7 +174,8 @@ export const layer = ({
       tooLarge(maxBytes),
       PrometheusMetrics.layerHttp()
     ),
-    { disableLogger: true, disableListenLog: true }
+    // `SessionId` limits the length of ids. The router would answer 404 above 100 characters
+    { disableLogger: true, disableListenLog: true, routerConfig: { maxParamLength: Infinity } }
   ).pipe(
     Layer.provideMerge(NodeHttpServer.layer(createServer, { host, port, gracefulShutdownTimeout: "1 second" })),
     Layer.provide(Layer.succeed(HttpIncomingMessage.MaxBodySize, ByteSize.fromInputUnsafe(maxBytes))),

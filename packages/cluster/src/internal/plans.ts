@@ -19,14 +19,30 @@ export const Plans = Program.make("ToolscopePlan", {
   failure: Refused
 })
 
-/** Counts a run again if its process dies before it could answer. */
+/** Counts a run again whenever a client asks for its report again. */
 const runs = Metric.counter("toolscope_runs", { description: "Plans that have ended, by status", incremental: true })
 
 type Tools = ReadonlyArray<Tool.Tool<string, any, any, any, never>>
 
+/** A report grows with the square of the depth of its plan, and `JSON.stringify` runs out of stack after a few thousand levels. */
+const maxDepth = 500
+
+const isDeeperThan = (levels: number, json: unknown): boolean =>
+  typeof json === "object" &&
+  json !== null &&
+  (levels === 0 || Object.values(json).some((child) => isDeeperThan(levels - 1, child)))
+
+const tooDeep = {
+  pointer: "",
+  _tag: "BadShape",
+  message: `the document is nested too deeply: at most ${maxDepth} levels`
+}
+
 /** Checks a plan against the tools of this process. */
 export const decode = (document: unknown, tools: Tools) =>
-  Effect.mapError(PlanDocument.decode(document, tools), ({ faults }) => new Refused({ faults }))
+  isDeeperThan(maxDepth, document)
+    ? Effect.fail(new Refused({ faults: [tooDeep] }))
+    : Effect.mapError(PlanDocument.decode(document, tools), ({ faults }) => new Refused({ faults }))
 
 export const layer = (tools: Tools): Layer.Layer<never, never, Runner> =>
   Plans.layer(

@@ -59,6 +59,12 @@ layer(live, { excludeTestServices: true })("a server", (it) => {
     })
   )
 
+  it.effect("accepts a session id of the greatest length", () =>
+    Effect.map(as("alice", run("x".repeat(150), sum)), ({ report }) => {
+      assert.strictEqual(report.status, "succeeded")
+    })
+  )
+
   it.effect("suspends a session that waits for a person, and continues it with the answer", () =>
     as(
       "alice",
@@ -126,6 +132,14 @@ layer(live, { excludeTestServices: true })("a server", (it) => {
     ["a body of another type", "/v1/sessions/x/run", post("{}", { authorization }), 415, "content-type"],
     ["a body that is too large", "/v1/sessions/x/run", post(`"${"x".repeat(10_000)}"`), 413, "at most 10000 bytes"],
     ["a name that no session can have", "/v1/sessions/x%20y", { headers: { authorization } }, 400, '[\\"id\\"]'],
+    ["a name that is too long", `/v1/sessions/${"x".repeat(151)}`, { headers: { authorization } }, 400, "150"],
+    [
+      "a plan that is nested too deeply",
+      "/v1/sessions/x/run",
+      post(`{"document":{"toolscope":1,"plan":${'{"settled":'.repeat(500)}{"call":"room"}${"}".repeat(500)}}}`),
+      422,
+      "at most 500 levels"
+    ],
     [
       "a plan with a fault",
       "/v1/sessions/x/run",

@@ -5,11 +5,13 @@
  * next start. A second signal ends the process at once: then sessions continue as after a crash.
  */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import { HttpServer } from "effect/http/HttpServer"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
@@ -18,7 +20,7 @@ import type { Foreign } from "../internal/foreign.ts"
 import { refusalLines } from "../internal/launch.ts"
 import { createFile, defaultLog, isDatabase, nameOf, prepare } from "../internal/logs.ts"
 import type { Output } from "../internal/output.ts"
-import { type Fault, fault, Refusal } from "../internal/refusal.ts"
+import { describe, type Fault, fault, Refusal } from "../internal/refusal.ts"
 import { closing, type ServeFlags } from "../internal/serveArguments.ts"
 import * as Signals from "../internal/signals.ts"
 import { loadAll, openAll } from "../internal/sources.ts"
@@ -79,8 +81,12 @@ const program = (flags: ServeFlags, output: Output): Effect.Effect<never, Refusa
         flags.tools.length === 0 && flags.mcp === undefined,
         "nothing to run: add --mcp CONFIG or --tools MODULE"
       ),
-      ...wrong(host === "", `--runner ${flags.runner}: write HOST:PORT`),
-      ...wrong(Option.isNone(lease), `--lease ${flags.lease}: write a time such as "20 seconds"`),
+      ...wrong(flags.port < 0 || flags.port > 65_535, `--port ${flags.port}: write a number from 0 to 65535`),
+      ...wrong(host === "" || Number(port) > 65_535, `--runner ${flags.runner}: write HOST:PORT`),
+      ...wrong(
+        !Option.exists(lease, (time) => Duration.isFinite(time) && Duration.isPositive(time)),
+        `--lease ${flags.lease}: write a finite time above zero, such as "20 seconds"`
+      ),
       ...wrong(Option.isNone(drain), `--drain ${flags.drain}: write a time such as "15 seconds"`)
     ]
     if (faults.length > 0) return yield* new Refusal({ faults })
@@ -97,11 +103,16 @@ const program = (flags: ServeFlags, output: Output): Effect.Effect<never, Refusa
       : Runner.sqlite(target, options)
     const tools = (yield* openAll(loaded.value, output)).map(({ tool }) => tool)
     const server = Server.layer({ tools: tools as never, tokens, host: flags.host, port: flags.port })
-    yield* Layer.build(Layer.provide(server, runner)).pipe(
-      Effect.mapError((error) => new Refusal({ faults: [fault(error.message, "BadUsage")] }))
+    const built = yield* Layer.build(Layer.provide(server, runner)).pipe(
+      Effect.mapError((error) => {
+        const message =
+          error._tag === "ServeError" ? `the server cannot start: ${describe(error.cause)}` : error.message
+        return new Refusal({ faults: [fault(message, "BadUsage")] })
+      })
     )
+    const address = Context.get(built, HttpServer).address as { readonly port: number }
     output.error(
-      `toolscope: serving ${tools.length} tool${tools.length === 1 ? "" : "s"} at http://${flags.host}:${flags.port}, with sessions in ${nameOf(target)}`
+      `toolscope: serving ${tools.length} tool${tools.length === 1 ? "" : "s"} at http://${flags.host}:${address.port}, with sessions in ${nameOf(target)}`
     )
     return yield* Effect.never
   })

@@ -107,7 +107,8 @@ export const runRemote = (
         if (!(yield* Effect.raceFirst(asking.hasReply, Deferred.await(stopped)))) break
       }
       display.close()
-      if (past.runs.every(({ state }) => state === "ended") && isContinued && !flags.json) output.error(endedBefore(id))
+      const hadEnded = isContinued && past.runs.every(({ state }) => state === "ended")
+      if (hadEnded && "report" in end && !flags.json) output.error(endedBefore(id))
       return resultOf(end, id, { flags, output, journal: file?.failure })
     })
     return yield* Effect.provide(send, Client.layer(flags.remote!, token))

@@ -120,6 +120,7 @@ describe("a plan on a server", () => {
     assert.strictEqual(again.stdout, answered.stdout)
     const other = await runOn(server.url, { plan: call("plain") }, ["--session", "trip"])
     assert.strictEqual(other.code, 2, other.stderr)
+    assert.notInclude(other.stderr, "this is its report")
   })
 
   it("asks for an approval on the terminal of its client, and continues with the answer", async () => {
@@ -232,11 +233,31 @@ describe("a plan on a server", () => {
 
 describe("a server", () => {
   it("does not start with wrong arguments, and names all of them", async () => {
-    const { code, stderr } = await toolscope(["serve", "--runner", "here", "--drain", "soon"], {
-      env: { TOOLSCOPE_TOKENS: "me=short" }
-    })
+    const { code, stderr } = await toolscope(
+      ["serve", "--runner", "here", "--drain", "soon", "--port", "99999", "--lease", "0 seconds"],
+      {
+        env: { TOOLSCOPE_TOKENS: "me=short" }
+      }
+    )
     assert.strictEqual(code, 2)
-    for (const part of ["16 characters, got 5", "--tools MODULE", "HOST:PORT", "--drain soon"])
+    for (const part of [
+      "16 characters, got 5",
+      "--tools MODULE",
+      "HOST:PORT",
+      "--drain soon",
+      "--port 99999",
+      "--lease 0 seconds"
+    ])
       assert.include(stderr, part)
+  })
+
+  it("prints the port that the system chose, and says when a port is taken", async () => {
+    using files = folder()
+    using others = folder()
+    await using server = await serve(files, 0)
+    const port = Number(/127\.0\.0\.1:(\d+)/.exec(server.stderr())![1])
+    assert.isAbove(port, 0)
+    const second = await serve(others, port).then(({ end }) => end("SIGKILL"), String)
+    assert.include(String(second), "address already in use")
   })
 })

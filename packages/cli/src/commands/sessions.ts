@@ -68,7 +68,7 @@ const run = (flags: SessionsFlags) =>
         return yield* answer(flags, target, log, yield* find(flags.id))
       case "export":
         yield* find(flags.id)
-        yield* copy(log, flags.id, flags.file)
+        yield* copy(log, flags.id, flags.file, yield* orRefuse(target, log.mail(flags.id)))
         return {
           json: { session: flags.id, log: flags.file },
           text: `copied session ${flags.id}: continue it with \`toolscope run PLAN --log ${flags.file}\`\n`
@@ -90,8 +90,7 @@ const list = (
     const inTime = all.filter(({ updatedAt }) => updatedAt >= (from ?? -Infinity) && updatedAt < (to ?? Infinity))
     const found = yield* Effect.forEach(inTime, summarize)
     const isWanted = (call: Report.Json["calls"][number]) =>
-      (tool === undefined || call.tool === tool) &&
-      (outcome === undefined || call.outcome.toLowerCase() === outcome.toLowerCase())
+      (tool === undefined || call.tool === tool) && (outcome === undefined || call.outcome === outcome)
     return printList(
       found.filter(
         (session) =>

@@ -74,8 +74,13 @@ export const post = (
   )
 }
 
-/** Copies a session into another log. Fails if that has a session of this name. */
-export const copy = (from: Log.Log, id: string, target: string): Effect.Effect<void, Refusal> =>
+/** Copies a session, with its unused answers in `mail`, into another log. Fails if that log has a session of this name. */
+export const copy = (
+  from: Log.Log,
+  id: string,
+  target: string,
+  mail: ReadonlyArray<Log.Mail> = []
+): Effect.Effect<void, Refusal> =>
   Effect.gen(function* () {
     const to = yield* openLog(target)
     const ticks = yield* orRefuse(target, from.read(id))
@@ -84,6 +89,7 @@ export const copy = (from: Log.Log, id: string, target: string): Effect.Effect<v
     const opened = yield* orRefuse(target, to.open(id))
     for (const tick of ticks) opened.append(tick)
     yield* orRefuse(target, opened.flush)
+    for (const one of mail) yield* orRefuse(target, to.post(id, one))
   }).pipe(Effect.scoped)
 
 /** Writes a session from memory into the default log, or else into the temporary folder. Returns the log, or the errors. */

@@ -51,6 +51,18 @@ const where = {
   json: Flag.Boolean("json").pipe(Flag.withDescription("Print one JSON object"), Flag.withDefault(false))
 }
 const id = Argument.String("id").pipe(Argument.withDescription("The session"))
+/** An optional flag that accepts one of these words, in upper or lower case. */
+const oneOf = (name: string, words: ReadonlyArray<string>, description: string) =>
+  Flag.String(name).pipe(
+    Flag.withDescription(`${description}: ${words.join(", ")}`),
+    Flag.withMetavar(name.toUpperCase()),
+    Flag.map((word) => words.find((one) => one.toLowerCase() === word.toLowerCase()) ?? word),
+    Flag.filter(
+      (word) => words.includes(word),
+      () => `one of ${words.join(", ")}`
+    ),
+    Flag.optional
+  )
 const time = 'as a date, or as the time since then, such as "30 days"'
 
 /** Without the options that were not given. */
@@ -65,15 +77,15 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
     {
       ...where,
       tool: optional("tool", "NAME", "Only sessions with a call of this tool"),
-      outcome: optional(
+      outcome: oneOf(
         "outcome",
-        "OUTCOME",
-        "Only sessions with a call that ended like this, such as Failed or Unknown"
+        ["Succeeded", "Failed", "Cancelled", "Unknown", "Skipped", "Denied", "Suspended"],
+        "Only sessions with a call that has this outcome"
       ),
-      state: optional(
+      state: oneOf(
         "state",
-        "STATE",
-        "Only running, unfinished, suspended, succeeded, failed or interrupted sessions"
+        ["running", "unfinished", "suspended", "succeeded", "failed", "interrupted"],
+        "Only sessions in this state"
       ),
       since: optional("since", "TIME", `Only sessions in which something has happened since then: ${time}`),
       before: optional("before", "TIME", `Only sessions in which nothing has happened since then: ${time}`)

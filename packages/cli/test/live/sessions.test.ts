@@ -183,6 +183,25 @@ describe("toolscope sessions", () => {
     )
   })
 
+  it("copies the answers that a session has not used yet", async () => {
+    using it = place(call("room"))
+    await it.run(["--session", "trip"])
+    await it.sessions("answer", "trip", "trip.1/?0=204")
+    const copy = it.files.path("copy.db")
+    await it.sessions("export", "trip", copy)
+    assert.strictEqual((await it.run(["--log", copy])).code, 0)
+    assert.deepStrictEqual(it.marks(), ["room 204"])
+  })
+
+  it("refuses a misspelt outcome or state, which would match no session", async () => {
+    using it = place(call("plain"))
+    for (const flag of ["--outcome", "--state"]) {
+      const { code, stderr } = await it.sessions("list", flag, "faild")
+      assert.strictEqual(code, 2)
+      assert.match(stderr, /failed/i)
+    }
+  })
+
   it("works on an encrypted log in PostgreSQL", async () => {
     await using server = await startPostgres()
     using it = place({ all: [child("a", "plain"), child("b", "room")] })

@@ -215,14 +215,22 @@ export const close = (live: LiveRun, isSuspended: boolean): void => {
   if (caller !== undefined) {
     const { place } = run.opening
     const done = run.calls.values().flatMap((call) => call.effects.filter(({ state }) => state !== "absent"))
-    const effects = done.map((effect) => ({ origin: place, ...effect }))
+    // recovery has given the caller an older state of these effects, which this one replaces
+    const isRecovered = engine.storage?.past.of(place) !== undefined
+    const effects = isRecovered ? done.map((effect) => ({ origin: place, ...effect })) : done
     const { live: around, own } = caller
     const { index: node } = own.spec
     const strays = [live.strays, ...[...live.inner.values()].flat()].filter(({ size }) => size > 0)
     if (strays.length > 0) around.inner.set(node, [...(around.inner.get(node) ?? []), ...strays])
-    const hasDoubts = around.callOf(own).history.adopted.some(({ state }) => state === "unknown")
+    const hasDoubts = isRecovered && around.callOf(own).history.adopted.some(({ state }) => state === "unknown")
     if (!own.isOver && (effects.length > 0 || strays.length > 0 || hasDoubts))
-      around.note({ type: "childClosed", node, effects, place, hasLeftBehind: strays.length > 0 })
+      around.note({
+        type: "childClosed",
+        node,
+        effects,
+        ...(isRecovered ? { place } : {}),
+        hasLeftBehind: strays.length > 0
+      })
     childHasClosed(live, () => live.owner?.closed())
     own.onLess?.()
     engine.hasChanged(around)

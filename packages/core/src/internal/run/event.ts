@@ -44,7 +44,7 @@ export interface EffectFact {
   readonly hasValue: boolean
   /** Why it could not be undone. */
   readonly error?: string
-  /** The place of the child run in which it happened. Absent for a call's own effects. */
+  /** The place of the child run that reported it, if an earlier process began that run. */
   readonly origin?: string
   /** A crash has cut off the scope around it. Unless its child run continues, the caller undoes it before it settles. */
   readonly isLeftover?: true
@@ -150,7 +150,7 @@ export type Note =
       readonly type: "childClosed"
       readonly node: number
       readonly effects: ReadonlyArray<EffectFact>
-      /** The place of that run. Absent if recovery has read the effects from the log. */
+      /** The place of that run, if it has closed after a restart. */
       readonly place?: string
       readonly hasLeftBehind: boolean
     }

@@ -10,16 +10,23 @@ import * as NodeCrypto from "@effect/platform-node/NodeCrypto"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { MessageStorage } from "effect/cluster/MessageStorage"
 import * as RunnerAddress from "effect/cluster/RunnerAddress"
+import * as RunnerHealth from "effect/cluster/RunnerHealth"
+import * as Runners from "effect/cluster/Runners"
 import { Sharding } from "effect/cluster/Sharding"
 import * as ShardId from "effect/cluster/ShardId"
-import type { ShardingConfig } from "effect/cluster/ShardingConfig"
+import { layerFromEnv, type ShardingConfig } from "effect/cluster/ShardingConfig"
 import * as SingleRunner from "effect/cluster/SingleRunner"
+import * as SocketRunner from "effect/cluster/SocketRunner"
+import * as SqlMessageStorage from "effect/cluster/SqlMessageStorage"
+import * as SqlRunnerStorage from "effect/cluster/SqlRunnerStorage"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as Redacted from "effect/Redacted"
+import * as RpcSerialization from "effect/rpc/RpcSerialization"
 import * as SqlClient from "effect/sql/SqlClient"
+import { socketServer } from "./sockets.ts"
 
 export type Cluster = Sharding | MessageStorage
 
@@ -77,23 +84,30 @@ export const several = (
         // a runner that was cut off in the middle of a transaction must not keep its locks: the next owner could not read the requests of its sessions
         startupParameters: { idle_in_transaction_session_timeout: String(Math.ceil(Duration.toMillis(beat))) }
       })
-      const cluster = NodeClusterSocket.layer({
-        storage: "sql",
-        shardingConfig: {
-          ...common({ drain }),
-          shardsPerGroup,
-          runnerAddress: Option.some(RunnerAddress.make(address.host, address.port)),
-          runnerListenAddress: Option.map(Option.fromUndefinedOr(listen), (at) => RunnerAddress.make(at.host, at.port)),
-          shardLockExpiration: lease,
-          shardLockRefreshInterval: beat,
-          runnerHealthCheckInterval: beat,
-          refreshAssignmentsInterval: Duration.min(beat, Duration.seconds(3)),
-          entityMessagePollInterval: Duration.min(beat, Duration.seconds(3))
-        }
+      const config = layerFromEnv({
+        ...common({ drain }),
+        shardsPerGroup,
+        runnerAddress: Option.some(RunnerAddress.make(address.host, address.port)),
+        runnerListenAddress: Option.map(Option.fromUndefinedOr(listen), (at) => RunnerAddress.make(at.host, at.port)),
+        shardLockExpiration: lease,
+        shardLockRefreshInterval: beat,
+        runnerHealthCheckInterval: beat,
+        refreshAssignmentsInterval: Duration.min(beat, Duration.seconds(3)),
+        entityMessagePollInterval: Duration.min(beat, Duration.seconds(3))
       })
-      return Layer.effectDiscard(readAgain(beat)).pipe(Layer.provideMerge(cluster), Layer.provide(client))
+      return Layer.effectDiscard(readAgain(beat)).pipe(Layer.provideMerge(overSockets), Layer.provide([config, client]))
     })
   )
+
+/** The parts of `NodeClusterSocket.layer`, which has no option for another server. */
+const overSockets = SocketRunner.layer.pipe(
+  Layer.provide(socketServer),
+  Layer.provide(Layer.provide(RunnerHealth.layerPing, Runners.layerRpc)),
+  Layer.provideMerge(SqlMessageStorage.layer),
+  Layer.provide(SqlRunnerStorage.layer),
+  Layer.provide([NodeClusterSocket.layerClientProtocol, NodeCrypto.layerDigest]),
+  Layer.provide(RpcSerialization.layerSchemaBinary({}))
+)
 
 const shardsPerGroup = 300
 

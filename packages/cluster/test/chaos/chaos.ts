@@ -30,6 +30,7 @@ export interface Options {
   readonly lease: number
   /** The number of the first session. Each session is made from its number. */
   readonly seed: number
+  readonly onRound?: (number: number, fault: Fault) => void
 }
 
 export interface Result {
@@ -91,7 +92,7 @@ interface Place {
   readonly orders: Set<string>
 }
 
-export const chaos = async ({ lease, rounds, seed }: Options): Promise<Result> => {
+export const chaos = async ({ lease, onRound, rounds, seed }: Options): Promise<Result> => {
   await using vendor = await startVendor()
   await using server = await startPostgres()
   const database = server.newDatabase()
@@ -205,10 +206,16 @@ export const chaos = async ({ lease, rounds, seed }: Options): Promise<Result> =
     const place = places[at]!
     place.isUp = false
     place.child.kill(signal)
+    const hangs = globalThis.setTimeout(() => {
+      problems.push(`a runner had not ended two minutes after ${signal}`)
+      place.child.kill("SIGKILL")
+    }, 120_000)
     if (place.child.exitCode === null && place.child.signalCode === null) await once(place.child, "exit")
+    clearTimeout(hangs)
     places[at] = await start(place)
   }
-  for (const fault of rounds) {
+  for (const [round, fault] of rounds.entries()) {
+    onRound?.(round + 1, fault)
     await setTimeout(500 + below(1_500))
     const at = below(places.length)
     const { child, proxy } = places[at]!

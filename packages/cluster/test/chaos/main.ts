@@ -17,7 +17,10 @@ const rounds = Array.from({ length: Number(values.rounds) }, (_, i) => kinds[i %
 const { problems, takeovers, ...counts } = await chaos({
   rounds,
   lease: Number(values.lease),
-  seed: Number(values.seed)
+  seed: Number(values.seed),
+  onRound: (number, fault) => {
+    console.error(`round ${number} of ${rounds.length}: ${fault}`)
+  }
 })
 console.log(`${rounds.length} rounds`, counts)
 const seconds = (millis: number | undefined) => `${((millis ?? 0) / 1000).toFixed(1)} s`

@@ -39,9 +39,13 @@ for (const kind of kinds) {
     console.error(`${kind}, ${calls.toLocaleString("en")} calls`)
     rows.push(...rowsOf(kind, calls, await measureSize(children, calls)))
   }
-  if (kind === "waits")
-    for (const [name, child] of children) memory.push({ name, bytes: await ask(child, { waiting: 10_000 }) })
   for (const child of children.values()) child.kill()
+}
+for (const name of names) {
+  // a new process, because freeing the remains of earlier runs would hide memory
+  const child = start(name, "waits")
+  memory.push({ name, bytes: await ask(child, { waiting: 10_000 }) })
+  child.kill()
 }
 const result: Result = { rows, memory, checks: checksOf(rows, memory) }
 console.log(flags.json ? JSON.stringify({ node: process.version, ...result }, null, 2) : tableOf(result))

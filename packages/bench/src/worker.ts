@@ -1,7 +1,7 @@
 /**
  * Runs one contender in its own process, so that its garbage and its compiled code do not affect the others. Measures on request.
  */
-import { setTimeout } from "node:timers/promises"
+import { setImmediate } from "node:timers/promises"
 import { answerTo, contender, itemsOf, type Kind, type Name } from "./contenders.ts"
 
 /** Microseconds for each call. */
@@ -30,7 +30,8 @@ const sampleOf = async (calls: number, runs: number): Promise<Sample> => {
 }
 
 const heap = async (): Promise<number> => {
-  await setTimeout(50)
+  // Toolscope starts 1,000 calls in each turn of the event loop
+  for (let turn = 0; turn < 1_000; turn++) await setImmediate()
   globalThis.gc!()
   return process.memoryUsage().heapUsed
 }

@@ -3,6 +3,8 @@
  *
  * - **The database is the fence.** The statement that stores ticks locks their sessions, and leaves out the ticks of those that belong to another
  *   process by now. So a process that was replaced can store nothing, however late it wakes up.
+ * - **An old confirmation proves nothing.** The database's answer may reach a frozen or cut-off process after its session has moved. So `flush`
+ *   asks who the owner is unless a recent statement has shown that.
  * - **Group commit.** All ticks that wait share one statement. Ticks that nobody waits for are stored within milliseconds.
  * - **Storing twice is storing once.** After a lost connection nobody knows whether a transaction was committed, so every write may be repeated.
  *
@@ -66,7 +68,12 @@ interface Owner {
   readonly session: string
   readonly token: number
   isReplaced: boolean
+  /** When we sent the last statement that checked the token, by `performance.now`. */
+  checkedAt: number
 }
+
+/** How long a check of the token counts. Far shorter than any useful lease. */
+const freshMillis = 250
 
 interface Row {
   readonly owner: Owner
@@ -130,6 +137,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
     const store = (rows: ReadonlyArray<Row>): Effect.Effect<void, SqlError> => {
       if (rows.length > rowsPerInsert)
         return Effect.forEach(Arr.chunksOf(rows, rowsPerInsert), store, { discard: true })
+      const sentAt = performance.now()
       const insert = rows.length === 1 ? insertOne : insertion(rows.length)
       const values = rows.flatMap(({ owner: { session, token }, seq, text, time }) => {
         return [session, seq, time, encryption.encode(text, tickAt(session, seq)), token]
@@ -138,7 +146,10 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
         Effect.flatMap(sql.reserve, (connection) =>
           Effect.flatMap(connection.executeRaw(insert, values), (result) => {
             const { changes, rowCount = changes } = result as { readonly changes?: number; readonly rowCount?: number }
-            if (rowCount === rows.length) return Effect.void
+            if (rowCount === rows.length) {
+              for (const { owner } of rows) owner.checkedAt = sentAt
+              return Effect.void
+            }
             // an owner was replaced. Storing the rows again shows which one
             return Effect.map(connection.execute(`${insert} RETURNING session, owner`, values, undefined), (stored) => {
               const owners = new Set(stored.map(({ owner, session }) => `${owner} ${session}`))
@@ -199,6 +210,21 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
         )
       )
 
+    /** Fails if the owner was replaced. Each further check may take twice as long, so that a slow database cannot keep us here. */
+    const confirm = (owner: Owner, millis = freshMillis): Effect.Effect<void, SqlError | LogError> =>
+      Effect.suspend(() => {
+        const { session, token } = owner
+        if (owner.isReplaced) return Effect.fail(new LogError({ reason: new Replaced({ session }) }))
+        const now = performance.now()
+        if (now - owner.checkedAt <= millis) return Effect.void
+        const owned = persist(sql`SELECT 1 FROM toolscope_sessions WHERE id = ${session} AND owner = ${token}`)
+        return Effect.flatMap(owned, (rows) => {
+          owner.isReplaced ||= rows.length === 0
+          owner.checkedAt = now
+          return confirm(owner, 2 * millis)
+        })
+      })
+
     const open = (session: string): Effect.Effect<Opened, SqlError | LogError> =>
       Effect.gen(function* () {
         const clock = yield* Clock.Clock
@@ -208,19 +234,16 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
           INSERT INTO toolscope_sessions ${sql.insert(owned)}
           ON CONFLICT (id) DO UPDATE SET owner = toolscope_sessions.owner + 1, host = excluded.host, pid = excluded.pid
           RETURNING owner`)
-        const owner: Owner = { session, token: taken!.owner, isReplaced: false }
+        const owner: Owner = { session, token: taken!.owner, isReplaced: false, checkedAt: -Infinity }
         const ticks = yield* read(session)
         let seq = ticks.length
-        const isOurs = Effect.suspend(() =>
-          owner.isReplaced ? Effect.fail(new LogError({ reason: new Replaced({ session }) })) : Effect.void
-        )
         return {
           ticks,
           append: (tick) => {
             waiting.push({ owner, seq: seq++, time: clock.currentTimeMillisUnsafe(), text: JSON.stringify(tick) })
             storeSoon()
           },
-          flush: use(Effect.andThen(persist(flushAll), isOurs)),
+          flush: use(Effect.andThen(persist(flushAll), confirm(owner))),
           mail: use(mailOf(session)),
           drop: ({ askedAt, question }, isUsed) => {
             const which = sql`WHERE session = ${session} AND question = ${question} AND asked = ${askedAt}`

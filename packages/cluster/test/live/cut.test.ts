@@ -3,9 +3,12 @@
  */
 import * as PgClient from "@effect/sql-pg/PgClient"
 import { assert, it } from "@effect/vitest"
+import { Commit, Contract, Fanout, Plan, Session } from "@toolscope/core"
+import { PostgresLog } from "@toolscope/durable"
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 import * as References from "effect/References"
@@ -26,18 +29,47 @@ const start = (url: string, port: number, takes: Deferred.Deferred<void>) => {
   return Layer.build(Layer.fresh(Layer.provideMerge(live, runner)))
 }
 
+/** A database, and a second way to it that can be cut. */
+const network = Effect.gen(function* () {
+  const server = yield* Effect.acquireRelease(Effect.promise(startPostgres), (server) =>
+    Effect.promise(() => server[Symbol.asyncDispose]())
+  )
+  const database = new URL(server.newDatabase())
+  const proxy = yield* Effect.acquireRelease(
+    Effect.promise(() => startProxy(`${database.searchParams.get("host")!}/.s.PGSQL.5432`)),
+    (proxy) => Effect.sync(proxy.close)
+  )
+  return { database, proxy, proxied: `postgres://toolscope@127.0.0.1:${proxy.port}${database.pathname}` }
+})
+
+it.live("an effect does not pass the gate if the database's confirmation arrives after a takeover", () =>
+  Effect.gen(function* () {
+    const { database, proxied, proxy } = yield* network
+    const [old, next] = [yield* PostgresLog.make(proxied), yield* PostgresLog.make(database.href)]
+    const ledger: Array<string> = []
+    const write = (entry: string) => () => Effect.sync(() => ledger.push(entry))
+    const contract = Contract.make({ effect: "additive", commit: "marked", compensate: write("released") })
+    const program = Fanout.run(Plan.effect(Commit.run(write("booked")), contract))
+
+    void proxy.cutAfter("intended")
+    const first = yield* Effect.forkChild(Session.run(program, { id: "trip", log: old }))
+    yield* Effect.repeat(Effect.delay(next.read("trip"), 50), {
+      until: (ticks) => JSON.stringify(ticks).includes("intended")
+    })
+    // the lease
+    yield* Effect.sleep("1 second")
+    yield* Effect.exit(Session.run(program, { id: "trip", log: next }))
+    proxy.heal()
+    yield* Fiber.await(first)
+    assert.deepStrictEqual(ledger, ["released"])
+  })
+)
+
 it.live("the locks of a transaction do not outlive the lease of a runner that was cut off", () =>
   Effect.gen(function* () {
-    const server = yield* Effect.acquireRelease(Effect.promise(startPostgres), (server) =>
-      Effect.promise(() => server[Symbol.asyncDispose]())
-    )
-    const database = new URL(server.newDatabase())
-    const proxy = yield* Effect.acquireRelease(
-      Effect.promise(() => startProxy(`${database.searchParams.get("host")!}/.s.PGSQL.5432`)),
-      (proxy) => Effect.sync(proxy.close)
-    )
+    const { database, proxied, proxy } = yield* network
     const [started, moved] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]
-    const first = yield* start(`postgres://toolscope@127.0.0.1:${proxy.port}${database.pathname}`, 34_471, started)
+    const first = yield* start(proxied, 34_471, started)
     yield* Effect.provideContext(Trip.start("trip-1", "endless"), first)
     yield* Deferred.await(started)
 

@@ -22,7 +22,7 @@ export const judge = (runs: ReadonlyArray<Session.StoredRun>, ledger: ReadonlyAr
         if (state === "committed" && (acted === 0 || (isUndone && !leftBehind)))
           problems.push(`${call}: ${key} is committed, and is not there`)
         if (state === "compensated" && acted > 0 && !isUndone)
-          problems.push(`${call}: ${key} is compensated, and is still there`)
+          problems.push(`${call}: ${key} is compensated, and is still there: ${JSON.stringify(ledger)}`)
         if (state === "compensationFailed") problems.push(`${call}: ${key} was not undone: ${error}`)
         if (outcome === "Cancelled" && state !== "compensated") problems.push(`${call}: ${key} is ${state}`)
       }

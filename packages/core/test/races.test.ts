@@ -349,6 +349,71 @@ const found: { readonly [guarantee: string]: Scenario } = {
     },
     questions: { when: "suspend", seed: 999984 },
     schedule: { order: "plain", seed: 0 }
+  },
+  "after a suspension, a caller does not undo again what its child run has undone late": {
+    tools: {
+      reads: { contract: "readOnly" },
+      t1: {
+        contract: {
+          effect: "destructive",
+          repeat: "keyed",
+          failure: "maybe",
+          interruption: "never",
+          commit: "marked",
+          compensate: "atCommit"
+        }
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        atomic: {
+          all: [
+            {
+              id: "a",
+              call: "agent",
+              params: {
+                does: "fanout",
+                plan: {
+                  toolscope: 1,
+                  plan: {
+                    quorum: 1,
+                    of: [
+                      {
+                        id: "a",
+                        call: "agent",
+                        params: {
+                          after: 20,
+                          does: "fanout",
+                          plan: {
+                            toolscope: 1,
+                            plan: { call: "t1", params: { then: "gate", does: { after: 10, then: "commit" } } }
+                          }
+                        }
+                      },
+                      {
+                        id: "b",
+                        call: "agent",
+                        params: {
+                          after: 10,
+                          does: "fanout",
+                          plan: { toolscope: 1, plan: { call: "t1", params: { then: "gate", after: 10 } } }
+                        }
+                      }
+                    ],
+                    surplus: "undo"
+                  },
+                  drain: 10
+                }
+              }
+            },
+            { id: "c", call: "reads", params: { must: true, then: "ask" } }
+          ]
+        }
+      }
+    },
+    questions: { when: "suspend", seed: 0 },
+    schedule: { order: "plain", seed: 0 }
   }
 }
 

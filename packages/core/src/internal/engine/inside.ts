@@ -35,10 +35,14 @@ export const restoreUndos = (
   const { past } = engine.storage!
   const inside = history.adopted.filter(hasActed)
   if (inside.length === 0) return
-  const undos = new Map(past.inside(placeInside(live.run.opening, spec)).flatMap((run) => undosOf(run, past.tools)))
+  const runs = past.inside(placeInside(live.run.opening, spec))
+  const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
+  // a child run undoes what it left behind after it has reported to its caller
+  const newest = history.leftBehind ? runs.flatMap(({ calls }) => calls.values().flatMap((call) => call.effects)) : []
+  const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
   for (const { key, order } of inside) {
     const undo = undos.get(key)
-    if (undo !== undefined) engine.undos.set(order, undo)
+    if (undo !== undefined && !undone.has(order)) engine.undos.set(order, undo)
   }
 }
 

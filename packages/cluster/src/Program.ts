@@ -5,6 +5,7 @@
  */
 import type * as Journal from "@toolscope/core/Journal"
 import type * as Tool from "@toolscope/core/Tool"
+import * as Cause from "effect/Cause"
 import * as ClusterError from "effect/cluster/ClusterError"
 import * as MessageRetention from "effect/cluster/MessageRetention"
 import { Sharding } from "effect/cluster/Sharding"
@@ -69,10 +70,11 @@ export const make = <I, A = void, E = never>(
     name,
     run: (id, input) =>
       Effect.gen(function* () {
-        const { lease } = yield* Runner
+        const { cluster, lease } = yield* Runner
         const session = yield* sessionOf(id)
         const request = yield* messages.request.encode(id, input)
-        const reply = yield* reached(id, answered(session.Run({ request }), session.IsRunning(), lease))
+        const ask = reached(id, answered(session.Run({ request }), session.IsRunning(), lease))
+        const reply = yield* acrossShutdowns(ask, Context.get(cluster, Sharding).isShutdown)
         return yield* Effect.flatten(messages.reply.decode(id, reply))
       }),
     start: (id, input) =>
@@ -126,6 +128,23 @@ const answered = <A, E, R>(
     )
   )
 }
+
+/**
+ * A runner that shuts down may interrupt the requests that wait there, also those of other runners. So we ask again, unless our own runner is
+ * shutting down. `left` ends the loop for a program that interrupts itself.
+ */
+const acrossShutdowns = <A, E, R>(
+  ask: Effect.Effect<A, E, R>,
+  isShutdown: Effect.Effect<boolean>,
+  left = 10
+): Effect.Effect<A, E, R> =>
+  Effect.catchCause(ask, (cause) =>
+    Effect.flatMap(isShutdown, (isOver) =>
+      isOver || left === 0 || !Cause.hasInterruptsOnly(cause)
+        ? Effect.failCause(cause)
+        : Effect.delay(acrossShutdowns(ask, isShutdown, left - 1), "1 second")
+    )
+  )
 
 type Lost =
   | ClusterError.MailboxFull

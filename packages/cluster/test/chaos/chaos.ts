@@ -140,10 +140,10 @@ export const chaos = async ({ lease, onRound, rounds, seed }: Options): Promise<
   /** Asks a runner for a session, and another one if that does not answer. */
   const run = async (order: Order): Promise<string | undefined> => {
     for (;;) {
-      const up = places.filter(({ isUp }) => isUp)
+      const up = places.filter(({ child, isUp }) => isUp && child.connected)
       const place = up[below(up.length)]
       if (place === undefined) {
-        await setTimeout(100)
+        await setTimeout(100, undefined, { ref: false })
         continue
       }
       const { child, orders } = place
@@ -235,7 +235,7 @@ export const chaos = async ({ lease, onRound, rounds, seed }: Options): Promise<
   isOver = true
   const patience = setTimeout(lease * 10 + 60_000, "late", { ref: false })
   if ((await Promise.race([workers, patience])) === "late")
-    problems.push(`these sessions have not ended: ${[...owners.keys()].join(", ")}`)
+    problems.push(`these sessions have not ended: ${places.flatMap(({ orders }) => [...orders]).join(", ")}`)
   for (const { child, proxy } of places) {
     child.kill("SIGKILL")
     proxy.close()

@@ -38,6 +38,8 @@ const run = ({ id, input }: Order): Effect.Effect<void, unknown, Runner.Runner> 
       : Effect.fail(error)
   )
 
+let isEnding = false
+
 const main = Effect.gen(function* () {
   const context = yield* Effect.context<Runner.Runner>()
   process.on("message", (order: Order) => {
@@ -45,7 +47,7 @@ const main = Effect.gen(function* () {
       onSuccess: () => answer({ id: order.id }),
       // a runner that ends gives no answer, and its parent asks another one
       onFailure: (cause) =>
-        Cause.hasInterruptsOnly(cause) ? Effect.void : answer({ id: order.id, error: String(cause) })
+        isEnding && Cause.hasInterruptsOnly(cause) ? Effect.void : answer({ id: order.id, error: String(cause) })
     })
     Effect.runForkWith(context)(ended)
   })
@@ -62,6 +64,7 @@ const runner = Runner.postgres(url.href, {
 })
 const fiber = Effect.runFork(Effect.provide(main, Layer.provideMerge(live, runner)))
 process.on("SIGTERM", () => {
+  isEnding = true
   fiber.interruptUnsafe()
 })
 fiber.addObserver((exit) => {

@@ -4,6 +4,10 @@
 import { Commit, Contract, Fanout, Plan, Question, Session } from "@toolscope/core"
 import { Encryption } from "@toolscope/durable"
 import { assert, describe, it } from "@effect/vitest"
+import { EntityId } from "effect/cluster/EntityId"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import { Sharding } from "effect/cluster/Sharding"
+import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -42,6 +46,20 @@ const on = <A, E>(file: string, body: Body, use: Effect.Effect<A, E, Runner.Runn
   Effect.provide(use, Layer.provideMerge(Trip.layer(body), Runner.sqlite(file)), { local: true })
 
 describe("a program on one runner", () => {
+  it.live("gives its result although the cluster interrupts the request, as another runner does when it leaves", () => {
+    const [started, released] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const use = Effect.gen(function* () {
+      const { cluster } = yield* Runner.Runner
+      const waiting = yield* Effect.forkChild(Trip.run("trip", oslo))
+      yield* started.await
+      const shard = Context.get(cluster, Sharding).getShardId(EntityId.make("trip"), "default")
+      yield* Context.get(cluster, MessageStorage).unregisterShardReplyHandlers(shard, { interrupt: true })
+      yield* released.open
+      assert.strictEqual(yield* Fiber.join(waiting), "booked")
+    })
+    return on(":memory:", () => Effect.as(Effect.andThen(started.open, released.await), "booked"), use)
+  })
+
   it.live("gives its result or its error, and the same again without running", () => {
     let count = 0
     const search = Plan.effect(

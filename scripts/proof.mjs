@@ -73,7 +73,7 @@ if (kept.explorer) {
 The explorer visits every state that the decision core can reach: for all plans of a given size, with every order of results, timers and stops. _Everything_ adds simultaneous events, retries, timeouts, effects and their
 undo. _Schedules_ are the orders of events that these states cover.
 
-\`npm run explore\` (half an hour. \`npm run test:all\` explores a part of this, as \`--quick\` does)
+\`npm run explore\` (more than an hour. \`npm run test:all\` explores a part of this, as \`--quick\` does)
 
 ${table(
   ["plans", "programs", "states", "transitions", "schedules", "violations", "commit"],
@@ -123,7 +123,7 @@ ${facts(kept.simulation.result.planners)}`
       ? ""
       : `
 
-These scenarios break a law. We know them, and have not mended them yet:
+These scenarios break a law. The page on laws explains the [known violations](laws.md#known-violations).
 
 ${table(
   ["seed", "laws"],
@@ -159,6 +159,7 @@ if (kept.mutants) {
   sections.push(`## Mutants of the decision core and of the gate
 
 A mutant is one changed line of code. It is killed if a test fails. [survivors.json](../packages/testing/mutants/survivors.json) explains every mutant that was not killed.
+These figures are older than the present engine, and the files of the gate have been rewritten since.
 
 \`npm run mutants\`, and \`npm run mutants -- --only FILE\` for a part
 

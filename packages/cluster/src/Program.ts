@@ -130,7 +130,7 @@ const answered = <A, E, R>(
 }
 
 /**
- * A runner that shuts down may interrupt the requests that wait there, also those of other runners. So we ask again, unless our own runner is
+ * A runner that shuts down may interrupt its pending requests, including those that other runners sent. So we ask again, unless our own runner is
  * shutting down. `left` ends the loop for a program that interrupts itself.
  */
 const acrossShutdowns = <A, E, R>(

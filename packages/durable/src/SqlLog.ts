@@ -210,7 +210,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
         )
       )
 
-    /** Fails if the owner was replaced. Each further check may take twice as long, so that a slow database cannot keep us here. */
+    /** Fails if the owner was replaced. Each retry doubles how long a check stays valid, so the loop ends even with a slow database. */
     const confirm = (owner: Owner, millis = freshMillis): Effect.Effect<void, SqlError | LogError> =>
       Effect.suspend(() => {
         const { session, token } = owner

@@ -3,7 +3,7 @@
 // Plants each fault of packages/testing/mutants/controls.json in a copy of the repository, one at a time, and runs every instrument. Writes the
 // matrix to packages/testing/mutants/controls.md and controls.matrix.json. Exits with 1 if no instrument catches a fault, and with 2 if an
 // instrument rejects the unchanged engine. `--resume` continues an interrupted run; a result stays valid while the file of its fault is
-// unchanged. `--first` moves on as soon as one instrument has caught the fault, which is much faster.
+// unchanged. `--first` moves on as soon as one instrument has caught the fault, which is much faster, and writes no matrix.
 import { spawn } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
@@ -30,15 +30,15 @@ const vitest = (...more) => [
   ...more
 ]
 
-/** Each instrument is a program that exits with 0 if it finds no fault. Those that find most for their time come first. */
+/** Each instrument is a program that exits with 0 if it finds no fault. */
 const instruments = [
-  ["simulation", source("packages/testing/src/bin/simulate.ts", "--seeds", "300")],
+  ["explorer", source("packages/testing/src/bin/kill.ts", "--limit", "60")],
   ["decision tests", vitest("--project", "core", "test/decision")],
   ["core tests", vitest("--project", "core", "--project", "core:*", "--exclude", "test/decision/**")],
   ["log tests", vitest("--project", "durable")],
   ["laws over the zoo", vitest("--project", "testing", "--project", "testing:*", "laws", "zoo")],
-  ["sweep", vitest("--project", "testing", "--project", "testing:proof", "test/sweep", "sweep.fanout")],
-  ["explorer", source("packages/testing/src/bin/kill.ts", "--limit", "60")]
+  ["simulation", source("packages/testing/src/bin/simulate.ts", "--seeds", "300")],
+  ["sweep", vitest("--project", "testing", "--project", "testing:proof", "test/sweep", "sweep.fanout")]
 ]
 
 /** Longer than any instrument needs. A run that exceeds it has caught the fault, because the fault made it hang. */
@@ -58,12 +58,27 @@ const passes = (cwd, command) =>
     })
   })
 
-/** Says for each instrument that ran whether it passed. */
 const examine = async (cwd) => {
   const out = {}
-  for (const [name, command] of instruments) {
-    out[name] = await passes(cwd, command)
-    if (isQuick && !out[name]) break
+  for (const [name, command] of instruments) out[name] = await passes(cwd, command)
+  return out
+}
+
+/** Finds an instrument that catches the fault. Fast ones run first. */
+const examineQuickly = async (cwd) => {
+  const out = Object.fromEntries(instruments.map(([name]) => [name, true]))
+  const quickFirst = [
+    "decision tests",
+    "simulation",
+    "sweep",
+    "laws over the zoo",
+    "core tests",
+    "log tests",
+    "explorer"
+  ]
+  for (const name of quickFirst) {
+    out[name] = await passes(cwd, new Map(instruments).get(name))
+    if (!out[name]) return out
   }
   return out
 }
@@ -81,7 +96,7 @@ const main = async () => {
     }
     tell(`${faults.length} faults, ${instruments.length} instruments; first the engine without a fault …`)
     const sound = await examine(copies[0].path)
-    const broken = Object.keys(sound).filter((name) => !sound[name])
+    const broken = instruments.map(([name]) => name).filter((name) => !sound[name])
     if (broken.length > 0) {
       tell(`These instruments reject the engine without a fault: ${broken.join(", ")}. Fix that first.`)
       return 2
@@ -99,12 +114,12 @@ const main = async () => {
           const original = readFileSync(join(path, file), "utf8")
           const broken = original.replace(find, () => replace)
           writeFileSync(join(path, file), broken)
-          passed = await examine(path)
+          passed = await (isQuick ? examineQuickly : examine)(path)
           writeFileSync(join(path, file), original)
           record.set(key, passed)
         }
-        const caught = Object.keys(passed).filter((name) => !passed[name])
-        rows[index] = { fault, file, caught, missed: Object.keys(passed).filter((name) => passed[name]) }
+        const caught = instruments.map(([name]) => name).filter((name) => !passed[name])
+        rows[index] = { fault, file, caught }
         tell(`${fault}: ${caught.join(", ") || "CAUGHT BY NONE"}`)
       }
     }
@@ -118,18 +133,16 @@ const main = async () => {
 const report = (rows) => {
   const names = instruments.map(([name]) => name)
   const head = ["fault", ...names]
-  const cell = ({ caught, missed }, name) => (caught.includes(name) ? "caught" : missed.includes(name) ? "missed" : "")
-  const body = rows.map((row) => [row.fault, ...names.map((name) => cell(row, name))])
-  const sum = (name) => {
-    const cells = rows.map((row) => cell(row, name)).filter(Boolean)
-    return `${cells.filter((one) => one === "caught").length} of ${cells.length}`
-  }
-  const sums = ["**caught**", ...names.map(sum)]
+  const body = rows.map(({ caught, fault }) => [fault, ...names.map((name) => (caught.includes(name) ? "caught" : ""))])
+  const sums = [
+    "**caught**",
+    ...names.map((name) => `${rows.filter(({ caught }) => caught.includes(name)).length} of ${rows.length}`)
+  ]
   const line = (cells) => `| ${cells.join(" | ")} |`
   const table = [line(head), line(head.map(() => "---")), ...[...body, sums].map(line)].join("\n")
-  if (only === undefined) {
+  if (only === undefined && !isQuick) {
     const intro =
-      "Written by `npm run controls`. Each fault is one broken line of the engine. An empty cell means that the instrument did not run."
+      "Written by `npm run controls`. Each fault is one broken line of the engine. Every instrument runs against each fault alone."
     writeFileSync(join(root, "packages/testing/mutants/controls.md"), `# Negative controls\n\n${intro}\n\n${table}\n`)
     const data = { instruments: names, faults: rows }
     writeFileSync(join(root, "packages/testing/mutants/controls.matrix.json"), `${JSON.stringify(data, null, 2)}\n`)

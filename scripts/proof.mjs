@@ -19,7 +19,7 @@ const instruments = {
   simulation: [...source("simulate"), "--seeds", quick ? "500" : "20000", "--json"],
   sweep: [...source("sweep"), "--json"],
   mutants: ["scripts/mutants.mjs", "--json"],
-  controls: ["scripts/controls.mjs", "--first", "--json"]
+  controls: ["scripts/controls.mjs", "--json"]
 }
 
 const kept = existsSync("docs/proof.json") ? JSON.parse(readFileSync("docs/proof.json", "utf8")) : {}
@@ -178,10 +178,9 @@ ${table(
 if (kept.controls) {
   sections.push(`## Negative controls
 
-Each row breaks the engine in one place. The columns say which tests notice. With \`--first\`, the tests run from left to right until one catches
-the fault; the remaining cells stay empty.
+Each row breaks the engine in one place. The columns say which tests notice. This table is older than the present engine.
 
-\`npm run controls -- --first\`${ofCommit(kept.controls)}
+\`npm run controls\`${ofCommit(kept.controls)}
 
 ${readFileSync("packages/testing/mutants/controls.md", "utf8").replace(/^[^|]*/, "")}`)
 }

@@ -10,11 +10,12 @@ import * as Option from "effect/Option"
 import type { CallError } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
+import { keyOf } from "../node.ts"
 import { attemptEnded } from "../report/recorder.ts"
 import { type AttemptEnd, ofExit } from "../run/ending.ts"
 import type { EffectRefusal } from "../run/event.ts"
 import { Attempt, suspension } from "./attempt.ts"
-import { charge, endsOf, judge, refuse, withdrawAll, withdrawOpen } from "./ends.ts"
+import { charge, endsOf, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
 import { armKill, fork, outlived, stopChildren } from "./handler.ts"
 import type { LiveRun } from "./live.ts"
 import { undoLate } from "./undo.ts"
@@ -163,6 +164,7 @@ export const isBusy = (live: LiveRun): boolean =>
 
 /** Called once for each attempt, whenever its fiber ends. It must never throw. */
 const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown>): void => {
+  offerUndo(live, attempt)
   if (attempt.phase === "leftBehind") return endedLate(live, attempt)
   if (attempt.phase === "ended") return
   const { spec } = attempt
@@ -184,6 +186,20 @@ const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown
   // a large run would keep all of them, and a timer keeps its attempt
   live.attempts[node] = undefined
   attempt.fiber = attempt.answer = undefined
+}
+
+/** Tells the session how to undo a tool that commits at start, in case another process has taken over meanwhile. */
+const offerUndo = (live: LiveRun, { answer, spec }: Attempt): void => {
+  const { storage } = live.engine
+  if (storage === undefined || answer === undefined || !Contract.actsAtStart(spec.contract)) return
+  const key = keyOf(live.run.opening, spec, 0)
+  const compensate = undoByContract(spec, key)
+  if (compensate === undefined) return
+  const undo = () => {
+    const end = ofExit(spec.tool, answer.exit)
+    return compensate(end._tag === "success" ? Option.some(end.value) : Option.none())
+  }
+  storage.overtaken.add({ live, spec, key, undo })
 }
 
 /** Effects that still wait for the store never pass the gate. The report says so, whenever it is made. */

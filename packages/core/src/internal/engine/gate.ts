@@ -99,9 +99,11 @@ export const commit = (
           gate.passing++
           const own = Effect.runForkWith(Context.add(context, IsAtGate, true))(begin(forward, key))
           return Effect.ensuring(
-            Effect.flatMap(ended(live, own, options.timeout), (exit) =>
-              conclude(live, attempt, key, order, exit, options)
-            ),
+            Effect.flatMap(ended(live, own, options.timeout), (exit) => {
+              if (undo !== undefined)
+                engine.storage?.overtaken.add({ live, spec, key, undo: () => undo(context)(Exit.getSuccess(exit)) })
+              return conclude(live, attempt, key, order, exit, options)
+            }),
             Effect.sync(() => {
               gate.passing--
               attempt.onLess?.()

@@ -13,8 +13,10 @@ import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
+import type { Scope } from "effect/Scope"
 import type { LogError } from "../../Log.ts"
 import type { Part, PastPart, Turn } from "../log/encode.ts"
+import type { CallSpec } from "../node.ts"
 import type { Run } from "../run/run.ts"
 import type { Instant } from "../run/event.ts"
 import type * as Tool from "../../Tool.ts"
@@ -34,8 +36,18 @@ export interface Past {
   readonly placesOf: (top: string) => ReadonlyArray<string>
 }
 
+/** An effect that this process has run to its end, and can undo. */
+export interface Acted<Live> {
+  readonly live: Live
+  readonly spec: CallSpec
+  readonly key: string
+  readonly undo: () => Effect.Effect<unknown, unknown, Scope>
+}
+
 /** The log of a session, as the engine uses it. */
 export interface Storage<Live> {
+  /** Collects effects that the undo of a later owner may have overtaken. */
+  readonly overtaken: { readonly add: (acted: Acted<Live>) => void }
   readonly append: (parts: ReadonlyArray<Part>, now: Instant) => void
   /** Waits until everything appended is stored. If the log fails, or belongs to another process, the program ends. */
   readonly flush: Effect.Effect<void, LogError>

@@ -27,6 +27,7 @@ import type * as Tool from "../../Tool.ts"
 import { highestOrder, type Part, type Tick } from "../log/encode.ts"
 import { unread } from "../report/recorder.ts"
 import { questionsOf, Replies } from "./mail.ts"
+import { Overtaken } from "./overtaken.ts"
 import { Mailbox, type Running } from "../log/mailbox.ts"
 import { quarantineIn, writeEvent } from "./shared.ts"
 import { StoredPast } from "./stored.ts"
@@ -49,6 +50,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   /** Those that continue when the program runs again. */
   private readonly suspended = new Set<LiveRun>()
   readonly mailbox: Mailbox
+  readonly overtaken: Overtaken
   private readonly replies: Replies
   private readonly flushing = new Flushing(() => this.engine.now())
   readonly places: Places
@@ -88,7 +90,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     const clock = fiber.getRef(Clock.Clock)
     const guarded = <A>(effect: Effect.Effect<A, LogError>) =>
       Effect.provideService(Effect.tapError(effect, halt), Clock.Clock, clock)
-    this.flush = log.flush === Effect.void ? Effect.void : this.flushing.watch(guarded(log.flush))
+    this.overtaken = new Overtaken(stored, id)
+    this.flush = log.flush === Effect.void ? Effect.void : this.flushing.watch(guarded(this.overtaken.watch(log.flush)))
     // whoever needs a message does not go on without the log
     this.mailbox = new Mailbox(
       log,
@@ -267,7 +270,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       Effect.andThen(left),
       Effect.andThen(ended),
       Effect.andThen(bounded(Fiber.awaitAll(undos), millis)),
-      Effect.andThen(Effect.ignore(closed))
+      Effect.andThen(Effect.ignore(closed)),
+      Effect.andThen(() => Effect.asVoid(this.overtaken.ended))
     )
   }
 

@@ -75,7 +75,7 @@ const runNow = <A, E, R>(
           around?.innerEnded()
           if (end?._tag === "Suspended") span?.end("suspended", Exit.void)
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
-          resume(end === undefined ? exit : Effect.fail(end))
+          resume(end === undefined ? exit : Effect.andThen(host.overtaken.ended, Effect.fail(end)))
         })
         return Effect.suspend(() => {
           // whoever continues later asks for this program again

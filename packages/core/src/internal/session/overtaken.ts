@@ -1,0 +1,77 @@
+/**
+ * Repeats undos that may have overtaken their effects.
+ *
+ * A process can freeze after an effect has passed the gate, and before its request has left. The next owner undoes the effect, and then the request
+ * arrives. Only the replaced process learns when that is, so it runs the undo once more.
+ *
+ * `Overtaken` owns the effects that have ended since the log last confirmed this process as its owner.
+ *
+ * - **O1 The new owner decides.** We repeat an undo only if it is the last thing that the log says about its effect.
+ * - **O2 Nothing is stored.** The log belongs to the new owner (invariant I7), so a repetition that fails is only a warning.
+ */
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import type { Log, LogError } from "../../Log.ts"
+import type { LiveRun } from "../engine/live.ts"
+import type { Acted } from "../engine/storage.ts"
+import { bounded } from "../engine/timers.ts"
+import { journalIn } from "./stored.ts"
+
+export class Overtaken {
+  private readonly unconfirmed = new Set<Acted<LiveRun>>()
+  private readonly repeating: Array<Fiber.Fiber<unknown>> = []
+  private isReplaced = false
+  private readonly log: Log
+  private readonly session: string
+
+  constructor(log: Log, session: string) {
+    this.log = log
+    this.session = session
+  }
+
+  add(acted: Acted<LiveRun>): void {
+    if (this.isReplaced) this.repeat(acted)
+    else this.unconfirmed.add(acted)
+  }
+
+  /** Learns from each flush whether this process still owns the session. */
+  watch(flush: Effect.Effect<void, LogError>): Effect.Effect<void, LogError> {
+    return Effect.suspend(() => {
+      const before = [...this.unconfirmed]
+      return Effect.matchEffect(flush, {
+        onSuccess: () => {
+          for (const acted of before) this.unconfirmed.delete(acted)
+          return Effect.void
+        },
+        onFailure: (error) => {
+          if (error.reason._tag === "Replaced") this.replaced()
+          return Effect.fail(error)
+        }
+      })
+    })
+  }
+
+  /** Waits for the repetitions so far. Each ends within the `undo` of its run. */
+  get ended(): Effect.Effect<unknown> {
+    return this.repeating.length === 0 ? Effect.void : Fiber.awaitAll(this.repeating)
+  }
+
+  private replaced(): void {
+    if (this.isReplaced) return
+    this.isReplaced = true
+    for (const acted of this.unconfirmed) this.repeat(acted)
+  }
+
+  private repeat({ key, live, spec, undo }: Acted<LiveRun>): void {
+    const repeated = Effect.flatMap(this.log.read(this.session), (ticks) => {
+      const last = journalIn(this.session, ticks).findLast((event) => "key" in event && event.key === key)
+      const isUndone = last?.type === "effect.compensating" || last?.type === "effect.compensated"
+      return isUndone ? Effect.scoped(undo()) : Effect.void
+    })
+    const checked = Effect.map(Effect.exit(bounded(repeated, live.context.limits.undo)), (exit) => {
+      if (exit._tag === "Failure" || exit.value._tag === "None")
+        live.warn(spec, `may have acted after the new owner of its session undid it: check the change ${key}`)
+    })
+    this.repeating.push(Effect.runForkWith(live.context.services)(checked))
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * A process freezes after its effect has passed the gate. Its request arrives when another process has taken the session over.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Commit, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
+
+const ledgerOf = (commit: "marked" | "atStart", repeat: "never" | "keyed", isHandedOver: boolean) =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const ledger: Array<string> = []
+    const [frozen, woken] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const write = (entry: string) => Effect.sync(() => ledger.push(entry))
+    const contract = Contract.make({ effect: "additive", commit, repeat, compensate: () => write("released") })
+    const run = (book: Effect.Effect<number>) => {
+      const plan = Plan.effect(commit === "marked" ? Commit.run(() => book) : Effect.uninterruptible(book), contract)
+      return Effect.exit(Session.run(Fanout.run(plan), { id: "trip", log, onInterrupt: "handOver" }))
+    }
+    const late = frozen.open.pipe(Effect.andThen(woken.await), Effect.andThen(write("booked late")))
+    const first = yield* Effect.forkChild(run(late))
+    yield* frozen.await
+    yield* run(write("booked"))
+    if (isHandedOver) first.interruptUnsafe()
+    yield* woken.open
+    yield* Fiber.await(first)
+    return ledger
+  })
+
+for (const commit of ["marked", "atStart"] as const)
+  for (const isHandedOver of [false, true])
+    describe(`a replaced process${isHandedOver ? " that is shutting down" : ""}, with commit: ${commit}`, () => {
+      it.effect("undoes its effect again if the new owner's undo came first", () =>
+        Effect.gen(function* () {
+          assert.deepStrictEqual(yield* ledgerOf(commit, "never", isHandedOver), [
+            "released",
+            "booked late",
+            "released"
+          ])
+        })
+      )
+
+      it.effect("undoes nothing that the new owner keeps", () =>
+        Effect.gen(function* () {
+          assert.deepStrictEqual(yield* ledgerOf(commit, "keyed", isHandedOver), ["booked", "booked late"])
+        })
+      )
+    })

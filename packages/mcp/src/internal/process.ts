@@ -230,7 +230,7 @@ export class ServerProcess implements Connection {
       const found = await Tree.killTogether(target)
       if (isUp) {
         this.killedWith(found)
-        await this.endsWithin(killMillis)
+        await Promise.all([this.endsWithin(killMillis), Tree.whenGone(found, killMillis)])
       } else await Tree.whenGone(found, killMillis)
     }
     tellGuard("ended", child.pid)
@@ -298,7 +298,8 @@ export class ServerProcess implements Connection {
   private async endGroup(until: number): Promise<void> {
     if (process.platform === "win32" || !this.signal("SIGTERM")) return
     while (performance.now() < until && this.signal(0)) await sleep(20)
-    this.signal("SIGKILL")
+    // a dying process has no environment, so no later search would find it by its mark
+    if (this.signal("SIGKILL")) await Tree.whenGone(Tree.inGroup(this.child!.pid!), killMillis)
   }
 
   private finish(): void {

@@ -83,6 +83,9 @@ export const whenGone = async (killed: ReadonlyArray<Found>, millis: number): Pr
   }
 }
 
+/** The processes of this group that have not ended. Empty without `/proc`. */
+export const inGroup = (id: number): ReadonlyArray<Found> => everything().filter(({ group }) => group === id)
+
 /** The processes that belong to these servers and are not known yet. */
 const descendants = (
   servers: ReadonlyArray<number>,

@@ -3,8 +3,7 @@
  * `active`, and marks the children that the decision counts.
  */
 import type { Commands, Policy } from "./types.ts"
-import { activateNext } from "./nodes.ts"
-import { active, failed, isDecided, none, skipped, some, type State, succeeded } from "./state.ts"
+import { activateNext, active, failed, isDecided, none, skipped, some, type State, succeeded } from "./state.ts"
 
 type Rule = (state: State, commands: Commands, node: number) => number
 
@@ -124,13 +123,13 @@ const firstSuccess: Rule = (state, commands, node) => {
     countFirst(state, node, 1, () => true)
     return succeeded
   }
-  const stuck = children.some((child) => isBad(state, child) && state.stuckBelow[child]! > 0)
+  const stuck = state.hasStuck && children.some((child) => isBad(state, child) && state.stuckBelow[child]! > 0)
   if (stuck || state.bad[node] === children.length) {
     count(state, node, (child) => isBad(state, child) && (!stuck || state.stuckBelow[child]! > 0))
     return failed
   }
   if (stagger !== "none") {
-    const ready = stagger === "timed" ? state.bad[node]! : drained(state, children)
+    const ready = stagger === "timed" ? state.bad[node]! : drained(state, node)
     while (state.other[node]! < ready) {
       state.other[node] = state.other[node]! + 1
       activateNext(state, commands, node)
@@ -139,13 +138,12 @@ const firstSuccess: Rule = (state, commands, node) => {
   return active
 }
 
-const drained = (state: State, children: ReadonlyArray<number>): number => {
-  let n = 0
-  for (const child of children) {
-    const busy = state.liveBelow[child]! + state.undoableBelow[child]! + state.undoingBelow[child]!
-    if (isBad(state, child) && busy === 0) n++
-  }
-  return n
+/** How many children have failed, have ended and were undone. They run one after the other, so only the latest can be busy. */
+const drained = (state: State, node: number): number => {
+  const before = state.successors[node]!
+  const child = state.program.nodes[node]!.children[before]!
+  const busy = state.liveBelow[child]! + state.undoableBelow[child]! + state.undoingBelow[child]!
+  return isBad(state, child) && busy === 0 ? before + 1 : before
 }
 
 /** `settled` succeeds when its child has decided, either way. */

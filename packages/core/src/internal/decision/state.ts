@@ -1,7 +1,13 @@
 /**
- * The state of one fan-out: flat arrays indexed by node, so that a step allocates nothing and a copy is a memory copy.
+ * The state of one fan-out, and its transitions: nodes are activated and decided, and calls are queued and ended.
+ *
+ * A `State` belongs to one run, and only the decision core changes it. Flat arrays hold the nodes, so a copy is a memory copy.
+ *
+ * - **D1 Decided once.** Only `decide` fixes a decision, and only for an undecided node.
+ * - **D2 Children first.** Nodes decide from the bottom up, so a rule sees everything that has happened below it.
+ * - **D3 Counts stay current.** Each change below a scope updates its counts, so a step need not search the plan.
  */
-import type { Decision, Phase, Program } from "./types.ts"
+import type { Commands, Decision, Phase, Program } from "./types.ts"
 
 export const inactive = 0
 export const active = 1
@@ -12,10 +18,10 @@ export const none = 5
 export const stopped = 6
 export const skipped = 7
 
-export const byChildren = 0
-export const byDeadline = 1
+const byChildren = 0
+const byDeadline = 1
 export const byGrace = 2
-export const byStop = 3
+const byStop = 3
 
 /** Phases of a call, beside its verdict. At first it is inactive: 0. */
 export const phaseQueued = 1
@@ -23,7 +29,7 @@ export const phaseRunning = 2
 export const phaseStopping = 3
 export const phaseBackoff = 4
 export const phaseEnded = 5
-export const phaseSkipped = 6
+const phaseSkipped = 6
 /** The call has asked a person, and gave its permit back. */
 export const phaseWaiting = 7
 /** The call was answered, and waits for a permit to continue. */
@@ -46,7 +52,7 @@ class Memory {
 
   constructor(nodes: number) {
     this.nodes = nodes
-    this.memory = new Int32Array(18 * nodes)
+    this.memory = new Int32Array(19 * nodes)
   }
 
   protected perNode(): Int32Array {
@@ -101,6 +107,8 @@ export class State extends Memory {
   readonly other = this.perNode()
   /** `all`: 1 once the graces of its advisories run. */
   readonly graces = this.perNode()
+  /** `firstSuccess` with `stagger`: how many children were activated after the first. */
+  readonly successors = this.perNode()
   /** Per call: its effects. */
   readonly effect = this.perNode()
   /** Scope: attempts below it that have not ended. */
@@ -121,6 +129,8 @@ export class State extends Memory {
   readonly dirty = this.perNode()
   readonly isDirty = this.perNode()
   dirtySize = 0
+  /** Scopes that have changed in this instant. Only these can start an undo. */
+  readonly changed: Array<number> = []
   /** Attempts that hold a permit. */
   live = 0
   instant = 0
@@ -130,6 +140,8 @@ export class State extends Memory {
   undoing = 0
   /** Calls with effects that can be undone and are not being undone. */
   undoable = 0
+  /** Whether any call has had an effect that cannot be undone. */
+  hasStuck = false
   /** Attempts that have not ended and hold no permit, because they have asked a person. */
   asking = 0
   /** Deadlines that are paused. */
@@ -219,7 +231,7 @@ export const markDirty = (state: State, node: number): void => {
   heap[i] = node
 }
 
-/** The dirty node with the highest index, which is never an ancestor of another dirty one. */
+/** The dirty node with the highest index, which is never an ancestor of another dirty one (D2). */
 export const takeDirty = (state: State): number => {
   const heap = state.dirty
   const top = heap[0]!
@@ -239,8 +251,13 @@ export const takeDirty = (state: State): number => {
   return top
 }
 
+/** Remembers a scope that may have to be undone now. Ignores all other nodes. */
+const markChanged = (state: State, node: number): void => {
+  if (state.undoableBelow[node]! > 0) state.changed.push(node)
+}
+
 /**
- * Changes a count in all scopes that contain a node, the inner ones first. If fewer calls run or are being undone
+ * Changes a count in all scopes that contain a node, the inner ones first (D3). If fewer calls run or are being undone
  * there, a `firstSuccess` above must decide again. If fewer can be undone, their undo has only started.
  */
 const countBelow = (state: State, counts: Int32Array, node: number, by: number): void => {
@@ -248,6 +265,7 @@ const countBelow = (state: State, counts: Int32Array, node: number, by: number):
   for (let scope = state.scope[node]!; scope !== -1;) {
     const { parent } = state.program.nodes[scope]!
     counts[scope] = counts[scope]! + by
+    markChanged(state, scope)
     if (isNews && parent !== -1 && state.program.nodes[parent]!.policy === "firstSuccess") markDirty(state, parent)
     scope = parent === -1 ? -1 : state.scope[parent]!
   }
@@ -279,7 +297,9 @@ export const setEffect = (state: State, call: number, effect: number): void => {
     state.undoable++
     countBelow(state, state.undoableBelow, call, 1)
   }
-  if (effect === stuck) countBelow(state, state.stuckBelow, call, 1)
+  if (effect !== stuck) return
+  state.hasStuck = true
+  countBelow(state, state.stuckBelow, call, 1)
 }
 
 /** Counts an undo of this scope that has started (1) or is over (-1). */
@@ -287,3 +307,186 @@ export const countUndoing = (state: State, scope: number, by: 1 | -1): void => {
   state.undoing += by
   countBelow(state, state.undoingBelow, scope, by)
 }
+
+// ---- the start of nodes
+
+/**
+ * Activates a subtree in plan order, without recursion. A `firstSuccess` with `stagger` activates only its first child.
+ */
+export const activate = (state: State, commands: Commands, root: number): void => {
+  const { nodes } = state.program
+  const end = nodes[root]!.end
+  for (let i = root; i < end;) {
+    const node = nodes[i]!
+    if (i !== root) {
+      const parent = nodes[node.parent]!
+      if (parent.policy === "firstSuccess" && parent.stagger !== "none" && parent.children[0] !== i) {
+        i = node.end
+        continue
+      }
+    }
+    state.status[i] = active
+    switch (node.policy) {
+      case "call":
+        state.phase[i] = phaseQueued
+        enqueue(state, i)
+        commands.queued(i)
+        break
+      case "all":
+        if (node.children.length === 0) markDirty(state, i)
+        break
+      case "firstSuccess":
+        if (node.stagger === "timed" && node.children.length > 1) commands.arm("stagger", i)
+        break
+      case "deadline":
+        commands.activated(i)
+        break
+    }
+    i++
+  }
+}
+
+/** Activates the next child of a `firstSuccess` with `stagger`, if there is one, and restarts the timer. */
+export const activateNext = (state: State, commands: Commands, race: number): void => {
+  const { children, stagger } = state.program.nodes[race]!
+  const next = state.successors[race]! + 1
+  if (next === children.length) return
+  state.successors[race] = next
+  activate(state, commands, children[next]!)
+  if (stagger === "timed" && next + 1 < children.length) commands.arm("stagger", race)
+}
+
+// ---- the end of nodes
+
+/** Fixes a decision (D1). That may discard the node, or its children. */
+const decide = (state: State, node: number, status: number, by: number): void => {
+  state.status[node] = status
+  state.by[node] = by
+  state.decidedAt[node] = state.instant
+  if (state.undoable === 0) return
+  markChanged(state, node)
+  for (const child of state.program.nodes[node]!.children) markChanged(state, child)
+}
+
+/** Decides a node from above, because `cause` no longer needs it. */
+const cutOff = (state: State, commands: Commands, node: number, status: number, by: number, cause: number): void => {
+  decide(state, node, status, by)
+  if (state.program.nodes[node]!.policy === "call") endCall(state, commands, node, cause)
+  else commands.decided(node)
+}
+
+/** Decides a node, tells its parent, and ends everything undecided below. */
+export const settle = (state: State, commands: Commands, node: number, status: number, by: number): void => {
+  decide(state, node, status, by)
+  commands.decided(node)
+  closeBelow(state, commands, node, node)
+  tellParent(state, node)
+}
+
+/** Fixes the verdict of a call, and tells its parent. */
+export const giveVerdict = (state: State, call: number, status: number, by = byChildren): void => {
+  decide(state, call, status, by)
+  tellParent(state, call)
+}
+
+const tellParent = (state: State, node: number): void => {
+  const { nodes } = state.program
+  const parent = nodes[node]!.parent
+  if (parent === -1 || state.status[parent] !== active) return
+  if (nodes[node]!.policy === "advisory") {
+    state.other[parent] = state.other[parent]! + 1
+  } else if (state.status[node] === succeeded) {
+    state.good[parent] = state.good[parent]! + 1
+  } else {
+    state.bad[parent] = state.bad[parent]! + 1
+  }
+  markDirty(state, parent)
+}
+
+/** Ends everything undecided below `node`: skips inactive nodes, and stops the others. */
+const closeBelow = (state: State, commands: Commands, node: number, cause: number): void => {
+  const { nodes } = state.program
+  const end = nodes[node]!.end
+  for (let i = node + 1; i < end;) {
+    if (isDecided(state, i)) {
+      i = nodes[i]!.end
+      continue
+    }
+    cutOff(state, commands, i, state.status[i] === inactive ? skipped : stopped, byStop, cause)
+    i++
+  }
+}
+
+/** Ends a call: asks a running attempt to stop, and drops a call that waits. */
+export const endCall = (state: State, commands: Commands, call: number, cause: number): void => {
+  switch (state.phase[call]) {
+    case phaseRunning:
+      state.phase[call] = phaseStopping
+      commands.stop(call, cause)
+      return
+    case phaseWaiting:
+    case phaseReturning:
+      state.phase[call] = phaseLeaving
+      commands.stop(call, cause)
+      return
+    case phaseBackoff:
+      state.phase[call] = phaseEnded
+      commands.drop(call, cause)
+      return
+    case phaseStopping:
+    case phaseLeaving:
+    case phaseEnded:
+      return
+    default:
+      state.phase[call] = phaseSkipped
+      commands.drop(call, cause)
+  }
+}
+
+/**
+ * Applies a deadline that has elapsed: undecided calls below it fail, and inactive nodes are skipped. Marks the other
+ * nodes dirty, so that they decide by their own rules.
+ */
+export const applyDeadline = (state: State, commands: Commands, deadline: number): void => {
+  const { nodes } = state.program
+  const end = nodes[deadline]!.end
+  for (let i = deadline + 1; i < end;) {
+    if (isDecided(state, i)) {
+      i = nodes[i]!.end
+      continue
+    }
+    if (state.status[i] === inactive) {
+      for (let k = i; k < nodes[i]!.end; k++) cutOff(state, commands, k, skipped, byDeadline, deadline)
+      tellParent(state, i)
+      i = nodes[i]!.end
+      continue
+    }
+    if (nodes[i]!.policy === "call") {
+      endCall(state, commands, i, deadline)
+      giveVerdict(state, i, failed, byDeadline)
+    }
+    i++
+  }
+}
+
+/** Applies a stop from the owner to every undecided node. A root that has decided stays decided. */
+export const stopAll = (state: State, commands: Commands, isAbandoned: boolean): void => {
+  state.isAbandoned ||= isAbandoned
+  if (isAbandoned) for (const scope of state.scopes) markChanged(state, scope)
+  if (isDecided(state, 0)) return
+  cutOff(state, commands, 0, stopped, byStop, -1)
+  closeBelow(state, commands, 0, -1)
+}
+
+/**
+ * The cause of a decision: the deadline that is being applied, if it kept the node from succeeding, otherwise the
+ * children.
+ */
+export const causeOf = (state: State, node: number, status: number): number =>
+  status !== succeeded &&
+  status !== some &&
+  state.deadline !== -1 &&
+  node >= state.deadline &&
+  node < state.program.nodes[state.deadline]!.end
+    ? byDeadline
+    : byChildren

@@ -12,8 +12,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { FanoutError } from "./FanoutError.ts"
 import type { Closed } from "./internal/engine/context.ts"
-import { answersOf } from "./internal/engine/desk.ts"
-import { execute, heeding, valueComes } from "./internal/engine/launch.ts"
+import { answersOf, execute, heeding, valueComes } from "./internal/engine/launch.ts"
 import type { LiveRun } from "./internal/engine/live.ts"
 import { prepare } from "./internal/engine/open.ts"
 import type { RunOptions } from "./internal/limits.ts"
@@ -152,7 +151,7 @@ const inBackground = (
           return report
         }),
       journal: live.context.journal,
-      ...answersOf(live.context.desk)
+      ...answersOf(live.context)
     }
     // uninterruptible but for its wait: a scope that closes before the first step still gets its report
     const fork = Effect.forkScoped(driver(Effect.interruptible), { startImmediately: true, uninterruptible: true })

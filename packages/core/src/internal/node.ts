@@ -328,7 +328,25 @@ export const keyOf = ({ keys }: Identity, { id, idempotencyKey }: CallSpec, ordi
 }
 
 /** Places of runs and sessions inside this call begin with this. */
-export const placeInside = ({ place }: Identity, { id }: CallSpec): string => `${place}${id === "/" ? "" : id}@`
+export const placeInside = ({ place }: Pick<Identity, "place">, { id }: Pick<CallSpec, "id">): string =>
+  `${place}${id === "/" ? "" : id}@`
+
+/** Finds what is inside a call, at any depth, without searching the whole session. */
+export class ByCaller {
+  private readonly ids = new Map<string, Set<string>>()
+
+  add(place: string, id: string): void {
+    for (let end = place.indexOf("@"); end !== -1; end = place.indexOf("@", end + 1)) {
+      const inside = place.slice(0, end + 1)
+      this.ids.set(inside, (this.ids.get(inside) ?? new Set<string>()).add(id))
+    }
+  }
+
+  /** Takes a {@link placeInside}. Returns the ids in the order in which they were added. */
+  get(inside: string): ReadonlyArray<string> {
+    return [...(this.ids.get(inside) ?? [])]
+  }
+}
 
 /** The path of the call whose handler runs it: `""` for a run of a program or session, or of a plan without ids. */
 export const pathAround = ({ place, top }: Opening): string => {

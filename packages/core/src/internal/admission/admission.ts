@@ -40,7 +40,7 @@ interface Need {
   /** The names of the permits. */
   readonly permits: ReadonlyArray<string>
   readonly isEssential: boolean
-  readonly queue: Set<Ticket>
+  readonly queue: Queue
 }
 
 interface Ticket {
@@ -57,13 +57,114 @@ interface Ticket {
   isCounted: boolean
 }
 
-/** A run, as the admission knows it. */
-export interface Member {
+/** Tickets in the order of their requests. A ticket that has left keeps its entry until that is the first. */
+class Queue {
+  private readonly entries: Array<readonly [Ticket, order: number]> = []
+  private head = 0
+
+  add(ticket: Ticket): void {
+    this.entries.push([ticket, ticket.order])
+  }
+
+  get first(): Ticket | undefined {
+    const { entries } = this
+    if (2 * this.head > entries.length) {
+      entries.splice(0, this.head)
+      this.head = 0
+    }
+    for (; this.head < entries.length; this.head++) {
+      const [ticket, order] = entries[this.head]!
+      if (ticket.phase === "queued" && ticket.order === order) return ticket
+    }
+    entries.length = this.head = 0
+    return undefined
+  }
+}
+
+/** The requests of one run. Only a run with a budget, a pace or limited permits is a member. */
+export class Member {
+  readonly admission: Admission
   readonly account: Account | undefined
   readonly pace: Pace | undefined
-  readonly tickets: Map<number, Ticket>
-  /** The run that gets its grants and refusals. */
+  /** The run that gets the grants and refusals. */
   readonly owner: unknown
+  private readonly tickets = new Map<number, Ticket>()
+
+  constructor({ account, admission, pace }: Pick<Member, "account" | "admission" | "pace">, owner: unknown) {
+    this.admission = admission
+    this.account = account
+    this.pace = pace
+    this.owner = owner
+  }
+
+  /**
+   * Reserves one attempt of each call that the plan cannot succeed without. Returns what is short, call by call. `isNeeded`: after a restart, some
+   * calls have started.
+   */
+  reserveEssential(
+    { calls, nodes }: Compiled,
+    now: number,
+    isNeeded: (call: number) => boolean = () => true
+  ): ReadonlyArray<Fault> {
+    const { account } = this
+    if (account === undefined) return []
+    const faults: Array<Fault> = []
+    for (const spec of calls.values()) {
+      const { index } = spec
+      if (!isUnconditional(nodes, index) || !isNeeded(index)) continue
+      const reservation = amountsOf(spec.terms, true)
+      const shortage = account.reserve(reservation, now)
+      if (shortage === undefined) this.tickets.set(index, makeTicket(this, spec, reservation))
+      else {
+        const message = `${budgetExceeded(shortage)}; raise the limit or plan less`
+        faults.push({ pointer: nodes[index]!.pointer, _tag: "OverBudget", message })
+      }
+    }
+    if (faults.length > 0) this.close()
+    return faults
+  }
+
+  /** An attempt wants to start, or to continue after a pause. */
+  request(spec: CallSpec, isFirstAttempt: boolean): void {
+    const { tickets } = this
+    let ticket = tickets.get(spec.index)
+    if (ticket === undefined) tickets.set(spec.index, (ticket = makeTicket(this, spec, undefined)))
+    if (ticket.phase !== "paused") return
+    ticket.isFirstAttempt = isFirstAttempt
+    this.admission.enqueue(ticket)
+  }
+
+  /** An attempt waits for people or for a child run: it gives its permits back. Returns whether it had been waiting for them. */
+  pause(call: number): boolean {
+    const ticket = this.tickets.get(call)
+    const wasQueued = ticket?.phase === "queued"
+    if (ticket !== undefined) this.admission.free(ticket)
+    return wasQueued
+  }
+
+  /** Does this attempt hold its permits? */
+  isRunning(call: number): boolean {
+    return this.tickets.get(call)?.phase === "running"
+  }
+
+  /** The amounts reserved for the attempt that runs. */
+  reservationOf(call: number): Amounts | undefined {
+    return this.tickets.get(call)?.reservation
+  }
+
+  /** An attempt is over, was left behind, or will not start. `charged`: what it cost; nothing if it never began. */
+  end(call: number, charged: Amounts = {}): void {
+    const ticket = this.tickets.get(call)
+    if (ticket === undefined) return
+    this.admission.free(ticket)
+    this.tickets.delete(call)
+    if (ticket.reservation !== undefined) this.account!.settle(ticket.reservation, charged)
+  }
+
+  /** The run is over: what its calls have reserved and not used is free again. */
+  close(): void {
+    for (const call of [...this.tickets.keys()]) this.end(call)
+  }
 }
 
 interface Grant {
@@ -90,6 +191,8 @@ export class Admission {
   private readonly taken = new Map<string, number>()
   private readonly longest: number
   private readonly needs = new Map<string, Need>()
+  /** All essential requests, and all others. */
+  private readonly queues = [new Queue(), new Queue()] as const
   private readonly granted = new Map<Ticket, Amounts | undefined>()
   private fresh: Array<Ticket> = []
   private waiting = 0
@@ -109,78 +212,13 @@ export class Admission {
     return this.permitsOf(spec).length > 0
   }
 
-  /**
-   * Reserves one attempt of each call that the plan cannot succeed without. Returns what is short, call by call. `isNeeded`: after a restart, some
-   * calls have started.
-   */
-  reserveEssential(
-    member: Member,
-    { calls, nodes }: Compiled,
-    now: number,
-    isNeeded: (call: number) => boolean = () => true
-  ): ReadonlyArray<Fault> {
-    const { account } = member
-    if (account === undefined) return []
-    const faults: Array<Fault> = []
-    for (const spec of calls.values()) {
-      const { index } = spec
-      if (!isUnconditional(nodes, index) || !isNeeded(index)) continue
-      const reservation = amountsOf(spec.terms, true)
-      const shortage = account.reserve(reservation, now)
-      if (shortage === undefined) member.tickets.set(index, makeTicket(member, spec, reservation))
-      else {
-        const message = `${budgetExceeded(shortage)}; raise the limit or plan less`
-        faults.push({ pointer: nodes[index]!.pointer, _tag: "OverBudget", message })
-      }
-    }
-    if (faults.length > 0) this.close(member)
-    return faults
-  }
-
-  /** An attempt wants to start, or to continue after a pause. */
-  request(member: Member, spec: CallSpec, isFirstAttempt: boolean): void {
-    const { tickets } = member
-    let ticket = tickets.get(spec.index)
-    if (ticket === undefined) tickets.set(spec.index, (ticket = makeTicket(member, spec, undefined)))
-    if (ticket.phase !== "paused") return
-    ticket.need = this.needOf(spec)
+  enqueue(ticket: Ticket): void {
+    ticket.need = this.needOf(ticket.spec)
     ticket.phase = "queued"
     ticket.order = this.order++
-    ticket.isFirstAttempt = isFirstAttempt
     ticket.need.queue.add(ticket)
+    this.queues[ticket.need.isEssential ? 0 : 1].add(ticket)
     this.fresh.push(ticket)
-  }
-
-  /** An attempt waits for people or for a child run: it gives its permits back. Returns whether it had been waiting for them. */
-  pause(member: Member, call: number): boolean {
-    const ticket = member.tickets.get(call)
-    const wasQueued = ticket?.phase === "queued"
-    if (ticket !== undefined) this.free(ticket)
-    return wasQueued
-  }
-
-  /** Does this attempt hold its permits? */
-  isRunning(member: Member, call: number): boolean {
-    return member.tickets.get(call)?.phase === "running"
-  }
-
-  /** The amounts reserved for the attempt that runs. */
-  reservationOf(member: Member, call: number): Amounts | undefined {
-    return member.tickets.get(call)?.reservation
-  }
-
-  /** An attempt is over, was left behind, or will not start. `charged`: what it cost; nothing if it never began. */
-  end(member: Member, call: number, charged: Amounts = {}): void {
-    const ticket = member.tickets.get(call)
-    if (ticket === undefined) return
-    this.free(ticket)
-    member.tickets.delete(call)
-    if (ticket.reservation !== undefined) member.account!.settle(ticket.reservation, charged)
-  }
-
-  /** The run is over: what its calls have reserved and not used is free again. */
-  close(member: Member): void {
-    for (const call of [...member.tickets.keys()]) this.end(member, call)
   }
 
   /** Serves the queue up to the next refusal. Tell its run, which may drop and request calls in turn, and call again until there is none. */
@@ -206,7 +244,6 @@ export class Admission {
       // whoever was admitted once is not turned away
       if (this.waiting >= this.longest && !ticket.hasBegun) {
         this.fresh = this.fresh.slice(i + 1)
-        this.free(ticket)
         return this.refuse(ticket, undefined)
       }
       ticket.isCounted = true
@@ -224,9 +261,8 @@ export class Admission {
     return grants
   }
 
-  private refuse({ member, reservation, spec }: Ticket, shortage: Shortage | undefined): Refusal {
-    member.tickets.delete(spec.index)
-    if (reservation !== undefined) member.account!.settle(reservation, {})
+  private refuse({ member, spec }: Ticket, shortage: Shortage | undefined): Refusal {
+    member.end(spec.index)
     return { member, call: spec.index, shortage, waiting: this.waiting }
   }
 
@@ -257,7 +293,7 @@ export class Admission {
     const permits = this.permitsOf(spec)
     const key = JSON.stringify([isEssential, ...permits])
     let need = this.needs.get(key)
-    if (need === undefined) this.needs.set(key, (need = { key, permits, isEssential, queue: new Set() }))
+    if (need === undefined) this.needs.set(key, (need = { key, permits, isEssential, queue: new Queue() }))
     return need
   }
 
@@ -267,7 +303,7 @@ export class Admission {
   }
 
   /** Gives permits back, or leaves the queue. */
-  private free(ticket: Ticket): void {
+  free(ticket: Ticket): void {
     const { need, phase } = ticket
     ticket.phase = "paused"
     if (ticket.isCounted) this.waiting--
@@ -281,20 +317,21 @@ export class Admission {
       }
       this.granted.delete(ticket)
     } else if (phase === "queued") {
-      need!.queue.delete(ticket)
       // Calls may name any number of resources.
-      if (need!.queue.size === 0) this.needs.delete(need!.key)
+      if (need!.queue.first === undefined) this.needs.delete(need!.key)
     }
   }
 
   /** The next request to serve (invariant A2). */
   private next(): Ticket | undefined {
-    const first = this.before(() => true)
+    const first = this.queues[0].first ?? this.queues[1].first
     if (first === undefined) return undefined
     const full = first.need!.permits.findLast((name) => this.left(name) <= 0)
     if (full === undefined) return first
     if (this.first?.ticket !== first) this.first = { ticket: first, waitsFor: full, hasMissed: false }
     else if (this.left(this.first.waitsFor) > 0) Object.assign(this.first, { waitsFor: full, hasMissed: true })
+    // every request needs this permit
+    if (this.limits.has(sessionPermit) && this.left(sessionPermit) <= 0) return undefined
     const aside = this.first.hasMissed ? first.need!.permits : []
     return this.before(({ permits }) => permits.every((name) => this.left(name) > (aside.includes(name) ? 1 : 0)))
   }
@@ -303,8 +340,8 @@ export class Admission {
   private before(which: (need: Need) => boolean): Ticket | undefined {
     let first: Ticket | undefined
     for (const need of this.needs.values()) {
-      if (need.queue.size === 0 || !which(need)) continue
-      const [ticket] = need.queue
+      if (!which(need)) continue
+      const ticket = need.queue.first
       if (first === undefined || isBefore(ticket!, first)) first = ticket
     }
     return first

@@ -124,7 +124,7 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
     stopChildren(live, attempt)
     release(live, index)
     // it needs no permit to end
-    if (isWaiting(live, index)) live.context.admission.pause(live.member, index)
+    if (isWaiting(live, index)) live.member?.pause(index)
   }
 }
 
@@ -251,7 +251,7 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   })
   if (isSuspended) {
     // behind its fence it does nothing at the gate: its call waits on, and runs again elsewhere
-    context.admission.end(live.member, spec.index, charge(live, attempt, { _tag: "noAnswer" }))
+    live.member?.end(spec.index, charge(live, attempt, { _tag: "noAnswer" }))
     live.asleep.add(spec.index)
     live.recorder.writeNow({ type: "attempt.leftBehind", call: spec.id, attempt: number })
     if (engine.storage?.isHandingOver !== true) live.note({ type: "strayed", node: spec.index })
@@ -276,7 +276,7 @@ const endedForSuspension = (live: LiveRun, attempt: Attempt, hasBegun: boolean, 
   live.asleep.add(node)
   if (!hasBegun) live.note({ type: "notBegun", node })
   if (answer?.cleanup !== undefined) live.note({ type: "cleanupFailed", node, cleanup: answer.cleanup })
-  live.context.admission.end(live.member, node, hasBegun ? charge(live, attempt, end) : {})
+  live.member?.end(node, hasBegun ? charge(live, attempt, end) : {})
   live.recorder.writeNow(attemptEnded(id, number, end, { reason: suspension }))
   live.engine.hasChanged(live)
 }

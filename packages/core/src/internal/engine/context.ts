@@ -49,6 +49,12 @@ export interface RunContext extends SessionContext {
   /** Does its owner have a handle? Then questions are waited for, unless a policy says otherwise, and the journal can be read. */
   readonly hasHandle: boolean
   readonly questions: Policy | undefined
+  /** Whether a budget, a pace or a permit limits one of its calls. */
+  readonly isLimited: boolean
+  /** Whether any run that shares its desk has asked a question. */
+  readonly hasQuestions: boolean
+  /** Ends the desk, unless it belongs to a session. */
+  readonly close: () => void
 }
 
 /** An undo that runs, or has run, in this process. */

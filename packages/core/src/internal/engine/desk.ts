@@ -21,9 +21,10 @@ import {
   UnknownQuestion,
   Withdrawn
 } from "../../QuestionError.ts"
-import type { Answers, Questions } from "../../Questions.ts"
+import type { Answers } from "../../Questions.ts"
 import { encodedBy, noMask, type Codec } from "../codec.ts"
 import { sanitize } from "../json.ts"
+import { ByCaller, placeInside } from "../node.ts"
 import type { Reply } from "../run/event.ts"
 import { whyClosed } from "../run/questions.ts"
 
@@ -58,6 +59,7 @@ interface Entry extends Asker {
 
 export class Desk implements Answers {
   private readonly entries = new Map<string, Entry>()
+  private readonly byCaller = new ByCaller()
   private readonly hub = new Hub<Question>()
   /** Answers to questions whose handlers have to run again before they can read them. */
   private readonly unread = new Map<string, Set<(why?: string) => void>>()
@@ -74,7 +76,7 @@ export class Desk implements Answers {
     const { id, prompt } = question
     const before = this.entries.get(id)
     const entry: Entry = { ...asker, prompt, isSuspended: false, isAnnounced: false }
-    this.entries.set(id, entry)
+    this.put(question, entry)
     // its handler runs again, and can read answers now
     const isAgain = before?.wake !== undefined && !before.isSuspended
     const isSame = isAgain && before.prompt === prompt
@@ -96,7 +98,12 @@ export class Desk implements Answers {
       codec: { decode: Result.succeed, mask: noMask },
       replied: () => {}
     }
-    this.entries.set(question.id, { ...asker, prompt: question.prompt, isSuspended: true, isAnnounced: false })
+    this.put(question, { ...asker, prompt: question.prompt, isSuspended: true, isAnnounced: false })
+  }
+
+  private put({ call, id }: Question, entry: Entry): void {
+    this.entries.set(id, entry)
+    this.byCaller.add(placeInside({ place: entry.run }, { id: call }), id)
   }
 
   /** When this was asked last, if it was. */
@@ -184,23 +191,19 @@ export class Desk implements Answers {
     return this.list(of).filter(({ state }) => state === "open")
   }
 
-  /** Ids of the open questions of a call and of what runs inside it, which is where places begin with `inside`. */
-  openOf(place: string, call: string, inside: string): ReadonlyArray<string> {
-    return [...this.entries.values()].flatMap(({ question, run }) => {
-      const { call: of, id, state } = question()
-      const isMine = run === place ? of === call : run.startsWith(inside)
-      return isMine && state === "open" ? [id] : []
-    })
+  /** The ids of the open questions of a call and of its child runs. Takes its `placeInside`. */
+  openOf(place: string): ReadonlyArray<string> {
+    return this.byCaller.get(place).filter((id) => this.entries.get(id)!.question().state === "open")
   }
 
   /** Withdraws the open questions of suspended runs whose places begin with this. Returns their ids. */
   withdrawInside(place: string, reason: string): ReadonlyArray<string> {
     const ids: Array<string> = []
-    for (const { hasLeft, of, question, run } of this.entries.values()) {
-      const asked = question()
-      if (asked.state !== "open" || !run.startsWith(place) || !hasLeft()) continue
-      this.remember({ ...asked, state: "withdrawn", reason }, of, run)
-      ids.push(asked.id)
+    for (const id of this.openOf(place)) {
+      const { hasLeft, of, question, run } = this.entries.get(id)!
+      if (!run.startsWith(place) || !hasLeft()) continue
+      this.remember({ ...question(), state: "withdrawn", reason }, of, run)
+      ids.push(id)
     }
     return ids
   }
@@ -312,22 +315,3 @@ const refusalIn = (answer: unknown): { readonly reason?: string } | undefined =>
   const { approved, reason } = answer as { readonly approved: boolean; readonly reason?: string }
   return approved ? undefined : reason === undefined ? {} : { reason }
 }
-
-/** Lets the owner of a fan-out, or of a session, see its questions and answer them. */
-export const answersOf = (desk: Desk): Questions => ({
-  answer: desk.answer,
-  deny: desk.deny,
-  questions: () => desk.list(),
-  questionStream: desk.observe,
-  onQuestion: <X, Y, R>(
-    asked: (question: Question) => Effect.Effect<X, Y, R>
-  ): Effect.Effect<void, never, R | Scope.Scope> =>
-    Effect.flatMap(desk.observe, (stream) =>
-      Effect.asVoid(
-        Effect.forkScoped(
-          Stream.runForEach(stream, (question) => Effect.forkScoped(Effect.exit(asked(question)))),
-          { startImmediately: true }
-        )
-      )
-    )
-})

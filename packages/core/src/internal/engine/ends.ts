@@ -30,12 +30,13 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   // an answer after a timeout is not what the policies are told
   const result = end._tag === "success" && call.stop === undefined ? "success" : "failure"
   const event: Draft = { type, node, attempt: number, end, acted: "no", result }
-  addEffects(live, attempt, call, event)
+  if (spec.contract.effect !== "none" || type === "leftBehind" || call.effects.length > 0)
+    addEffects(live, attempt, call, event)
   const cleanup = attempt.answer?.cleanup
   if (cleanup !== undefined) event.cleanup = cleanup
   const charged = charge(live, attempt, end)
   if (charged !== undefined) event.charged = charged
-  live.context.admission.end(live.member, node, charged)
+  live.member?.end(node, charged)
   const timeout = call.stop?.timeout
   // what interrupted a timed-out attempt is its timeout: that is no bug of the handler
   const why = timeout !== undefined && end._tag === "noAnswer" ? { _tag: end._tag } : end
@@ -48,7 +49,7 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   live.pushEnd(attempt, event)
 }
 
-/** Says what the call has done so far. Most calls only read. */
+/** Says what the call has done so far. */
 const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Draft): void => {
   const isLeftBehind = event.type === "leftBehind"
   const probed = attempt.answer?.probed
@@ -57,7 +58,6 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
   if (probed !== undefined) event.probed = probed
   if (effect !== undefined) event.effect = effect.fact
   if (inside.length > 0) event.inside = inside
-  if (effect === undefined && inside.length === 0 && call.effects.length === 0) return
   const before = call.effects.filter(({ order }) => order !== effect?.replaces)
   const effects = [...before, ...(effect === undefined ? [] : [effect.fact]), ...inside]
   event.acted = actedOf(effects, ({ order }) => live.engine.undos.has(order), isLeftBehind || call.history.leftBehind)
@@ -65,7 +65,7 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
 
 /** The charge for an attempt that has begun: the cost that it reported, or its ceiling if it reported none or may still run. */
 export const charge = (live: LiveRun, { phase, said, spec }: Attempt, end: AttemptEnd): Amounts | undefined => {
-  const reservation = live.context.admission.reservationOf(live.member, spec.index)
+  const reservation = live.member?.reservationOf(spec.index)
   if (reservation === undefined) return undefined
   // what was not reached has cost no more than its try
   const due = end._tag === "notReached" ? counted(reservation) : reservation
@@ -84,9 +84,8 @@ export const refuse = (
 ): void => {
   const { index: node } = spec
   const call = live.run.calls.get(node)!
-  const { admission } = live.context
-  const hasReserved = call.isRunning && admission.reservationOf(live.member, node) !== undefined
-  admission.end(live.member, node)
+  const hasReserved = call.isRunning && live.member?.reservationOf(node) !== undefined
+  live.member?.end(node)
   withdrawAll(live, node, call.stop?.reason.reason ?? "its call will not start")
   // an attempt that began and did not reach its handler is taken back
   const isTakenBack = call.isRunning && !live.asleep.has(node)
@@ -109,18 +108,17 @@ export const refuse = (
 
 /** A call is over: nobody waits for answers to it any more. */
 export const withdrawAll = (live: LiveRun, node: number, reason: string): void => {
-  live.waits.delete(node)
+  if (live.waits.size > 0) live.waits.delete(node)
   withdrawOpen(live, node, reason)
 }
 
 /** Withdraws what this call has asked, and what its child runs have asked that do not go on here: they cannot do it themselves. */
 export const withdrawOpen = (live: LiveRun, node: number, reason: string): void => {
   const { context, run } = live
-  if (context.desk.isEmpty) return
+  if (!context.hasQuestions) return
   const { spec } = run.calls.get(node)!
-  for (const { call, id, state } of run.questions.values()) {
-    if (call === spec.id && state === "open") withdraw(live, node, id, reason)
-  }
+  for (const { id } of run.questionsOf(node))
+    if (run.questions.get(id)!.state === "open") withdraw(live, node, id, reason)
   for (const id of context.desk.withdrawInside(placeInside(run.opening, spec), reason)) withdraw(live, node, id, reason)
 }
 

@@ -40,9 +40,9 @@ export class TheEngine implements Engine {
   readonly firstOrder: number
   readonly storage: Storage<LiveRun> | undefined
   private readonly dispatcher: SchedulerDispatcher
-  private readonly timers: Timers
-  /** Limits of attempts and undos. They pause while nothing can end. */
-  private readonly limits: Timers
+  private readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
+  /** Absent until something waits. The second timers limit attempts and undos, and pause while nothing can end. */
+  private armed: readonly [plain: Timers, limits: Timers] | undefined
   private readonly admissions = new Set<Admission>()
   /** Runs with events that have not been applied, and runs to be looked at because something else has changed there. */
   private readonly news = new Set<LiveRun>()
@@ -68,26 +68,31 @@ export class TheEngine implements Engine {
   ) {
     this.clock = fiber.getRef(Clock.Clock)
     this.dispatcher = fiber.currentDispatcher
-    const fork = Effect.runForkWith(fiber.context)
-    this.timers = new Timers(this.clock, fork, this.schedule)
-    this.limits = new Timers(this.clock, fork, this.schedule, (since) => storage?.isAway(since) === true)
+    this.fork = Effect.runForkWith(fiber.context)
     this.storage = storage
     this.firstOrder = this.order = past.order
     this.since = { age: past.age, now: this.now() }
   }
 
-  readonly now = (): number => this.timers.now()
-  readonly running = (): number => this.limits.now()
+  private get timers(): NonNullable<TheEngine["armed"]> {
+    return (this.armed ??= [
+      new Timers(this.clock, this.fork, this.schedule),
+      new Timers(this.clock, this.fork, this.schedule, (since) => this.storage?.isAway(since) === true)
+    ])
+  }
+
+  readonly now = (): number => Number(this.clock.monotonicTimeNanosUnsafe() / 1_000n) / 1_000
+  readonly running = (): number => this.timers[1].now()
   readonly nextOrder = (): number => this.order++
   readonly instant = (): Instant => ({
     time: this.clock.currentTimeMillisUnsafe(),
     age: this.since.age + this.now() - this.since.now
   })
   readonly after: Engine["after"] = (millis, then) => {
-    this.timers.arm(this.now() + millis, then)
+    this.timers[0].arm(this.now() + millis, then)
   }
   readonly limit: Engine["limit"] = (of, at, then) => {
-    this.limits.arm(at, then, of)
+    this.timers[1].arm(at, then, of)
   }
 
   private readonly schedule = (): void => {
@@ -122,15 +127,14 @@ export class TheEngine implements Engine {
   /** The timers of the last open run would keep the process alive, and nobody waits for them. */
   readonly closed = (): void => {
     if (--this.open > 0) return
-    this.timers.clear()
-    this.limits.clear()
-    this.admissions.clear()
+    for (const timers of this.armed ?? []) timers.clear()
+    if (this.admissions.size > 0) this.admissions.clear()
   }
 
   /** Opens a run, and lets everything happen that needs no waiting. */
   readonly begin = (live: LiveRun): void => {
     const { caller, context } = live
-    const { account, admission, limits, ownAccount } = context
+    const { account, limits, ownAccount } = context
     const past = this.storage?.past.of(live.run.opening.place)
     live.phase = "open"
     this.opened()
@@ -138,7 +142,7 @@ export class TheEngine implements Engine {
     if (caller === undefined) this.storage?.opened(live)
     else if (!caller.own.isDone) waiting.childHasBegun(caller.live, caller.own)
     const after = this.storage?.turnsOf(live).begins()
-    this.admissions.add(admission)
+    if (live.member !== undefined) this.admissions.add(live.member.admission)
     if (past !== undefined) return recover(live, past)
     live.recorder.opened(limits, ownAccount?.usage(this.now()))
     if (account !== undefined) waiting.watchBudget(live, account)
@@ -172,8 +176,8 @@ export class TheEngine implements Engine {
     // its handler has ended, and its fiber has not: that waits for what the handler had forked
     for (const [live, attempt] of this.answeredNow.splice(0)) if (!attempt.isOver) attempts.bound(live, attempt)
     // those of one instant together, whichever the clock has told of first
-    if (this.timers.hasElapsed || this.limits.hasElapsed)
-      for (const timers of [this.timers, this.limits]) for (const elapsed of timers.takeDue()) elapsed()
+    if (this.armed?.some(({ hasElapsed }) => hasElapsed) === true)
+      for (const timers of this.armed) for (const elapsed of timers.takeDue()) elapsed()
     return this.applyAll() || this.admit() || this.look() || this.isAwaited
   }
 
@@ -209,7 +213,7 @@ export class TheEngine implements Engine {
     for (const [live, { drops, settled, stops, timers, withdrawals }] of applied) {
       for (const due of timers) waiting.arm(live, due)
       for (const index of drops) {
-        live.context.admission.end(live.member, index)
+        live.member?.end(index)
         // what ran inside an earlier attempt may have asked, and does not continue
         withdrawAll(live, index, live.run.calls.get(index)!.stop!.reason.reason)
       }
@@ -230,7 +234,7 @@ export class TheEngine implements Engine {
         const { isRunning, spec, tries } = calls.get(index)!
         // an attempt with an open child run holds no permit of the session (invariant A3)
         if (waiting.hasChildren(live, index)) waiting.resume(live, index)
-        else live.context.admission.request(live.member, spec, tries === 0 && !isRunning)
+        else live.member?.request(spec, tries === 0 && !isRunning)
       }
       this.started += starts.length
       for (const index of starts) attempts.start(live, index)
@@ -280,10 +284,11 @@ export class TheEngine implements Engine {
         // a child run that has just closed may have ended a stopped call, and with it this run
         const hasNews = live.inbox.length > 0 && live.orphans.size === 0
         if (!hasNews && live.attempts.every((attempt) => attempt?.isOver !== false)) close(live, true)
-      } else if (isIdle(live) && !this.news.has(live)) {
+      } else if (live.caller === undefined && this.storage === undefined && live.isWaitedFor) continue
+      else if (isIdle(live) && !this.news.has(live)) {
         if (live.caller !== undefined) waiting.childIsIdle(live)
         else if (this.storage !== undefined) this.storage.idle()
-        else if (!live.isWaitedFor) attempts.suspend(live)
+        else attempts.suspend(live)
       }
     }
     return this.news.size + this.changed.size > 0

@@ -4,14 +4,16 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Stream from "effect/Stream"
 import { Current } from "../../Attempt.ts"
 import { FanoutError, type Reason, Suspended } from "../../FanoutError.ts"
+import type { Questions } from "../../Questions.ts"
 import type { Report } from "../../Report.ts"
 import { placeInside } from "../node.ts"
 import { agreeErrorOf, reasonOf, reportOf } from "../report/summary.ts"
 import { valueOf } from "../run/values.ts"
 import { Answering } from "./answering.ts"
-import type { Closed } from "./context.ts"
+import type { Closed, SessionContext } from "./context.ts"
 import type { LiveRun } from "./live.ts"
 import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
@@ -142,7 +144,7 @@ const kept = ({ context, engine, recorder }: LiveRun): Effect.Effect<void> =>
 
 /** Releases what was kept for a run that does not begin. */
 const forget = (live: LiveRun): void => {
-  live.context.admission.close(live.member)
+  live.member?.close()
   if (live.caller === undefined) return
   childHasClosed(live, () => {})
   live.caller.own.onLess?.()
@@ -187,21 +189,36 @@ export const heeding = <A, E, R>(
 const textOf = (reason: unknown): string =>
   typeof reason === "string" ? reason : reason instanceof Error ? reason.message : "the signal was aborted"
 
+/** Lets the owner of a fan-out, or of a session, see its questions and answer them. */
+export const answersOf = (context: Pick<SessionContext, "desk">): Questions => {
+  const questionStream = Effect.suspend(() => context.desk.observe)
+  return {
+    answer: (...args) => context.desk.answer(...args),
+    deny: (...args) => context.desk.deny(...args),
+    questions: () => context.desk.list(),
+    questionStream,
+    onQuestion: (asked) =>
+      Effect.flatMap(questionStream, (stream) => {
+        const each = Stream.runForEach(stream, (question) => Effect.forkScoped(Effect.exit(asked(question))))
+        return Effect.asVoid(Effect.forkScoped(each, { startImmediately: true }))
+      })
+  }
+}
+
 // ---- the end of a run
 
 /** Makes its report, and hands over to its caller what it did and what was left behind. */
 export const close = (live: LiveRun, isSuspended: boolean): void => {
   const { caller, context, engine, recorder, run } = live
-  const { admission, desk } = context
   if (isSuspended) {
     for (const call of run.calls.values()) {
       if (call.conclusion !== undefined) continue
-      const questions = desk.openOf(run.opening.place, call.spec.id, placeInside(run.opening, call.spec))
+      const questions = context.desk.openOf(placeInside(run.opening, call.spec))
       recorder.writeNow({ type: "call.suspended", call: call.spec.id, questions })
     }
   }
   live.phase = isSuspended ? "suspended" : "closed"
-  admission.close(live.member)
+  live.member?.close()
   live.answering?.close()
   engine.closed()
   const leftBehind = run.calls.values().filter(({ history }) => history.leftBehind)
@@ -235,8 +252,7 @@ export const close = (live: LiveRun, isSuspended: boolean): void => {
     own.onLess?.()
     engine.hasChanged(around)
   } else {
-    // a session outlives its runs
-    if (context.id === run.id) desk.end()
+    context.close()
     if (!isSuspended || engine.storage === undefined) live.owner?.closed()
     engine.storage?.closed(live)
   }
@@ -244,17 +260,17 @@ export const close = (live: LiveRun, isSuspended: boolean): void => {
 
 const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
   const { caller, context, engine, recorder, run } = live
-  const { account, desk, ownAccount, top } = context
+  const { account, ownAccount, top } = context
   const now = engine.now()
   const drained = live.hasDrained
   // a run closes in its last tick, in whichever process that was
   const drainMillis = run.decidedAt === undefined ? 0 : Math.round(run.now.age - run.decidedAt)
   const reason: Reason<unknown> | undefined =
     isSuspended && caller === undefined
-      ? new Suspended({ calls: [], questions: desk.listOpen(top) })
+      ? new Suspended({ calls: [], questions: context.desk.listOpen(top) })
       : reasonOf(run, () => account?.timeIsUp(now))
   const budget = ownAccount?.usage(now) ?? {}
-  const questions = caller === undefined ? desk.list(top) : []
+  const questions = caller === undefined && context.hasQuestions ? context.desk.list(top) : []
   let made: Report | undefined
   const report = () =>
     (made ??= reportOf(run, {

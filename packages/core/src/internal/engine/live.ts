@@ -18,7 +18,7 @@ import type { Acted } from "../../Decision.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
 import type { Policy } from "../../Questions.ts"
 import type { StopReason } from "../../Report.ts"
-import type { Member } from "../admission/admission.ts"
+import { Member } from "../admission/admission.ts"
 import { encodePart } from "../log/encode.ts"
 import { type CallSpec, placeInside } from "../node.ts"
 import type { Recorder } from "../report/recorder.ts"
@@ -96,7 +96,8 @@ export class LiveRun {
   readonly telemetry: Telemetry | undefined
   /** The attempt whose handler it runs in. */
   readonly caller: Caller | undefined
-  readonly member: Member
+  /** Absent if no budget and no permit limits this run. */
+  readonly member: Member | undefined
   /** Runs are numbered as they are made: child runs come later than their callers. */
   readonly number: number
   /** By call: the attempt that runs, or was left behind. An array, because most attempts come and go in one tick. */
@@ -148,7 +149,7 @@ export class LiveRun {
     this.telemetry = telemetry
     this.number = engine.nextOrder()
     this.attempts = new Array(run.compiled.nodes.length).fill(undefined)
-    this.member = { account: context.account, pace: context.pace, tickets: new Map(), owner: this }
+    this.member = context.isLimited || run.opening.isShared ? new Member(context, this) : undefined
     this.bounds = { drain: context.limits.drain, undo: context.limits.undo }
   }
 
@@ -191,7 +192,7 @@ export class LiveRun {
     if (this.stopAsked !== undefined || this.isOver || reason === suspension) return
     this.stopAsked = reason
     // what it has reserved is for calls that will not start
-    if (this.phase === "new") this.context.admission.close(this.member)
+    if (this.phase === "new") this.member?.close()
     this.push({ type: "stop", node: 0, reason })
   }
 
@@ -291,7 +292,7 @@ export class LiveRun {
 
   /** The open child runs of this attempt. */
   childrenOf(attempt: Attempt): ReadonlySet<LiveRun> {
-    return this.inside.get(attempt) ?? noChildren
+    return this.inside.size === 0 ? noChildren : (this.inside.get(attempt) ?? noChildren)
   }
 
   get children(): ReadonlyArray<LiveRun> {

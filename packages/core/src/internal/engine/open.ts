@@ -75,16 +75,9 @@ const open = (plan: Node, request: Request): Effect.Effect<LiveRun, PlanError> =
   const permits = ownPermits(options, program, caller !== undefined, faults)
   if (program === undefined || faults.all.length > 0) return Effect.fail(new PlanError({ faults: faults.all }))
   const place = placeOf(request, program)
-  const context = contextOf(request, place, limits, permits)
-  const { account, admission, pace, top } = context
-  const { budget, ...times } = limits
-  const finite = budget && { budget: [...budget].filter(([, limit]) => limit !== Infinity) }
+  const context = new Surroundings(request, place, program, limits, permits)
   const past = engine.storage?.past.of(place.place)
-  const isShared = needsPermits(program, admission) || account !== undefined || pace !== undefined
-  const opening =
-    past === undefined
-      ? { ...place, top, ...times, ...finite, approvals: approvalsOf(program, context), isShared }
-      : decodeOpening(past[0]!.opened!).opening
+  const opening = past === undefined ? openingOf(place, program, context) : decodeOpening(past[0]!.opened!).opening
   const run = new Run(program, opening)
   const tracer = tracerOf(fiber)
   const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer)
@@ -105,44 +98,81 @@ const open = (plan: Node, request: Request): Effect.Effect<LiveRun, PlanError> =
   // a run that is begun when its handler has ended, or has to stop, starts nothing
   const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
   const shortages =
-    past !== undefined || startsNothing ? [] : admission.reserveEssential(live.member, program, engine.now())
+    past !== undefined || startsNothing ? [] : (live.member?.reserveEssential(program, engine.now()) ?? [])
   if (shortages.length > 0) return Effect.fail(new PlanError({ faults: shortages }))
   if (home === undefined) enter(live)
   return Effect.succeed(live)
 }
 
-const contextOf = (
-  { caller, engine, fiber, hasHandle, home, options }: Request,
-  { id, place }: Identity,
-  limits: Limits,
-  permits: Permits | undefined
-): RunContext => {
-  const parent = caller?.live.context
-  const session = home ?? parent
-  const journal = home?.journal ?? fiber.getRef(Journal.Current) ?? parent?.journal ?? unread
-  const above = session?.account
-  const ownAccount = limits.budget === undefined ? undefined : new Account(limits.budget, above, engine.now())
-  return {
-    id: session?.id ?? id,
-    epoch: session?.epoch ?? 1,
-    journal: hasHandle ? readable(journal) : journal,
-    hasHandle,
-    quarantine: session?.quarantine ?? fiber.getRef(Quarantine.Current),
-    admission:
-      permits === undefined
-        ? (session?.admission ?? new Admission(undefined, Infinity))
-        : new Admission(permits.permits, permits.waiting),
-    account: ownAccount ?? above,
-    pace: session?.pace,
-    desk: session?.desk ?? new Desk(),
-    onSettled: home?.onSettled,
-    top: parent?.top ?? place,
+/** A run outside of a session gets its own desk and admission when it first needs them. Most runs never do. */
+class Surroundings implements RunContext {
+  readonly id
+  readonly epoch
+  readonly journal
+  readonly hasHandle
+  readonly quarantine
+  readonly account
+  readonly ownAccount
+  readonly pace
+  readonly onSettled
+  readonly top
+  readonly services
+  readonly limits
+  readonly approval
+  readonly questions
+  readonly isLimited
+  private readonly isAlone
+  private knownAdmission
+  private knownDesk
+  private isClosed = false
+
+  constructor(request: Request, { id, place }: Identity, { typical }: Compiled, limits: Limits, permits?: Permits) {
+    const { caller, engine, fiber, hasHandle, home, options } = request
+    const parent = caller?.live.context
+    const session = home ?? parent
+    const journal = home?.journal ?? fiber.getRef(Journal.Current) ?? parent?.journal ?? unread
+    this.id = session?.id ?? id
+    this.epoch = session?.epoch ?? 1
+    this.journal = hasHandle ? readable(journal) : journal
+    this.hasHandle = hasHandle
+    this.quarantine = session?.quarantine ?? fiber.getRef(Quarantine.Current)
+    this.ownAccount = limits.budget && new Account(limits.budget, session?.account, engine.now())
+    this.account = this.ownAccount ?? session?.account
+    this.pace = session?.pace
+    this.onSettled = home?.onSettled
+    this.top = parent?.top ?? place
     // the clock of a stored program stores its pauses
-    services: engine.storage === undefined ? fiber.context : Context.add(fiber.context, Clock.Clock, engine.clock),
-    limits,
-    ownAccount,
-    approval: options.approval ?? parent?.approval,
-    questions: parent?.questions ?? fiber.getRef(Questions.Current)
+    this.services = engine.storage === undefined ? fiber.context : Context.add(fiber.context, Clock.Clock, engine.clock)
+    this.limits = limits
+    this.approval = options.approval ?? parent?.approval
+    this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
+    this.isAlone = session === undefined
+    this.knownAdmission = permits === undefined ? session?.admission : new Admission(permits.permits, permits.waiting)
+    this.knownDesk = session?.desk
+    this.isLimited =
+      this.account !== undefined ||
+      this.pace !== undefined ||
+      this.knownAdmission?.hasLimits === true ||
+      typical.some((spec) => spec.terms.resource !== undefined && this.admission.isLimited(spec))
+  }
+
+  get admission(): Admission {
+    return (this.knownAdmission ??= new Admission(undefined, Infinity))
+  }
+
+  get desk(): Desk {
+    this.knownDesk ??= new Desk()
+    if (this.isClosed) this.knownDesk.end()
+    return this.knownDesk
+  }
+
+  get hasQuestions(): boolean {
+    return this.knownDesk?.isEmpty === false
+  }
+
+  close(): void {
+    this.isClosed = this.isAlone
+    if (this.isClosed) this.knownDesk?.end()
   }
 }
 
@@ -167,8 +197,13 @@ const ownPermits = (
   return permitsOf(limits, faults, program && names)
 }
 
-const needsPermits = ({ typical }: Compiled, admission: Admission): boolean =>
-  admission.hasLimits || typical.some((spec) => admission.isLimited(spec))
+const openingOf = ({ id, keys, place, questionIds }: Identity, program: Compiled, context: RunContext): Opening => {
+  const { isLimited: isShared, limits, top } = context
+  const { budget, concurrency, drain, timeout, undo } = limits
+  const approvals = approvalsOf(program, context)
+  const opening = { id, place, keys, questionIds, top, drain, undo, timeout, concurrency, approvals, isShared }
+  return budget === undefined ? opening : { ...opening, budget: [...budget] }
+}
 
 const approvalsOf = (
   { calls, typical }: Compiled,

@@ -88,8 +88,7 @@ const chargeInside = (
   const { account } = context
   if (account === undefined) return
   const inside = placeInside(run.opening, spec)
-  for (const place of engine.storage!.past.placesOf(context.top)) {
-    if (!place.startsWith(inside)) continue
+  for (const place of engine.storage!.past.placesInside(inside)) {
     const number = Number.parseInt(place.slice(inside.length))
     if (which(number === attempts - history.orphans)) chargeAgain(account, engine.storage!.past.of(place)!)
   }
@@ -112,11 +111,11 @@ const stillOpen = new Set<Decision.Phase>(["waiting", "returning", "running", "s
 
 /** A call that had not started: it waited for its approval, or for a permit of the session. */
 const restoreStart = (live: LiveRun, { spec, tries }: CallFacts): void => {
-  const { context, run } = live
-  const { id: call, index: node } = spec
+  const { run } = live
+  const { index: node } = spec
   const phase = Decision.phase(run.core, node)
   if (phase === "stopping" || phase === "leaving") return refuse(live, spec, "stop")
-  const approval = [...run.questions.values()].find((one) => one.call === call && one.kind === "approval")
+  const approval = run.questionsOf(node).find(({ kind }) => kind === "approval")
   // the process may have ended between a reply and what follows from it
   switch (approval?.state) {
     case undefined:
@@ -135,7 +134,7 @@ const restoreStart = (live: LiveRun, { spec, tries }: CallFacts): void => {
     default:
       return refuseDenied(live, spec, approval!)
   }
-  if (phase === "running" && run.opening.isShared) context.admission.request(live.member, spec, tries === 0)
+  if (phase === "running" && run.opening.isShared) live.member?.request(spec, tries === 0)
 }
 
 const notes = new Set<string>([
@@ -159,9 +158,8 @@ const isNote = (event: Event | Note): event is Note => notes.has(event.type)
 
 /** Continues a run that is still open. */
 const revive = (live: LiveRun): void => {
-  const { context, engine, member, run } = live
-  context.admission.reserveEssential(
-    member,
+  const { engine, member, run } = live
+  member?.reserveEssential(
     run.compiled,
     engine.now(),
     (call) => run.calls.get(call)!.attempts === 0 && Decision.decision(run.core, call) === undefined
@@ -173,14 +171,12 @@ const revive = (live: LiveRun): void => {
     const phase = Decision.phase(run.core, index)
     if (phase === "backoff" && !run.due.has(index)) askAgain(live, call)
     if (!stillOpen.has(phase)) continue
-    const questions = [...run.questions.values()].filter(
-      ({ call: id, state }) => id === call.spec.id && state === "open"
-    )
+    const questions = run.questionsOf(index).filter(({ state }) => state === "open")
     if (!call.isRunning) restoreStart(live, call)
     else if (
       phase !== "waiting" ||
       questions.length === 0 ||
-      engine.storage!.past.hasInside(placeInside(run.opening, call.spec))
+      engine.storage!.past.placesInside(placeInside(run.opening, call.spec)).length > 0
     )
       adoptOrphan(live, call)
     else {

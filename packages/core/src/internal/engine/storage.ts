@@ -26,8 +26,8 @@ import type { Mailbox } from "../log/mailbox.ts"
 export interface Past {
   /** The parts of the run at this place. */
   readonly of: (place: string) => ReadonlyArray<PastPart> | undefined
-  /** Are there runs whose places begin with this? */
-  readonly hasInside: (place: string) => boolean
+  /** The places of the runs inside a call, given its `placeInside`. */
+  readonly placesInside: (place: string) => ReadonlyArray<string>
   /** The tools that may have been called there, by name, as far as the program names them. */
   readonly tools: ReadonlyMap<string, Tool.Any>
   /** These runs as the log has them, over tools that do nothing. */

@@ -56,7 +56,7 @@ const rest = (live: LiveRun, node: number): void => {
   const attempt = runningAttempt(live, node)
   if (attempt !== undefined) {
     if (attempt.timeouts !== undefined) attempt.timeouts.pausedAt ??= live.engine.running()
-    live.context.admission.pause(live.member, node)
+    live.member?.pause(node)
   }
   live.push({ type: "asks", node })
 }
@@ -156,7 +156,7 @@ export const showLife = ({ caller, engine, run }: LiveRun, { spec, timeouts }: A
 /** A child run begins: while it is open, its caller needs no permit of the session (invariant A3). */
 export const childHasBegun = (live: LiveRun, { spec: { index } }: Attempt): void => {
   // its handler may have been waiting for that permit, to continue with something else
-  if (live.context.admission.pause(live.member, index)) resume(live, index)
+  if (live.member?.pause(index) === true) resume(live, index)
 }
 
 /** Only people think in this child run: its caller may wait. */
@@ -200,12 +200,12 @@ export const childHasClosed = (child: LiveRun, then: () => void): void => {
     live.waitsOf(node).held.push(then)
     return returnIfDone(live, node)
   }
-  const { admission } = live.context
-  if (!admission.isLimited(spec) || live.childrenOf(own).size > 0 || admission.isRunning(live.member, node)) {
+  const { member } = live
+  if (member?.admission.isLimited(spec) !== true || live.childrenOf(own).size > 0 || member.isRunning(node)) {
     then()
     return rest(live, node)
   }
   live.waitsOf(node).held.push(then)
-  admission.request(live.member, spec, false)
+  member.request(spec, false)
   live.engine.hasChanged(live)
 }

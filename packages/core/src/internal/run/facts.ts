@@ -42,6 +42,8 @@ export class History {
   /** Attempts that ended after they had been left behind. */
   late: ReadonlyArray<number> = []
   cleanup: string | undefined
+  /** The ids of its questions. */
+  readonly questions = new Set<string>()
   readonly answered = new Map<number, Answered>()
   /** How many attempts only repeat one whose process had died, and the number of the last of these. */
   orphans = 0
@@ -177,6 +179,7 @@ export class CallFacts {
         return
       }
       case "question":
+        this.writable.questions.add(note.question.id)
         // an answer that its handler could not take counts no more
         if (this.history.answered.get(note.ordinal)?.prompt === note.question.prompt)
           this.history.answered.delete(note.ordinal)

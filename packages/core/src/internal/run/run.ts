@@ -39,9 +39,12 @@ export class Run {
   now: Instant = { time: 0, age: 0 }
   /** Calls that are over, and settle once their leftovers are undone. */
   withLeftovers: ReadonlyArray<CallFacts> = []
-  private readonly approved = new Set<number>()
   private readonly reasons = new Map<number, StopReason>()
   /** Calls that are over and whose effects may still be undone. */
+  private readonly provisional = new Set<number>()
+  /** The nodes that were decided or undone in this instant, if any call is provisional. */
+  private readonly changed: Array<number> = []
+  /** All other calls that are over and have not settled. */
   private over: Array<CallFacts> = []
   private commands = new Commands()
 
@@ -133,6 +136,11 @@ export class Run {
     return settled
   }
 
+  /** The questions that a call has asked, including its approval. */
+  questionsOf(node: number): ReadonlyArray<Question> {
+    return Array.from(this.calls.get(node)!.history.questions, (id) => this.questions.get(id)!)
+  }
+
   get isClosed(): boolean {
     return Decision.isClosed(this.core) && this.withLeftovers.length === 0
   }
@@ -168,6 +176,7 @@ export class Run {
     },
     decided: (node) => {
       this.trace?.decided(node)
+      if (this.provisional.size > 0) this.changed.push(node)
     },
     stop: (index, cause) => {
       const call = this.calls.get(index)!
@@ -185,7 +194,8 @@ export class Run {
     },
     undo: (scope) => void this.commands.undos.push(scope),
     start: (index) => {
-      if (this.opening.approvals.has(index) && !this.approved.has(index)) this.commands.approvals.push(index)
+      if (this.opening.approvals.has(index) && !this.questionsOf(index).some(isApproval))
+        this.commands.approvals.push(index)
       else if (this.opening.isShared) this.commands.requests.push(index)
       else this.begin(index, undefined)
     },
@@ -239,6 +249,9 @@ export class Run {
         this.over.push(call)
         break
       }
+      case "undone":
+        this.changed.push(event.node)
+        break
       case "abandoned":
         this.trace?.abandoned(event.reason)
         this.isLeftByProgram ||= event.byProgram === true
@@ -283,7 +296,6 @@ export class Run {
     const question = this.questions.get(id)!
     this.questions.set(id, withReply(question, reply))
     if (question.kind === "question") call.writable.answered.set(ordinalOf(id), { prompt: question.prompt, reply })
-    else if (reply._tag === "answer") this.approved.add(call.spec.index)
   }
 
   /** The journal has the state of each effect once, before it is undone and before its call has settled. */
@@ -297,6 +309,7 @@ export class Run {
   /** Fixes the outcome of every call that is over and whose effects can be undone by nobody any more. */
   private conclude(): void {
     if (this.decidedAt === undefined && Decision.decision(this.core, 0) !== undefined) this.decidedAt = this.now.age
+    if (this.provisional.size > 0) this.review()
     if (this.over.length === 0) return
     const { over } = this
     this.over = []
@@ -306,10 +319,11 @@ export class Run {
     const withLeftovers: Array<CallFacts> = (this.withLeftovers = [])
     for (const call of over) {
       if (Decision.isProvisional(this.core, call.spec.index)) {
-        this.over.push(call)
+        this.provisional.add(call.spec.index)
         continue
       }
-      const hasAsked = this.hasAsked(call)
+      const hasAsked =
+        call.history.questions.size > 0 && this.questionsOf(call.spec.index).some(({ state }) => state === "open")
       const hasLeftovers = call.leftovers.length > 0
       if (hasAsked) this.commands.withdrawals.push(call)
       if (hasLeftovers) withLeftovers.push(call)
@@ -318,9 +332,14 @@ export class Run {
     }
   }
 
-  private hasAsked({ spec }: CallFacts): boolean {
-    for (const { call, state } of this.questions.values()) if (call === spec.id && state === "open") return true
-    return false
+  /** Looks again at the provisional calls below the nodes that have changed. */
+  private review(): void {
+    const { changed, compiled, over, provisional } = this
+    if (Decision.isClosed(this.core)) changed.push(0)
+    let i = 0
+    for (const node of changed.splice(0).sort((a, b) => a - b))
+      for (i = Math.max(i, node); i < compiled.nodes[node]!.end; i++)
+        if (provisional.delete(i)) over.push(this.calls.get(i)!)
   }
 
   private settle(call: CallFacts): void {
@@ -330,6 +349,8 @@ export class Run {
     this.commands.settled.push(call)
   }
 }
+
+const isApproval = ({ kind, state }: Question): boolean => kind === "approval" && state === "answered"
 
 /** Answers of the session or of a retry schedule. The decision core does not hear of them. */
 type Answer = Extract<Event, { readonly type: "granted" | "backoff" }>

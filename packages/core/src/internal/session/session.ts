@@ -16,8 +16,8 @@ import type { Report, StopReason } from "../../Report.ts"
 import * as Refused from "../../SessionError.ts"
 import { Account } from "../admission/account.ts"
 import { suspension } from "../engine/attempt.ts"
-import { answersOf, Hub } from "../engine/desk.ts"
-import { execute } from "../engine/launch.ts"
+import { Hub } from "../engine/desk.ts"
+import { answersOf, execute } from "../engine/launch.ts"
 import type { Engine, Home, LiveRun } from "../engine/live.ts"
 import { prepare, tracerOf } from "../engine/open.ts"
 import type { SharedContext } from "../engine/program.ts"
@@ -83,7 +83,7 @@ export class State {
       once: (part, { success }) => this.once(part, success),
       begun: (plan) => this.begun(plan),
       outcomes: this.outcomes.observe(),
-      ...answersOf(shared.desk),
+      ...answersOf(shared),
       reports: () => [...this.reports]
     }
   }
@@ -285,7 +285,7 @@ export class State {
     const calls = this.loops.find(live.run.compiled)
     if (calls.length > 0) {
       // it will not run after all: what it has reserved goes back
-      live.context.admission.close(live.member)
+      live.member?.close()
       return refuse(new Refused.LoopDetected({ calls }))
     }
     this.epoch++

@@ -23,7 +23,7 @@ import { replayPart } from "../engine/recovery.ts"
 import type { Past, PastTurn } from "../engine/storage.ts"
 import { Faults } from "../limits.ts"
 import { decodeOpening, isSamePlan, type Opened, partsByRun, type PastPart, type Tick } from "../log/encode.ts"
-import { type Compiled, type Node, pathAround } from "../node.ts"
+import { ByCaller, type Compiled, type Node, pathAround } from "../node.ts"
 import { type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
 import type { Event } from "../run/event.ts"
@@ -172,6 +172,7 @@ const callerOf = (
 /** The past of a program that runs here, as earlier processes have stored it. */
 export class StoredPast implements Past {
   private readonly runs: ReadonlyMap<string, ReadonlyArray<PastPart>>
+  private readonly byCaller = new ByCaller()
   /** In which order the program, and each handler, had begun its runs and got their results. */
   private readonly turns = new Map<string, Array<PastTurn>>()
   /** The runs that the log has, by the run of the program that they belong to. */
@@ -183,6 +184,7 @@ export class StoredPast implements Past {
     this.tools = new Map(tools.map((tool) => [tool.name, tool]))
     this.runs = partsByRun(ticks)
     for (const [run, [first]] of this.runs) {
+      this.byCaller.add(run, run)
       const { turn } = first!
       if (turn === undefined) continue
       const turns = this.turns.get(turn.of)
@@ -195,12 +197,12 @@ export class StoredPast implements Past {
     return this.runs.get(place)
   }
 
-  hasInside(place: string): boolean {
-    return [...this.runs.keys()].some((run) => run.startsWith(place))
+  placesInside(place: string): ReadonlyArray<string> {
+    return this.byCaller.get(place)
   }
 
   inside(place: string): ReadonlyArray<Run> {
-    return [...this.runs].flatMap(([at, parts]) => (at.startsWith(place) ? (replayed(parts) ?? []) : []))
+    return this.placesInside(place).flatMap((at) => replayed(this.of(at)!) ?? [])
   }
 
   turnsOf(ownerPlace: string): ReadonlyArray<PastTurn> {

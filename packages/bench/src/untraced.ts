@@ -16,7 +16,7 @@ registerHooks({
     if (url.endsWith("/core/src/internal/telemetry/spans.ts"))
       return { format: "module", source: nothing, shortCircuit: true }
     const loaded = next(url, context)
-    if (!url.endsWith("/core/src/internal/engine/handler.ts")) return loaded
+    if (!url.endsWith("/core/src/internal/engine/attempts.ts")) return loaded
     const source = typeof loaded.source === "string" ? loaded.source : new TextDecoder().decode(loaded.source)
     if (!source.includes(perCall)) throw new Error(`${url} no longer contains: ${perCall}`)
     return { ...loaded, source: source.replace(perCall, "context.services") }

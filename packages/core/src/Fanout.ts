@@ -16,7 +16,7 @@ import { answersOf, execute, heeding, valueComes } from "./internal/engine/launc
 import type { LiveRun } from "./internal/engine/live.ts"
 import { prepare } from "./internal/engine/open.ts"
 import type { RunOptions } from "./internal/limits.ts"
-import { valueOf } from "./internal/run/values.ts"
+import { valueOf } from "./internal/run/run.ts"
 import type { Journal } from "./Journal.ts"
 import * as Plan from "./Plan.ts"
 import type { PlanError } from "./PlanError.ts"

@@ -198,17 +198,17 @@ export interface CallOptions<E> {
  */
 export const call = <Name extends string, I, A, E, R>(
   tool: Tool.Tool<Name, I, A, E, R>,
-  ...[params, options]: {} extends I
+  ...given: {} extends I
     ? [params?: NoInfer<I>, options?: CallOptions<E>]
     : [params: NoInfer<I>, options?: CallOptions<E>]
 ): Plan<A, E, R, Outcome<A, E>> =>
   fromNode({
     policy: "call",
     tool: tool,
-    params: params ?? {},
+    params: given[0] ?? {},
     encoded: false,
     inline: false,
-    options: options === undefined ? noOptions : { ...options }
+    options: given[1] === undefined ? noOptions : { ...given[1] }
   })
 
 /** Shared, because plans may have many calls. */

@@ -91,20 +91,11 @@ export interface Encoders {
   readonly error: (error: unknown) => unknown
 }
 
-const encoders = new WeakMap<CallReport, Encoders>()
-const values = new WeakMap<Report, () => unknown>()
+/** @internal */
+export const encoders = new WeakMap<CallReport, Encoders>()
 
 /** @internal */
-export const withEncoders = (report: CallReport, encoder: Encoders): CallReport => {
-  encoders.set(report, encoder)
-  return report
-}
-
-/** @internal */
-export const withValueJson = (report: Report, value: () => unknown): Report => {
-  values.set(report, value)
-  return report
-}
+export const values = new WeakMap<Report, () => unknown>()
 
 const encodersOf = (call: CallReport): Encoders => encoders.get(call) ?? { value: json.sanitize, error: json.sanitize }
 

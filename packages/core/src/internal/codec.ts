@@ -5,6 +5,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
+import * as Parser from "effect/SchemaParser"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import { fromPath } from "./json.ts"
 
@@ -59,6 +60,8 @@ export const issuesOf = (error: Schema.SchemaError): ReadonlyArray<Issue> => ofF
 export type Checked<A> = Result.Result<A, ReadonlyArray<Pick<Issue, "pointer" | "message">>>
 
 export interface Codec {
+  /** Whether this is a Standard Schema, which cannot turn its output back into its input. */
+  readonly isOneWay: boolean
   /** From JSON to the value. */
   readonly decode: (encoded: unknown) => Checked<unknown>
   /** Decodes, and refuses keys that the schema does not name, so that a misspelt optional parameter is noticed. */
@@ -90,6 +93,7 @@ export const encodedBy = (mask: Mask, json: unknown): Encoded => {
 const options = { errors: "all" } as const
 /** Accepts any value, unchecked. */
 const anything: Codec = {
+  isOneWay: false,
   decode: Result.succeed,
   decodeExactly: Result.succeed,
   encode: Result.succeed,
@@ -107,20 +111,24 @@ const unusable = (defect: unknown): Checked<never> => {
 const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
   if (schema === Schema.Unknown || schema === Schema.Any) return anything
   const codec = Schema.toCodecJson(schema as Schema.Codec<unknown>)
-  const decode = Schema.decodeUnknownResult(codec, options)
-  const decodeExactly = Schema.decodeUnknownResult(codec, { ...options, onExcessProperty: "error" })
-  const encode = Schema.encodeUnknownResult(codec, options)
+  const decode = Parser.decodeUnknownResult(codec, options)
+  const decodeExactly = Parser.decodeUnknownResult(codec, { ...options, onExcessProperty: "error" })
+  const encode = Parser.encodeUnknownResult(codec, options)
   const check =
-    (run: (u: unknown) => Result.Result<unknown, Schema.SchemaError>) =>
+    (run: (u: unknown) => Result.Result<unknown, SchemaIssue.Issue>) =>
     (u: unknown): Checked<unknown> => {
       try {
-        return Result.mapError(run(u), (e) => issuesOf(e))
+        const result = run(u)
+        return Result.isSuccess(result)
+          ? (result as Result.Result<unknown, never>)
+          : Result.fail(ofFailure(format(result.failure)))
       } catch (defect) {
         return unusable(defect)
       }
     }
   let mask: Mask | undefined
   return {
+    isOneWay: false,
     decode: check(decode),
     decodeExactly: check(decodeExactly),
     encode: check(encode),
@@ -151,6 +159,7 @@ const fromStandardSchema = (schema: StandardSchemaV1): Codec => {
     }
   }
   return {
+    isOneWay: true,
     decode: check,
     decodeExactly: check,
     // a Standard Schema only validates, so the value is the JSON

@@ -225,7 +225,7 @@ const check = (call: Call, level: Open, faults: Faults, toolsByName: Map<string,
 /** Decodes the parameters, or encodes them. Returns whether the schema accepts them. */
 const readParams = (call: Call, faults: Faults): boolean => {
   const { node, tool } = call
-  const { decode, decodeExactly, encode } = codec.of(tool.parameters)
+  const { decode, decodeExactly, encode, isOneWay } = codec.of(tool.parameters)
   const checked = node.encoded ? decodeExactly(node.params) : encode(node.params)
   if (Result.isFailure(checked)) {
     for (const issue of checked.failure)
@@ -238,7 +238,7 @@ const readParams = (call: Call, faults: Faults): boolean => {
   }
   call.paramsJson = checked.success
   // a Standard Schema may transform the value, and the handler gets the result
-  if (!codec.isEffectSchema(tool.parameters)) call.params = Result.getOrThrow(decode(node.params))
+  if (isOneWay) call.params = Result.getOrThrow(decode(node.params))
   return true
 }
 

@@ -60,7 +60,7 @@ const own = (object: object, above: Array<object>, nodes: { left: number }): { [
 }
 
 /** Sets an own property, even if its name is `__proto__`. */
-export const define = (object: object, key: string, value: unknown): void => {
+const define = (object: object, key: string, value: unknown): void => {
   Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
 }
 

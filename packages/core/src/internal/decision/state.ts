@@ -44,6 +44,16 @@ export const stuck = 2
 /** Higher values mean that the call is being undone: the index of the undoing scope plus `beingUndone`. */
 export const beingUndone = 3
 
+/** Small states share a buffer, because allocating one takes longer than running a call. */
+let spare = { buffer: new ArrayBuffer(0), used: 0 }
+
+const allocate = (length: number): Int32Array => {
+  if (length > 512) return new Int32Array(length)
+  if (spare.used + 4 * length > spare.buffer.byteLength) spare = { buffer: new ArrayBuffer(8_192), used: 0 }
+  spare.used += 4 * length
+  return new Int32Array(spare.buffer, spare.used - 4 * length, length)
+}
+
 /** All numbers that belong to nodes, in one piece: a copy of it is a copy of them all. */
 class Memory {
   readonly memory: Int32Array
@@ -52,7 +62,7 @@ class Memory {
 
   constructor(nodes: number) {
     this.nodes = nodes
-    this.memory = new Int32Array(19 * nodes)
+    this.memory = allocate(19 * nodes)
   }
 
   protected perNode(): Int32Array {

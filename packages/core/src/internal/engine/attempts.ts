@@ -2,24 +2,34 @@
  * The life of attempts in this process: start, stop, end, or the bound. Whether a call starts, stops or is tried again is for the decision core, the
  * contract and the retry schedule to say.
  *
- * No fiber is joined. Each one is watched by an observer, so nothing an attempt does can interrupt, fail or hold its caller.
+ * - **H1 Nobody joins.** An observer watches each fiber, so an attempt cannot interrupt, fail or hold its caller.
+ * - **H2 The answer comes first.** The exit of the handler is fixed before we wait for effects at the gate, child runs, a probe and finalizers.
+ *   A failure there is reported beside the exit, and changes nothing else.
  */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
-import type { CallError } from "../../CallError.ts"
+import * as Scope from "effect/Scope"
+import { type Attempt as AttemptInfo, Current } from "../../Attempt.ts"
+import { CallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
+import type { StopReason } from "../../Report.ts"
+import { mustBe, wrongAmounts } from "../limits.ts"
 import { keyOf } from "../node.ts"
 import { attemptEnded } from "../report/recorder.ts"
-import { type AttemptEnd, ofExit } from "../run/ending.ts"
+import { type AttemptEnd, mayHaveActed, ofExit } from "../run/ending.ts"
 import type { EffectRefusal } from "../run/event.ts"
-import { Attempt, suspension } from "./attempt.ts"
+import { Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { charge, endsOf, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
-import { armKill, fork, outlived, stopChildren } from "./handler.ts"
-import type { LiveRun } from "./live.ts"
+import { asks, commit } from "./gate.ts"
+import type { Caller, LiveRun } from "./live.ts"
+import { ask } from "./questions.ts"
 import { undoLate } from "./undo.ts"
-import { isWaiting, release, startTimeouts } from "./waiting.ts"
+import { isWaiting, release, showLife, startTimeouts } from "./waiting.ts"
 
 export const start = (live: LiveRun, index: number): void => {
   const { attempts, spec } = live.run.calls.get(index)!
@@ -29,10 +39,10 @@ export const start = (live: LiveRun, index: number): void => {
   if (stopping !== undefined) return live.requestStop(stopping)
   if (live.engine.storage?.isHandingOver === true) return live.note({ type: "notBegun", node: index })
   // it may have waited for its approval
-  live.waits.delete(index)
+  if (live.waits.size > 0) live.waits.delete(index)
   const attempt = new Attempt(spec, attempts)
   live.attempts[index] = attempt
-  const fiber = fork(live, attempt, answered)
+  const fiber = fork(live, attempt)
   // an attempt that still waits for the store can be told to stop, too
   attempt.fiber ??= fiber
   const exit = fiber.pollUnsafe()
@@ -43,10 +53,130 @@ export const start = (live: LiveRun, index: number): void => {
   })
 }
 
-/** `isLast`: nothing else has to be waited for. Then its fiber nearly always ends now, and whether it did is looked at later. */
-const answered = (live: LiveRun, attempt: Attempt, isLast: boolean): void => {
-  if (isLast) live.engine.answered(live, attempt)
-  else bound(live, attempt)
+// ---- the handler, and its cleanup
+
+/** Starts the fiber of an attempt, which waits for the store, checks the fence, and runs the handler. */
+const fork = (live: LiveRun, attempt: Attempt): Fiber.Fiber<unknown, unknown> => {
+  const { context, recorder, telemetry } = live
+  const { kept } = recorder
+  const { spec } = attempt
+  const caller = new InHandler(live, attempt)
+  // nothing has begun while it waits: a stop ends that wait whatever the contract says
+  const program = kept === Effect.void ? begin : Effect.andThen(Effect.interruptible(kept), begin)
+  const traced = telemetry?.within(spec.id, context.services) ?? context.services
+  const own = Context.addUnsafe(Context.addUnsafe(traced, Scope.Scope.key, caller.scope), Current.key, caller)
+  return Effect.runForkWith(own)(program, isInterruptible(spec) ? undefined : uninterruptible)
+}
+
+const uninterruptible = { uninterruptible: true }
+
+const begin = Effect.withFiber((fiber) => {
+  const caller = fiber.getRef(Current) as InHandler
+  const { live, own: attempt } = caller
+  attempt.fiber = fiber
+  if (live.isPutOff(attempt) || !live.mayPass(attempt)) return Effect.interrupt
+  attempt.phase = "running"
+  const handler = attempt.spec.tool.handler as Effect.Effect<Handler>
+  const handled = Effect.flatMapEager(handler, (handler) => call(attempt, handler))
+  return Effect.onExitPrimitive(handled, (exit) => answered(caller, exit))
+})
+
+/** Fixes the answer of a handler (H2). Returns the cleanup, if there is any. */
+const answered = (caller: InHandler, ended: Exit.Exit<unknown, unknown>): Effect.Effect<void> | undefined => {
+  const { live, own: attempt } = caller
+  const { kept } = attempt
+  const exit = kept !== undefined && Exit.isFailure(ended) && Cause.hasInterruptsOnly(ended.cause) ? kept : ended
+  attempt.answer ??= { exit }
+  if (attempt.passing > 0 || !isAlone(live, attempt)) return closeWhenQuiet(caller, exit)
+  live.engine.answered(caller)
+  return closeScope(caller, exit)
+}
+
+const closeWhenQuiet = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> => {
+  bound(caller.live, caller.own)
+  return Effect.flatMap(quiet(caller.live, caller.own), () => closeScope(caller, exit) ?? Effect.void)
+}
+
+type Handler = (params: unknown) => Effect.Effect<unknown, unknown>
+
+const call = (attempt: Attempt, handler: Handler): Effect.Effect<unknown, unknown> => {
+  try {
+    return handler(attempt.spec.params)
+  } catch (defect) {
+    const exit = Exit.fail(new CallError({ reason: new Threw({ defect }) }))
+    // the handler has ended, also if a stop comes before its fiber has
+    attempt.answer = { exit }
+    return exit
+  }
+}
+
+const isAlone = (live: LiveRun, attempt: Attempt): boolean => live.childrenOf(attempt).size === 0
+
+/** Waits until nothing passes the gate any more and every child run has closed; those that the handler did not wait for are stopped. */
+const quiet = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
+  Effect.callback<void>((resume) => {
+    const look = () => {
+      if (attempt.passing > 0) return
+      stopChildren(live, attempt)
+      if (!isAlone(live, attempt)) return
+      attempt.onLess = undefined
+      resume(Effect.void)
+    }
+    attempt.onLess = look
+    look()
+  })
+
+/** Why a child run stops that its handler did not wait for. */
+const outlived: StopReason = { source: "parent", reason: "the handler that started it has ended" }
+
+const stopChildren = (live: LiveRun, attempt: Attempt): void => {
+  for (const child of [...live.childrenOf(attempt)]) child.requestStop(attempt.signal.reason ?? outlived)
+}
+
+/** Also waits for child runs that a finalizer has begun. */
+const finish = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
+  Effect.suspend(() =>
+    isAlone(live, attempt) ? finished(attempt) : Effect.andThen(quiet(live, attempt), finish(live, attempt))
+  )
+
+const finished = (attempt: Attempt): Effect.Effect<void> => {
+  // what was left behind stays so
+  if (attempt.phase === "running") attempt.phase = "finished"
+  return Effect.void
+}
+
+const closeScope = (
+  { live, own: attempt, scope }: InHandler,
+  exit: Exit.Exit<unknown, unknown>
+): Effect.Effect<void> | undefined => {
+  const cleanup = Scope.closeUnsafe(scope, exit)
+  const probe = probeOf(live, attempt)
+  if (cleanup === undefined && probe === undefined && isAlone(live, attempt)) return void finished(attempt)
+  bound(live, attempt)
+  // nobody waits any more for an attempt that was left behind
+  if (!attempt.isOver && live.callOf(attempt).stop !== undefined)
+    live.note({ type: "stopObserved", node: attempt.spec.index, attempt: attempt.number })
+  const cleaned =
+    cleanup === undefined
+      ? Effect.void
+      : Effect.catchCause(cleanup, (cause) =>
+          Effect.sync(() => {
+            attempt.answer!.cleanup = Cause.pretty(cause)
+          })
+        )
+  return Effect.andThen(probe ?? Effect.void, Effect.andThen(cleaned, finish(live, attempt)))
+}
+
+/** Asks the probe of a tool that commits at start, if the end of the attempt leaves its effect in doubt. */
+const probeOf = (live: LiveRun, { answer, spec }: Attempt): Effect.Effect<void> | undefined => {
+  const { contract, params, tool } = spec
+  if (contract.effect === "none" || contract.probe === undefined || !Contract.actsAtStart(contract)) return undefined
+  const end = ofExit(tool, answer!.exit)
+  if (end._tag === "success" || !mayHaveActed(contract, end)) return undefined
+  const done = { key: keyOf(live.run.opening, spec, 0), params, value: Option.none() }
+  return Effect.map(asks(contract.probe, done), (probed) => {
+    answer!.probed = probed
+  })
 }
 
 // ---- stops
@@ -81,6 +211,15 @@ const hurry = (live: LiveRun): void => {
   for (const attempt of live.attempts)
     if (attempt?.isOver === false && attempt.boundAt !== Infinity) bound(live, attempt)
   for (const undo of live.undoings) undo.limit(left)
+}
+
+/** Kills workers and processes shortly before the bound, so that we see their end within it. */
+const armKill = ({ bounds, engine }: LiveRun, attempt: Attempt): void => {
+  const margin = Math.min(bounds.drain / 4, 1000)
+  const kill = () => {
+    if (!attempt.isOver) attempt.bound?.kill?.()
+  }
+  engine.limit(attempt, attempt.boundAt - margin, kill)
 }
 
 /** A child run belongs to the attempt that it runs in: it stops with it, and is over before it. */
@@ -162,7 +301,7 @@ export const isBusy = (live: LiveRun): boolean =>
 
 // ---- ends
 
-/** Called once for each attempt, whenever its fiber ends. It must never throw. */
+/** Called once for each attempt, whenever its fiber ends. Must never throw (H1). */
 const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown>): void => {
   offerUndo(live, attempt)
   if (attempt.phase === "leftBehind") return endedLate(live, attempt)
@@ -289,4 +428,108 @@ const endedLate = (live: LiveRun, attempt: Attempt): void => {
   const answer = !hasAnswered ? "noAnswer" : Exit.isSuccess(exit) ? "success" : "failure"
   live.note({ type: "late", node: spec.index, attempt: number, answer })
   if (live.isOver) undoLate(live, live.callOf(attempt))
+}
+
+// ---- the requests of a handler
+
+/** An attempt, as its handler sees it. Functions that the handler may take out of it are made when it does. */
+class InHandler implements Caller {
+  readonly live: LiveRun
+  readonly own: Attempt
+  /** The finalizers of the handler must not land in the scope of the code that runs the plan. */
+  readonly scope = Scope.makeUnsafe()
+  runs = 0
+  sessions = 0
+  questions = 0
+
+  constructor(live: LiveRun, own: Attempt) {
+    this.live = live
+    this.own = own
+  }
+
+  get runId(): string {
+    return this.live.run.id
+  }
+  get epoch(): number {
+    return this.live.context.epoch
+  }
+  get call(): string {
+    return this.own.spec.id
+  }
+  get attempt(): number {
+    return this.own.number
+  }
+  get idempotencyKey(): string {
+    return keyOf(this.live.run.opening, this.own.spec, 0)
+  }
+  get signal(): Caller["signal"] {
+    return this.own.signal
+  }
+  get guards(): number {
+    return this.own.guards
+  }
+  set guards(value: number) {
+    this.own.guards = value
+  }
+
+  get reached(): AttemptInfo["reached"] {
+    return () => this.own.guards === 0
+  }
+  get timedOut(): AttemptInfo["timedOut"] {
+    return () => this.own.signal.isTimeout
+  }
+  get stopping(): AttemptInfo["stopping"] {
+    return () => this.own.signal.reason
+  }
+  get onStop(): AttemptInfo["onStop"] {
+    return (listener) => this.own.signal.onStop(listener)
+  }
+
+  get spend(): AttemptInfo["spend"] {
+    return (amounts) => {
+      const wrong = wrongAmounts(amounts)
+      if (wrong !== undefined) throw new Error(`Attempt.spend: ${wrong}`)
+      const said = (this.own.said ??= new Map())
+      for (const [name, amount] of Object.entries(amounts)) said.set(name, (said.get(name) ?? 0) + amount)
+    }
+  }
+
+  get progress(): AttemptInfo["progress"] {
+    return ({ done, message, total }) => {
+      if (!Number.isFinite(done)) throw new Error(`Attempt.progress: ${mustBe("done", "a finite number", done)}`)
+      if (total !== undefined && !Number.isFinite(total))
+        throw new Error(`Attempt.progress: ${mustBe("total", "a finite number", total)}`)
+      const { live, own } = this
+      if (own.isOver) return
+      showLife(live, own)
+      const rest = { ...(total === undefined ? {} : { total }), ...(message === undefined ? {} : { message }) }
+      live.recorder.progress(own.spec.id, own.number, { done, ...rest })
+    }
+  }
+
+  get onBound(): AttemptInfo["onBound"] {
+    return (kill) => {
+      const { live, own } = this
+      let isKilled = false
+      const bound = (own.bound ??= { at: Infinity, kill: undefined })
+      // its bound may come nearer when it has been killed already
+      bound.kill = () => {
+        if (!isKilled) kill()
+        isKilled = true
+      }
+      if (bound.at !== Infinity) armKill(live, own)
+    }
+  }
+
+  mayPass(): boolean {
+    return this.live.mayPass(this.own)
+  }
+
+  commit(...[forward, options]: Parameters<Caller["commit"]>): ReturnType<Caller["commit"]> {
+    return commit(this, forward, options)
+  }
+
+  ask(options: Parameters<Caller["ask"]>[0]): ReturnType<Caller["ask"]> {
+    return ask(this, options)
+  }
 }

@@ -21,12 +21,11 @@ import type { Admission, Member, Refusal } from "../admission/admission.ts"
 import { encodePart, type Part } from "../log/encode.ts"
 import type { Instant } from "../run/event.ts"
 import type { Commands } from "../run/facts.ts"
-import type { Attempt } from "./attempt.ts"
 import * as attempts from "./attempts.ts"
 import type { BoundUndo } from "./context.ts"
 import { refuse, withdrawAll } from "./ends.ts"
 import { close } from "./launch.ts"
-import type { Engine, LiveRun } from "./live.ts"
+import type { Caller, Engine, LiveRun } from "./live.ts"
 import { approve } from "./questions.ts"
 import { recover } from "./recovery.ts"
 import type { Storage } from "./storage.ts"
@@ -47,7 +46,7 @@ export class TheEngine implements Engine {
   /** Runs with events that have not been applied, and runs to be looked at because something else has changed there. */
   private readonly news = new Set<LiveRun>()
   private readonly changed = new Set<LiveRun>()
-  private answeredNow: Array<readonly [LiveRun, Attempt]> = []
+  private readonly answeredNow: Array<Caller> = []
   private order = 0
   /** How many attempts this tick has started. */
   private started = 0
@@ -113,10 +112,10 @@ export class TheEngine implements Engine {
     this.schedule()
   }
 
-  readonly answered = (live: LiveRun, attempt: Attempt): void => {
+  readonly answered = (caller: Caller): void => {
     // nearly all end at once, and a large run would keep them until the next round
-    if (this.answeredNow.at(-1)?.[1].isOver === true) this.answeredNow.pop()
-    this.answeredNow.push([live, attempt])
+    const { answeredNow: list } = this
+    list[list.length - (list.at(-1)?.own.isOver === true ? 1 : 0)] = caller
     this.schedule()
   }
 
@@ -174,7 +173,7 @@ export class TheEngine implements Engine {
   /** Looks at everything that has happened. Returns whether there is more to look at. */
   private round(): boolean {
     // its handler has ended, and its fiber has not: that waits for what the handler had forked
-    for (const [live, attempt] of this.answeredNow.splice(0)) if (!attempt.isOver) attempts.bound(live, attempt)
+    for (const { live, own } of this.answeredNow.splice(0)) if (!own.isOver) attempts.bound(live, own)
     // those of one instant together, whichever the clock has told of first
     if (this.armed?.some(({ hasElapsed }) => hasElapsed) === true)
       for (const timers of this.armed) for (const elapsed of timers.takeDue()) elapsed()

@@ -71,7 +71,7 @@ export interface Engine {
   /** Calls `then` in a tick when {@link running} has reached `at`. The timer may be dropped once its attempt or undo is over. */
   readonly limit: (of: { readonly isOver: boolean }, at: number, then: () => void) => void
   /** The handler of this attempt has ended. If its fiber has not at the next tick, there has to be a bound. */
-  readonly answered: (live: LiveRun, attempt: Attempt) => void
+  readonly answered: (caller: Caller) => void
   /** The next tick looks at this run, behind everything that is ready now: it has new events, or something else has changed in it. */
   readonly hasNews: (live: LiveRun) => void
   readonly hasChanged: (live: LiveRun) => void

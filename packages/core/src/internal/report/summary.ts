@@ -17,15 +17,14 @@ import {
 import * as Outcome from "../../Outcome.ts"
 import type { Question } from "../../Question.ts"
 import type { CallReport, EffectReport, NodeReport, Report } from "../../Report.ts"
-import { withEncoders, withValueJson } from "../../Report.ts"
+import { encoders, values } from "../../Report.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../codec.ts"
 import * as json from "../json.ts"
 import type { Compiled } from "../node.ts"
 import type { Conclusion } from "../run/ending.ts"
 import type { CallFacts, KnownEffect } from "../run/facts.ts"
-import type { Run } from "../run/run.ts"
-import { jsonOf, valueOf } from "../run/values.ts"
+import { jsonOf, type Run, valueOf } from "../run/run.ts"
 
 /** The parts of a report that do not follow from the state of the run. */
 export interface Closing {
@@ -59,7 +58,8 @@ export const reportOf = (run: Run, closing: Closing): Report => {
     questions,
     ...(journalRefused === undefined ? {} : { journalRefused })
   }
-  return withValueJson(report, () => json.sanitize(jsonOf(run, 0, outcomeJson, codec.shownOf)))
+  values.set(report, () => json.sanitize(jsonOf(run, 0, outcomeJson, codec.shownOf)))
+  return report
 }
 
 const statusOf = (reason: Reason<unknown> | undefined): Report["status"] => {
@@ -122,7 +122,8 @@ export const callReport = ({ core }: Run, call: CallFacts): CallReport => {
     settledAt: settledAt?.time ?? 0
   }
   const answer = end?._tag === "success" ? codec.shownOf(end) : undefined
-  return withEncoders(report, { value: () => json.sanitize(answer), error: errorEncoder(tool) })
+  encoders.set(report, { value: () => json.sanitize(answer), error: errorEncoder(tool) })
+  return report
 }
 
 /** Why a run did not succeed. `shortage`: the wall clock that is over, if one is. */

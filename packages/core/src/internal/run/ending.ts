@@ -54,12 +54,12 @@ export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): Attem
 const isNotReached = (u: unknown): u is CallError => isCallError(u) && u.reason._tag === "NotReached"
 
 const answered = (tool: Tool.Any, answer: unknown): AttemptEnd => {
-  const { decode, encode, mask } = codec.of(tool.success)
+  const { decode, encode, isOneWay, mask } = codec.of(tool.success)
   try {
     const value = tool.answers === "encoded" ? decode(answer) : Result.succeed(answer)
     if (Result.isFailure(value)) return malformed(value.failure)
     // a Standard Schema need not accept its own output again
-    const oneWay = tool.answers === "encoded" && !codec.isEffectSchema(tool.success)
+    const oneWay = tool.answers === "encoded" && isOneWay
     const json = oneWay ? value : encode(value.success)
     if (Result.isFailure(json)) return malformed(json.failure)
     const end = { _tag: "success", value: value.success, json: json.success } as const
@@ -109,9 +109,6 @@ export interface Conclusion {
   readonly outcome: Outcome.Outcome<unknown, unknown>
   readonly afterStop?: unknown
 }
-
-/** A success is the outcome, whatever came before or after it. */
-export const concludeSuccess = ({ value }: Success): Conclusion => ({ outcome: Outcome.succeeded(value) })
 
 export const conclude = (history: History): Conclusion => {
   const { acted, attempts, end, lastError, stoppedBy, timeout } = history

@@ -7,7 +7,7 @@ import type { Acted } from "../../Decision.ts"
 import type { StopReason } from "../../Report.ts"
 import { describeShortage } from "../admission/account.ts"
 import type { CallSpec } from "../node.ts"
-import { type AttemptEnd, conclude, concludeSuccess, type Conclusion, timedOut } from "./ending.ts"
+import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { EffectFact, EffectState, Event, Instant, Note, Over, Reply } from "./event.ts"
 
 /** Why a call was stopped. */
@@ -105,7 +105,7 @@ export class CallFacts {
   get conclusion(): Conclusion | undefined {
     const { concluded, end, settledAt } = this
     if (concluded !== undefined || settledAt === undefined || end?._tag !== "success") return concluded
-    return concludeSuccess(end)
+    return { outcome: { _tag: "Succeeded", value: end.value } }
   }
 
   /** Nothing can change its outcome any more. */

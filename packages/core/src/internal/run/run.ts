@@ -9,16 +9,17 @@
  * - **I6 Starts are recorded.** A replay has to derive the same starts.
  * - **I8 Read-only engine.** Only this module writes to a `Run`.
  */
+import * as Equal from "effect/Equal"
+import * as Option from "effect/Option"
 import * as Decision from "../../Decision.ts"
 import type { Question } from "../../Question.ts"
 import type { StopReason } from "../../Report.ts"
-import { ByCall, type CallSpec, type Compiled, type Opening } from "../node.ts"
+import type { Encoded } from "../codec.ts"
+import { ByCall, type CallSpec, type Compiled, type CompiledNode, type Opening } from "../node.ts"
 import { stopReason } from "./ending.ts"
 import type { Event, Instant, Note, Over, Reply } from "./event.ts"
 import { CallFacts, Commands, type Due, type Trace } from "./facts.ts"
 import { ordinalOf, withdrawn, withReply } from "./questions.ts"
-import { agree } from "./values.ts"
-
 export class Run {
   readonly opening: Opening
   readonly compiled: Compiled
@@ -358,3 +359,105 @@ type Decisive = Exclude<Event, Answer>
 
 const isAnswer = (event: Event): event is Answer => event.type === "granted" || event.type === "backoff"
 const isDecisive = (event: Event): event is Decisive => !isAnswer(event)
+
+// ---- values
+
+/** The value of a subtree that has succeeded. */
+export const valueOf = ({ calls, compiled, core }: Run, root: number): unknown =>
+  compose(compiled, core, root, {
+    value: (call) => answerOf(calls, call)?.value,
+    outcome: (call) => calls.get(call)!.conclusion?.outcome,
+    some: Option.some,
+    none: Option.none()
+  })
+
+/** The same as JSON. `outcome`: how to write an outcome that is a part of the value. `read`: without it, the JSON contains secrets. */
+export const jsonOf = (
+  { calls, compiled, core }: Run,
+  root: number,
+  outcome: (call: CallFacts) => unknown,
+  read = ({ json }: Encoded): unknown => json
+): unknown =>
+  compose(compiled, core, root, {
+    value: (call) => {
+      const answer = answerOf(calls, call)
+      return answer && read(answer)
+    },
+    outcome: (call) => outcome(calls.get(call)!),
+    some: (value) => value,
+    none: null
+  })
+
+const answerOf = (calls: Run["calls"], call: number) => {
+  const { end } = calls.get(call)!
+  return end?._tag === "success" ? end : undefined
+}
+
+/** Do two succeeded children of a quorum agree? Throws if its `Equivalence` does. */
+const agree = (run: Run, quorum: number, a: number, b: number): boolean => {
+  const { node } = run.compiled.nodes[quorum]!
+  if (node.policy !== "quorum") return false
+  if (node.agree !== true) return node.agree!(valueOf(run, a) as never, valueOf(run, b) as never)
+  const json = (root: number) => jsonOf(run, root, ({ conclusion }) => conclusion?.outcome._tag)
+  return Equal.equals(json(a), json(b))
+}
+
+/** How to write the values of calls and advisories. */
+interface Form {
+  readonly value: (call: number) => unknown
+  readonly outcome: (call: number) => unknown
+  readonly some: (value: unknown) => unknown
+  readonly none: unknown
+}
+
+const compose = ({ nodes }: Compiled, state: Decision.State, root: number, form: Form): unknown => {
+  const isCounted = (child: number) => Decision.isCounted(state, child)
+  let outcomes: PartOf | undefined
+  const partOf = bottomUp(nodes, root, (node, index, partOf) => {
+    const decision = Decision.decision(state, index)
+    if (decision === "none") return form.none
+    if (decision === "some") return form.some(partOf(node.children[0]!))
+    if (decision !== "succeeded") return undefined
+    switch (node.policy) {
+      case "call":
+        return form.value(index)
+      case "quorum":
+        return inShape(node, partOf, isCounted)
+      case "firstSuccess":
+        return partOf(node.children.find(isCounted)!)
+      case "settled":
+        outcomes ??= bottomUp(nodes, root, (node, i, of) =>
+          node.policy === "call" ? form.outcome(i) : inShape(node, of)
+        )
+        return outcomes(index)
+      default:
+        return inShape(node, partOf)
+    }
+  })
+  return partOf(root)
+}
+
+type PartOf = (node: number) => unknown
+
+/** Makes a part for each node of a subtree from the parts of its children, without recursion. */
+const bottomUp = (
+  nodes: Compiled["nodes"],
+  root: number,
+  make: (node: CompiledNode, index: number, partOf: PartOf) => unknown
+): PartOf => {
+  // V8 turns an empty array into a slow dictionary if it is filled from behind
+  const parts = new Array<unknown>(nodes[root]!.end - root).fill(undefined)
+  const partOf: PartOf = (node) => parts[node - root]
+  for (let i = nodes[root]!.end - 1; i >= root; i--) parts[i - root] = make(nodes[i]!, i, partOf)
+  return partOf
+}
+
+/** The parts of the children, as an array or a record like the one that the plan has. A wrapper gives the part of its child. */
+const inShape = ({ children, node }: CompiledNode, partOf: PartOf, includes?: (child: number) => boolean): unknown => {
+  if (!("children" in node)) return partOf(children[0]!)
+  const { ids } = node
+  if (ids === undefined) return (includes ? children.filter(includes) : children).map(partOf)
+  return Object.fromEntries(
+    children.flatMap((child, k) => (includes?.(child) === false ? [] : [[ids[k], partOf(child)]]))
+  )
+}

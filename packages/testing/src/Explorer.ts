@@ -9,10 +9,11 @@
 import * as Decision from "@toolscope/core/Decision"
 import { compare } from "./internal/explorer/compare.ts"
 import { type Before, before, canGoOn, check } from "./internal/explorer/invariants.ts"
-import { key, wholeKey } from "./internal/explorer/key.ts"
+import { addKey, addWholeKey } from "./internal/explorer/key.ts"
 import { Meaning } from "./internal/explorer/meaning.ts"
 import { Orders } from "./internal/explorer/orders.ts"
 import { flat, type Shapes, show, toProgram, type Tree, treesOf, withEmpty } from "./internal/explorer/trees.ts"
+import { Key, Visited } from "./internal/explorer/visited.ts"
 import { type Alphabet, everything, verdicts, Watching, World } from "./internal/explorer/world.ts"
 
 /**
@@ -102,8 +103,8 @@ class Walk {
   private transitions = 0
   private readonly violations: Array<Violation> = []
   private readonly path: Array<ReadonlyArray<Decision.Event>> = []
-  /** The number of schedules from each state to the end of the run. */
-  private readonly known = new Map<string, number>()
+  private readonly visited = new Visited()
+  private readonly buffer = new Key()
   private readonly state: Decision.State
   private readonly world: World
   private readonly meaning: Meaning
@@ -128,34 +129,40 @@ class Walk {
     Decision.open(this.state, this.commands)
     this.meaning.open()
     this.checkStep(fresh)
-    const schedules = this.visit(this.identity())
+    const schedules = this.visit()
     return { programs: 1, states: this.states, transitions: this.transitions, schedules, violations: this.violations }
   }
 
-  private identity(): string {
-    if (this.options.identity !== "whole") return key(this.state) + this.world.key(this.state)
-    return wholeKey(this.state) + this.world.memory.join()
+  private key(): Key {
+    return this.world.addKey(this.state, addKey(this.state, this.buffer.clear()))
   }
 
-  private visit(id: string): number {
-    const seen = this.known.get(id)
-    if (seen !== undefined) return seen
+  private wholeKey(): Key {
+    const out = addWholeKey(this.state, this.buffer.clear())
+    for (const value of this.world.memory) out.add(value)
+    return out
+  }
+
+  /** Returns the number of schedules from the current state to the end of the run. */
+  private visit(): number {
+    return this.visited.schedules(this.options.identity === "whole" ? this.wholeKey() : this.key(), this.expand)
+  }
+
+  /** Takes every transition out of a new state. */
+  private readonly expand = (): number => {
     this.states++
     this.world.enable(this.state)
-    const slots = this.world.slots.map((options) => options.slice())
+    const slots = this.world.slots.slice()
     const isClosed = Decision.isClosed(this.state)
     if (isClosed && slots.length > 0 && !this.options.alphabet.late)
       this.complain("something can still happen after the close")
     if (!isClosed && !canGoOn(slots)) this.complain("nothing can happen any more, but the run is not closed")
-    if (slots.length === 0) {
-      this.known.set(id, 1)
-      return 1
-    }
+    if (slots.length === 0) return 1
     const memory = Decision.snapshot(this.state)
     const world = this.world.memory.slice()
     const meaning = this.meaning.memory.slice()
     const was = before(this.state, this.program)
-    const from = this.options.onTransition === undefined ? "" : key(this.state) + this.world.key(this.state)
+    const from = this.options.onTransition === undefined ? "" : this.key().text()
     let schedules = isClosed ? 1 : 0
     for (const events of choices(slots, this.options.alphabet.together)) {
       Decision.restore(this.state, memory)
@@ -177,18 +184,16 @@ class Walk {
       } catch (error) {
         this.complain(`the core threw: ${String(error)}`)
       }
-      const id = this.identity()
       this.options.onTransition?.({
         from,
         events,
         asked: this.asked.text(),
-        to: key(this.state) + this.world.key(this.state),
+        to: this.key().text(),
         seen: this.seen(was)
       })
-      schedules += this.visit(id)
+      schedules += this.visit()
       this.path.pop()
     }
-    this.known.set(id, schedules)
     return schedules
   }
 

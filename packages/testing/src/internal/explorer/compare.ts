@@ -11,6 +11,7 @@ type Complain = (message: string) => void
 /** Runs after every instant. */
 export const compare = (state: Decision.State, meaning: Meaning, asked: Orders, complain: Complain): void => {
   const { nodes } = meaning.program
+  const { isAsking } = meaning
   for (const difference of asked.differences(meaning.orders)) complain(difference)
   for (let i = 0; i < nodes.length; i++) {
     const decision = Decision.decision(state, i)
@@ -26,7 +27,7 @@ export const compare = (state: Decision.State, meaning: Meaning, asked: Orders, 
       if (Decision.isProvisional(state, i) !== meaning.isProvisional(i))
         complain(`the effect of call ${i} should ${meaning.isProvisional(i) ? "" : "not "}be provisional`)
     }
-    if (Decision.isIdle(state, i) !== meaning.isIdle(i))
+    if (Decision.isIdle(state, i) !== (isAsking && meaning.isIdle(i)))
       complain(`node ${i} should ${meaning.isIdle(i) ? "" : "not "}be idle`)
     if (nodes[i]!.policy !== "call" && isDecided(expected) && meaning.since[i] === meaning.instant)
       compareBasis(state, meaning, i, complain)
@@ -40,7 +41,7 @@ export const compare = (state: Decision.State, meaning: Meaning, asked: Orders, 
 /** Runs at the close: compares everything that the report contains. None of it may have changed since it was decided. */
 const compareAll = (state: Decision.State, meaning: Meaning, complain: Complain): void => {
   const { nodes } = meaning.program
-  const used = new Set<number>()
+  const used: Array<number> = []
   if (!meaning.isAbandoned) collectUsed(meaning, 0, used)
   for (let i = 0; i < nodes.length; i++) {
     compareBasis(state, meaning, i, complain)
@@ -48,8 +49,8 @@ const compareAll = (state: Decision.State, meaning: Meaning, complain: Complain)
     const expected = decisions[meaning.status[i]!]
     const verdict = expected === "succeeded" || expected === "failed" ? expected : "none"
     if (Decision.verdict(state, i) !== verdict) complain(`the verdict of ${i} is not ${verdict}`)
-    if (Decision.used(state, i) !== used.has(i)) {
-      complain(`call ${i} should ${used.has(i) ? "" : "not "}be used`)
+    if (Decision.used(state, i) !== used.includes(i)) {
+      complain(`call ${i} should ${used.includes(i) ? "" : "not "}be used`)
     }
   }
 }
@@ -75,10 +76,10 @@ const sameChildren = (meaning: Meaning, node: number, basis: ReadonlyArray<numbe
 }
 
 /** Collects the calls whose success counted for every ancestor. */
-const collectUsed = (meaning: Meaning, node: number, used: Set<number>): void => {
+const collectUsed = (meaning: Meaning, node: number, used: Array<number>): void => {
   const { children, policy } = meaning.program.nodes[node]!
   if (!kept(meaning.status[node]!)) return
-  if (policy === "call") used.add(node)
+  if (policy === "call") used.push(node)
   if (meaning.by[node] !== by.children) return
   for (const child of children) if (meaning.counted[child] === 1) collectUsed(meaning, child, used)
 }

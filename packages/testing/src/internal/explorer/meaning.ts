@@ -107,7 +107,9 @@ export class Meaning implements Rules {
 
   /** True once the root is decided, nothing runs, and nothing is being undone. */
   get isOver(): boolean {
-    return isDecided(this.status[0]!) && !this.isLive(0) && this.undoneWith.every((by) => by === 0)
+    if (!isDecided(this.status[0]!) || this.isLive(0)) return false
+    for (let i = 0; i < this.undoneWith.length; i++) if (this.undoneWith[i] !== 0) return false
+    return true
   }
 
   /** The end of an attempt decides an undecided call, unless another attempt follows. */
@@ -151,8 +153,9 @@ export class Meaning implements Rules {
     const mine = this.status[node]!
     const cameToNothing = mine === status.failed || mine === status.stopped
     if (policy === "atomic" && (cameToNothing || (this.isAbandoned && mine === status.succeeded))) return true
-    const above = this.program.nodes[parent]
-    if (above === undefined || !isChosenFrom(above)) return false
+    if (parent === -1) return false
+    const above = this.program.nodes[parent]!
+    if (!isChosenFrom(above)) return false
     const isChosen = kept(this.status[parent]!) && this.counted[node] === 1
     if (above.policy === "quorum") return kept(this.status[parent]!) && !isChosen
     return cameToNothing || (isDecided(this.status[parent]!) && !isChosen)
@@ -167,7 +170,7 @@ export class Meaning implements Rules {
       if (this.isUnwanted(i)) return true
       if (policy === "atomic" && !isDecided(this.status[i]!)) return true
       if (policy === "atomic" && this.status[i] === status.succeeded && !this.isOver) return true
-      if (isChosenFrom(this.program.nodes[parent]) && !isDecided(this.status[parent]!)) return true
+      if (parent !== -1 && isChosenFrom(this.program.nodes[parent]) && !isDecided(this.status[parent]!)) return true
     }
     return false
   }
@@ -347,7 +350,7 @@ export class Meaning implements Rules {
   /** Gives free permits to waiting calls, in order of arrival. */
   private admit(): void {
     let free = this.program.concurrency
-    for (const phase of this.phase) if (hasPermit(phase)) free--
+    for (let i = 0; i < this.phase.length; i++) if (hasPermit(this.phase[i]!)) free--
     let left = 0
     for (let k = 0; k < this.scalars[0]!; k++) {
       const call = this.queue[k]!
@@ -360,6 +363,12 @@ export class Meaning implements Rules {
       } else this.queue[left++] = call
     }
     this.scalars[0] = left
+  }
+
+  /** True if any call waits for a person. Otherwise no node is idle. */
+  get isAsking(): boolean {
+    for (let i = 0; i < this.phase.length; i++) if (this.phase[i] === phases.waiting) return true
+    return false
   }
 
   /** True if a call below waits for a person, and nothing else happens there. */
@@ -375,8 +384,8 @@ export class Meaning implements Rules {
       }
       if (this.status[i] !== status.active) continue
       if (policy === "all" && this.answered[i] === 1) return false
-      const isLeft = children.some((child) => this.status[child] === status.inactive)
-      if (policy === "firstSuccess" && stagger === "timed" && isLeft) return false
+      if (policy !== "firstSuccess" || stagger !== "timed") continue
+      for (const child of children) if (this.status[child] === status.inactive) return false
     }
     return asks
   }

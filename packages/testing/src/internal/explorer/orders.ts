@@ -30,7 +30,8 @@ export class Orders {
   readonly list: Array<number> = []
 
   clear(): void {
-    this.list.length = 0
+    // setting the length to 0 is slower, and frees the storage
+    while (this.list.length > 0) this.list.pop()
   }
 
   add(kind: Asked, node: number, cause = -1): void {

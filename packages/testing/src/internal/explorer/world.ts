@@ -4,6 +4,7 @@
  */
 import * as Decision from "@toolscope/core/Decision"
 import type { Orders } from "./orders.ts"
+import type { Key } from "./visited.ts"
 import { deeds, findScopes, isChosenFrom } from "./words.ts"
 
 export interface Alphabet {
@@ -50,6 +51,8 @@ export const verdicts: Alphabet = {
 
 const bits = { grace: 16, stagger: 32, deadline: 64, timeout: 16, retryDue: 32, again: 64, asked: 128 } as const
 const attemptsMask = 15
+/** The key of a state ends with a list of nodes. The part of the world starts with a higher code, so the boundary is unambiguous. */
+const first = 256
 /** Per scope: an undo runs; the last undo failed. */
 const undoBits = { runs: 1, failed: 2 } as const
 
@@ -125,7 +128,7 @@ export class World {
 
   /** Applies events to the world. */
   consume(state: Decision.State, events: ReadonlyArray<Decision.Event>): void {
-    this.vain.length = 0
+    if (this.vain.length > 0) this.vain.length = 0
     for (const event of events) {
       const { node } = event
       switch (event.type) {
@@ -171,24 +174,26 @@ export class World {
     }
   }
 
-  /** Everything else that can influence the future, besides the key of the state. */
-  key(state: Decision.State): string {
+  /** Adds everything else that can influence the future to the key of the state. */
+  addKey(state: Decision.State, out: Key): Key {
     const { nodes } = this.program
     const { attempts, effects, late, undo } = this.alphabet
-    let out = ""
-    for (let i = 0; i < nodes.length; i++) {
-      out += late || Decision.isActive(state, i) ? String.fromCharCode(48 + this.tells[i]!) : "-"
-    }
+    for (let i = 0; i < nodes.length; i++)
+      out.add(late || Decision.isActive(state, i) ? first + 1 + this.tells[i]! : first)
     if (late) {
-      for (let i = 0; i < nodes.length; i++) out += Decision.phase(state, i).slice(0, 2)
-      if (undo) out += `${this.undos.join("")}${this.once[1]!}`
+      for (let i = 0; i < nodes.length; i++) out.add(state.phase[i]!)
+      if (undo) {
+        for (let i = 0; i < nodes.length; i++) out.add(this.undos[i]!)
+        out.add(this.once[1]!)
+      }
     }
     if (attempts > 1 && (effects || undo)) {
       // effects of earlier attempts count for the next one too
-      for (let i = 0; i < nodes.length; i++) if (mayGoOn(state, i) && this.isTouchy(state, i)) out += this.did[i]!
+      for (let i = 0; i < nodes.length; i++) if (mayGoOn(state, i) && this.isTouchy(state, i)) out.add(this.did[i]!)
     }
-    if (undo) out += this.once[2]!
-    return late || Decision.decision(state, 0) === undefined ? out + this.once[0]! : out
+    if (undo) out.add(this.once[2]!)
+    if (late || Decision.decision(state, 0) === undefined) out.add(this.once[0]!)
+    return out
   }
 
   /** Fills `slots` with the events that may happen in this state. */
@@ -282,7 +287,7 @@ export class World {
         if (!this.isScope[i]!) continue
         const decision = Decision.decision(state, i)
         if (policy === "atomic" && (decision === undefined || decision === "succeeded")) return true
-        if (isChosenFrom(nodes[parent]) && Decision.decision(state, parent) === undefined) return true
+        if (parent !== -1 && isChosenFrom(nodes[parent]) && Decision.decision(state, parent) === undefined) return true
         if (Decision.isDiscarded(state, i)) return true
       } else if (policy === "firstSuccess" && Decision.isActive(state, i)) return true
     }

@@ -414,6 +414,39 @@ const found: { readonly [guarantee: string]: Scenario } = {
     },
     questions: { when: "suspend", seed: 0 },
     schedule: { order: "plain", seed: 0 }
+  },
+  "a late undo during a suspension does not change the report of its call": {
+    tools: {
+      reads: { contract: "readOnly" },
+      t1: {
+        contract: {
+          effect: "additive",
+          repeat: "never",
+          failure: "nothing",
+          interruption: "anywhere",
+          commit: "marked",
+          compensate: "custom"
+        }
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        quorum: 1,
+        of: [
+          { id: "a", call: "reads", params: { then: "ask" } },
+          {
+            id: "c",
+            atomic: {
+              call: "t1",
+              params: { then: "gate", does: { then: "commit", next: { then: "interrupt" } }, onStop: { then: "never" } }
+            }
+          }
+        ]
+      }
+    },
+    questions: { when: "suspend", seed: 12 },
+    schedule: { order: "plain", seed: 0 }
   }
 }
 

@@ -35,6 +35,8 @@ export class History {
   own: ReadonlyArray<KnownEffect> = []
   /** Effects of child runs, in the order in which these have closed. */
   adopted: ReadonlyArray<KnownEffect> = []
+  /** The effects as they were when the call settled. A late undo does not change its report. */
+  reported: ReadonlyArray<KnownEffect> | undefined
   /** How the attempt before the present one ended. */
   last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
   shortage: Shortage | undefined
@@ -112,6 +114,7 @@ export class CallFacts {
   settle(now: Instant): void {
     const { attempts, effects, end, history, stop } = this
     this.settledAt = now
+    if (history.leftBehind) this.writable.reported = effects
     if (end?._tag === "success") return
     this.concluded = conclude({
       attempts,

@@ -447,6 +447,54 @@ const found: { readonly [guarantee: string]: Scenario } = {
     },
     questions: { when: "suspend", seed: 12 },
     schedule: { order: "plain", seed: 0 }
+  },
+  "a repetition that the gate refuses does not change the order of undos": {
+    tools: {
+      t0: {
+        contract: {
+          effect: "destructive",
+          repeat: "keyed",
+          failure: "maybe",
+          interruption: "anywhere",
+          commit: "marked",
+          compensate: "custom"
+        }
+      },
+      t1: {
+        contract: {
+          effect: "additive",
+          repeat: "never",
+          failure: "maybe",
+          interruption: "beforeCommit",
+          commit: "marked",
+          compensate: "atCommit"
+        },
+        drives: "promise"
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        atomic: {
+          all: [
+            { id: "a", call: "t1", params: { then: "throw" }, retry: 2 },
+            {
+              id: "c",
+              call: "t0",
+              params: {
+                then: "gate",
+                does: { after: 40, then: "commit" },
+                next: { after: 50, then: "gate", next: { after: 40, then: "malformed" } },
+                onStop: { then: "gate" }
+              },
+              retry: 1
+            }
+          ]
+        }
+      }
+    },
+    questions: { when: "wait", seed: 996588 },
+    schedule: { order: "plain", seed: 0 }
   }
 }
 

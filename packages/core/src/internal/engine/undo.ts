@@ -14,15 +14,14 @@ import * as Option from "effect/Option"
 import * as Decision from "../../Decision.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
 import { messageOf } from "../json.ts"
-import type { EffectFact } from "../run/event.ts"
-import type { CallFacts } from "../run/facts.ts"
+import type { CallFacts, KnownEffect } from "../run/facts.ts"
 import { Attempt } from "./attempt.ts"
 import type { BoundUndo, Undoing } from "./context.ts"
 import type { LiveRun } from "./live.ts"
 
 interface Item {
   readonly call: CallFacts
-  readonly effect: EffectFact
+  readonly effect: KnownEffect
   readonly undo: BoundUndo
 }
 
@@ -229,7 +228,7 @@ const take = (
       undos.delete(effect.order)
       items.push({ call, effect, undo })
     }
-  return items.sort((a, b) => b.effect.order - a.effect.order)
+  return items.sort(({ effect: a }, { effect: b }) => (b.orderBefore ?? b.order) - (a.orderBefore ?? a.order))
 }
 
 /** Undoes an attempt that was left behind in a discarded scope, once it has ended. That is too late for the report. */

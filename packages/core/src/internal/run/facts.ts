@@ -21,6 +21,8 @@ export interface Stop {
 export interface KnownEffect extends EffectFact {
   readonly before: EffectState
   readonly isTold: boolean
+  /** The order of the effect that this one repeats. Undos follow it until the repetition has run. */
+  readonly orderBefore?: number
 }
 
 /** A question that has its reply. A further attempt that asks the same is given the same. */
@@ -216,14 +218,16 @@ export class CallFacts {
     // what it answered before stays known, whatever comes of the repetition
     const value = known?.hasValue === true ? { value: known.value, hasValue: true } : {}
     const before = { before: known?.state ?? "absent", isTold: known?.isTold ?? false } as const
+    const order = known === undefined ? {} : { orderBefore: known.orderBefore ?? known.order }
     const rest = own.filter((one) => one !== known)
-    this.writable.own = [...rest, { ...effect, ...value, ...before }].sort((a, b) => a.ordinal - b.ordinal)
+    this.writable.own = [...rest, { ...effect, ...value, ...before, ...order }].sort((a, b) => a.ordinal - b.ordinal)
   }
 
   /** More is known of an effect: its end, or that of its undo. */
   private learn(note: Extract<Note, { readonly type: "effect" }>): void {
-    this.changeEffect(note.order, (effect) => ({
+    this.changeEffect(note.order, ({ orderBefore, ...effect }) => ({
       ...effect,
+      ...(orderBefore !== undefined && note.state === "absent" && note.why !== "failure" ? { orderBefore } : {}),
       state: note.state === "absent" ? effect.before : strongest(effect, note.state),
       ...("value" in note ? { value: note.value, hasValue: true } : {}),
       ...(note.error === undefined ? {} : { error: note.error }),

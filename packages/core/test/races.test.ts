@@ -495,6 +495,33 @@ const found: { readonly [guarantee: string]: Scenario } = {
     },
     questions: { when: "wait", seed: 996588 },
     schedule: { order: "plain", seed: 0 }
+  },
+  "a defect after a timeout is reported when a stop prevents the retry": {
+    tools: { reads: { contract: "readOnly" } },
+    plan: {
+      toolscope: 1,
+      plan: {
+        call: "agent",
+        params: {
+          does: "session",
+          plan: {
+            toolscope: 1,
+            plan: {
+              call: "agent",
+              params: {
+                does: "fanout",
+                plan: {
+                  toolscope: 1,
+                  plan: { call: "reads", params: { then: "never", onStop: { then: "die" } }, retry: 1 }
+                }
+              }
+            }
+          }
+        }
+      }
+    },
+    questions: { when: "suspend", seed: 999984 },
+    schedule: { order: "plain", seed: 0 }
   }
 }
 

@@ -99,6 +99,8 @@ export interface History {
   readonly end: Exclude<AttemptEnd, Success> | undefined
   /** The error of the attempt before that. */
   readonly lastError: unknown
+  /** How that attempt ended, if it had timed out. */
+  readonly afterTimeout: AttemptEnd | undefined
   readonly stoppedBy: StopReason | undefined
   /** The limit of the last attempt that elapsed and stopped the call, in milliseconds. */
   readonly timeout: number | undefined
@@ -119,13 +121,16 @@ export const conclude = (history: History): Conclusion => {
     (end._tag === "refused" && timeout === undefined && (end.error === undefined || stoppedBy !== undefined))
   ) {
     if (attempts === 0) return { outcome: Outcome.skipped }
-    return { outcome: acted ? Outcome.unknown(lastError) : Outcome.cancelled(lastError) }
+    return {
+      outcome: acted ? Outcome.unknown(lastError) : Outcome.cancelled(lastError),
+      ...afterStopOf(history.afterTimeout)
+    }
   }
   if (stoppedBy === undefined) {
     const answered = end._tag === "failure" || end._tag === "malformed"
     return { outcome: acted && !answered ? Outcome.unknown(end.error) : Outcome.failed(end.error) }
   }
-  const afterStop = isInduced(end) || end.error === undefined ? {} : { afterStop: end.error }
+  const afterStop = afterStopOf(end)
   if (timeout !== undefined) {
     const error = timedOut(timeout)
     return { outcome: acted ? Outcome.unknown(error) : Outcome.failed(error), ...afterStop }
@@ -134,6 +139,11 @@ export const conclude = (history: History): Conclusion => {
   const error = end._tag === "notReached" ? lastError : undefined
   return { outcome: acted ? Outcome.unknown(error) : Outcome.cancelled(error), ...afterStop }
 }
+
+const afterStopOf = (end: AttemptEnd | undefined): Pick<Conclusion, "afterStop"> =>
+  end === undefined || end._tag === "success" || isInduced(end) || end.error === undefined
+    ? {}
+    : { afterStop: end.error }
 
 const denialIn = (end: AttemptEnd): Denied | undefined =>
   (end._tag === "noAnswer" || end._tag === "refused") && end.error?.reason._tag === "Denied"

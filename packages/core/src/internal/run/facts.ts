@@ -124,6 +124,7 @@ export class CallFacts {
       inDoubt: effects.some(({ state }) => state === "unknown" || state === "running"),
       end,
       lastError: history.last?.error,
+      afterTimeout: history.last?.stop && history.last.end,
       stoppedBy: stop?.reason,
       timeout: stop?.timeout
     })

@@ -114,13 +114,9 @@ export const everyFailureKept = law(
         [...reported, also].some((text) => text?.includes(error) === true)
       const attempt = call.attempts.filter(began).at(-1)
       const last = attempt?.ended.find(({ result }) => result !== "refused")
-      // if another attempt should have followed, the call keeps the error of its timeout
-      const timeouts = attempt?.stops.filter(({ source }) => source === "timeout") ?? []
-      const isOwn = timeouts.some(({ reason }) => reason === report.stoppedBy?.reason)
       // for a denial, the questions of the report say who denied and why
       const goesOn = report.outcome === "Denied" || attempt?.isSuspended === true
-      const isOver = !goesOn && (timeouts.length === 0 || isOwn)
-      if (isOver && last?.error !== undefined && !isKept(last.error, undefined))
+      if (!goesOn && last?.error !== undefined && !isKept(last.error, undefined))
         complain(`${call.id} ended with an error that is missing from its report`, [last, ...attributedTo(call, run)])
       for (const attempt of call.attempts) {
         if (attempt.leftBehind.length > 0) continue

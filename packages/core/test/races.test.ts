@@ -522,6 +522,154 @@ const found: { readonly [guarantee: string]: Scenario } = {
     },
     questions: { when: "suspend", seed: 999984 },
     schedule: { order: "plain", seed: 0 }
+  },
+  "a session that continues in the same process undoes a call that was left behind only after it has ended": {
+    tools: {
+      reads: { contract: "readOnly" },
+      t0: {
+        contract: {
+          effect: "destructive",
+          repeat: "never",
+          failure: "maybe",
+          interruption: "beforeCommit",
+          probe: "custom",
+          commit: "marked",
+          compensate: "custom"
+        },
+        approval: "always"
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        quorum: 2,
+        of: [
+          { id: "a", call: "reads", params: { then: "answer" } },
+          {
+            id: "b",
+            all: [
+              {
+                id: "a",
+                call: "t0",
+                params: { then: "gate", does: { then: "commit", next: { after: 10, then: "refuse" } } }
+              },
+              {
+                id: "c",
+                call: "t0",
+                params: { then: "gate", does: { then: "commit", next: { after: 4000, then: "fail" } } }
+              }
+            ]
+          },
+          { id: "c", call: "t0", params: { then: "answer" } }
+        ],
+        surplus: "undo"
+      }
+    },
+    questions: { when: "suspend", seed: 760865 },
+    schedule: { order: "plain", seed: 0 }
+  },
+  "a call that was left behind inside a handler is undone even if its session has continued": {
+    tools: {
+      reads: { contract: "readOnly" },
+      t1: {
+        contract: {
+          effect: "mutating",
+          repeat: "keyed",
+          failure: "nothing",
+          interruption: "beforeCommit",
+          commit: "marked",
+          compensate: "atCommit"
+        }
+      },
+      t2: {
+        contract: {
+          effect: "additive",
+          repeat: "never",
+          failure: { Refused: "nothing", Broken: "maybe" },
+          interruption: "beforeCommit",
+          commit: "marked"
+        },
+        approval: "byContract"
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        all: [
+          { id: "a", call: "t2", params: { then: "answer" } },
+          {
+            id: "b",
+            call: "steadfast",
+            params: {
+              does: "fanout",
+              plan: {
+                toolscope: 1,
+                plan: {
+                  call: "acting",
+                  params: {
+                    does: "fanout",
+                    plan: {
+                      toolscope: 1,
+                      plan: {
+                        firstSuccess: [
+                          { id: "a", call: "t1", params: { then: "gate", does: { after: 60, then: "commit" } } },
+                          { id: "b", call: "reads", params: { then: "answer" } }
+                        ]
+                      },
+                      drain: 10
+                    }
+                  }
+                }
+              }
+            }
+          },
+          { id: "c", call: "t2", params: { then: "answer" } }
+        ]
+      }
+    },
+    questions: { when: "suspend", seed: 3 },
+    schedule: { order: "plain", seed: 385520 }
+  },
+  "a call that was left behind is undone once, however often its session continues": {
+    questions: { when: "suspend", seed: 3 },
+    plan: {
+      toolscope: 1,
+      plan: {
+        quorum: 1,
+        of: [
+          { id: "a", call: "t0", params: { times: 2, then: "ask" } },
+          {
+            id: "b",
+            atomic: { call: "t2", params: { then: "gate", does: { then: "die" }, cleanup: { after: 50, then: "die" } } }
+          }
+        ]
+      },
+      drain: 15
+    },
+    schedule: { order: "plain", seed: 0 },
+    tools: {
+      t0: {
+        contract: {
+          effect: "destructive",
+          repeat: "never",
+          failure: "maybe",
+          interruption: "anywhere",
+          commit: "marked",
+          compensate: "custom"
+        },
+        approval: "always"
+      },
+      t2: {
+        contract: {
+          effect: "mutating",
+          repeat: "natural",
+          failure: "maybe",
+          interruption: "anywhere",
+          commit: "marked",
+          compensate: "atCommit"
+        }
+      }
+    }
   }
 }
 

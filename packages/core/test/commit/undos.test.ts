@@ -331,7 +331,7 @@ describe("a call that was left behind", () => {
       assert.deepInclude(quarantine.list()[0], { id: "r/deaf#1", call: "/deaf", mayAct: true })
       yield* TestClock.adjust(3_100)
       assert.strictEqual(quarantine.count(), 1)
-      assert.deepInclude(quarantine.list()[0], { id: "r/deaf#1", runId: "r", call: "/deaf", undo: true, since: 5_000 })
+      assert.deepInclude(quarantine.list()[0], { id: "r/deaf#1", runId: "r", call: "/deaf", undo: true, since: 1_010 })
       yield* TestClock.adjust(500)
       assert.strictEqual(quarantine.count(), 0)
       const late = ["call.settled", "response.late", "effect.compensating", "effect.compensated"]

@@ -21,7 +21,9 @@ const continued = (programOf: (books: Effect.Effect<unknown>) => Effect.Effect<u
     const books = Effect.exit(Fanout.run(Plan.atomic(Plan.all({ deaf, fails })), { drain: 20 }))
     const log = Log.memory()
     const journal = Journal.memory()
-    const run = Effect.provideService(Session.run(programOf(books), { id: "s", log }), Journal.Current, journal)
+    // each process has its own `Log` for the same store
+    const process = Effect.suspend(() => Session.run(programOf(books), { id: "s", log: { ...log } }))
+    const run = Effect.provideService(process, Journal.Current, journal)
     const first = yield* Effect.forkChild(Effect.exit(run))
     yield* TestClock.adjust("1 minute")
     yield* Fiber.join(first)
@@ -52,3 +54,40 @@ describe("a call that was left behind by a process that has ended", () => {
     })
   )
 })
+
+/** Continues a session while a booking that was left behind still runs. Returns what the service saw. */
+const ledgerOf = (discarded: "before" | "after", logOf: (log: Log.Log) => Log.Log) =>
+  Effect.gen(function* () {
+    const ledger: Array<string> = []
+    const write = (entry: string) => Effect.sync(() => ledger.push(entry))
+    const contract = Contract.compensable({ compensate: () => write("released") })
+    const slow = Plan.deadline(
+      Plan.effect(Effect.uninterruptible(Effect.delay(write("booked"), "90 seconds")), contract),
+      10
+    )
+    const books = discarded === "before" ? Plan.atomic(slow) : slow
+    const plan = Plan.quorum(1, { books, asks: Plan.effect(ask, Contract.readOnly) }, { surplus: "undo" })
+    const log = Log.memory()
+    for (const _time of ["first", "second", "third"]) {
+      const run = yield* Effect.forkChild(Session.run(Fanout.run(plan), { id: "s", log: logOf(log) }))
+      yield* TestClock.adjust("1 minute")
+      if ((yield* Fiber.await(run))._tag === "Failure") yield* Session.answer(log, "s", "s.1/asks?0", 204)
+    }
+    return ledger
+  })
+
+for (const discarded of ["before", "after"] as const)
+  describe(`a call that still runs, and is discarded ${discarded} its session continues`, () => {
+    it.effect("is undone once, after its end, if the session stays in its process", () =>
+      Effect.gen(function* () {
+        assert.deepStrictEqual(yield* ledgerOf(discarded, (log) => log), ["booked", "released"])
+      })
+    )
+
+    it.effect("is undone again after its end if the session has moved", () =>
+      Effect.gen(function* () {
+        const ledger = yield* ledgerOf(discarded, (log) => ({ ...log }))
+        assert.deepStrictEqual(ledger.slice(0, 3), ["released", "booked", "released"])
+      })
+    )
+  })

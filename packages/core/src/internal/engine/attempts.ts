@@ -28,7 +28,6 @@ import { charge, endsOf, judge, refuse, undoByContract, withdrawAll, withdrawOpe
 import { asks, commit } from "./gate.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { ask } from "./questions.ts"
-import { undoLate } from "./undo.ts"
 import { isWaiting, release, showLife, startTimeouts } from "./waiting.ts"
 
 export const start = (live: LiveRun, index: number): void => {
@@ -427,7 +426,6 @@ const endedLate = (live: LiveRun, attempt: Attempt): void => {
   const hasAnswered = exit !== undefined && (Exit.isSuccess(exit) || !Cause.hasInterruptsOnly(exit.cause))
   const answer = !hasAnswered ? "noAnswer" : Exit.isSuccess(exit) ? "success" : "failure"
   live.note({ type: "late", node: spec.index, attempt: number, answer })
-  if (live.isOver) undoLate(live, live.callOf(attempt))
 }
 
 // ---- the requests of a handler

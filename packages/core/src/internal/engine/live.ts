@@ -15,7 +15,6 @@ import type { Clock } from "effect/Clock"
 import type * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
 import type { Acted } from "../../Decision.ts"
-import type { LeftBehind } from "../../Quarantine.ts"
 import type { Policy } from "../../Questions.ts"
 import type { StopReason } from "../../Report.ts"
 import { Member } from "../admission/admission.ts"
@@ -105,10 +104,9 @@ export class LiveRun {
   /** The open runs of its handlers. */
   private readonly inside = new Map<Attempt, Set<LiveRun>>()
   readonly waits = new Map<number, Waits>()
-  /** Its own strays; and by call, those of child runs, and what the quarantine lists until a late undo is over. */
+  /** Its own strays; and by call, those of child runs. */
   readonly strays = new Set<Attempt | Undoing>()
   readonly inner = new Map<number, ReadonlyArray<Strays>>()
-  readonly expected = new Map<number, LeftBehind>()
   readonly undoings: Array<Undoing> = []
   /** How long stopped attempts, and undos, are waited for; milliseconds. Shorter where the caller has to stop. */
   readonly bounds: { drain: number; undo: number }

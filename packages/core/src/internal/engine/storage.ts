@@ -44,10 +44,26 @@ export interface Acted<Live> {
   readonly undo: () => Effect.Effect<unknown, unknown, Scope>
 }
 
+/** The effects of a call that was left behind in this process. */
+export interface Late {
+  readonly orders: ReadonlyArray<number>
+  /** Whether the fiber undoes them. */
+  isDue: boolean
+  /** Ends after the call and its undo. */
+  fiber?: Fiber.Fiber<void>
+}
+
 /** The log of a session, as the engine uses it. */
 export interface Storage<Live> {
   /** Collects effects that the undo of a later owner may have overtaken. */
-  readonly overtaken: { readonly add: (acted: Acted<Live>) => void }
+  readonly overtaken: {
+    readonly add: (acted: Acted<Live>) => void
+    readonly ended: Effect.Effect<unknown>
+    /** Tells later owners in this process of a call that was left behind. */
+    readonly keep: (late: Late, owner: { readonly isHalted: boolean }) => void
+    /** The calls with one of these effects that earlier owners have left behind in this process. */
+    readonly earlier: (effects: ReadonlyArray<{ readonly order: number }>) => ReadonlyArray<Late>
+  }
   readonly append: (parts: ReadonlyArray<Part>, now: Instant) => void
   /** Waits until everything appended is stored. If the log fails, or belongs to another process, the program ends. */
   readonly flush: Effect.Effect<void, LogError>

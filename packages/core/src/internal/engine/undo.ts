@@ -9,7 +9,7 @@
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import type * as Fiber from "effect/Fiber"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Decision from "../../Decision.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
@@ -18,6 +18,7 @@ import type { CallFacts, KnownEffect } from "../run/facts.ts"
 import { Attempt } from "./attempt.ts"
 import type { BoundUndo, Undoing } from "./context.ts"
 import type { LiveRun } from "./live.ts"
+import type { Late } from "./storage.ts"
 
 interface Item {
   readonly call: CallFacts
@@ -32,6 +33,8 @@ class Undo implements Undoing {
   fiber: Fiber.Fiber<unknown, unknown> | undefined
   private readonly items: ReadonlyArray<Item>
   private readonly inner: ReadonlyArray<Undo>
+  /** It began after its run had closed, and no longer depends on the log. */
+  private readonly isLate: boolean
   private current: Item | undefined
   private done = 0
   private readonly over = Deferred.makeUnsafe<void>()
@@ -43,14 +46,11 @@ class Undo implements Undoing {
     this.live = live
     this.scope = scope
     this.items = items
+    this.isLate = live.isOver && onOver === undefined
     this.onOver = onOver
     this.inner = live.undoings.filter(
       (undo): undo is Undo => undo instanceof Undo && !undo.isOver && undo.scope > scope && undo.scope < end
     )
-  }
-
-  get isEmpty(): boolean {
-    return this.items.length === 0
   }
 
   readonly program: Effect.Effect<void> = Effect.suspend(() =>
@@ -65,7 +65,7 @@ class Undo implements Undoing {
 
   private undo(item: Item): Effect.Effect<void> {
     return Effect.suspend(() => {
-      if (this.live.engine.storage?.isHalted === true) return Effect.void
+      if (!this.isLate && this.live.engine.storage?.isHalted === true) return Effect.void
       const { call, effect, undo } = item
       this.current = item
       this.live.note({ type: "compensating", node: call.spec.index, order: effect.order })
@@ -231,41 +231,49 @@ const take = (
   return items.sort(({ effect: a }, { effect: b }) => (b.orderBefore ?? b.order) - (a.orderBefore ?? a.order))
 }
 
-/** Undoes an attempt that was left behind in a discarded scope, once it has ended. That is too late for the report. */
+/**
+ * Undoes a call that was left behind in a discarded scope, once it has ended. That is too late for the report.
+ *
+ * Only this process sees that end. So the first owner that has stored the discard runs the undo, even if it has lost the session by then.
+ */
 export const undoLate = (live: LiveRun, call: CallFacts): void => {
-  const { index } = call.spec
+  const { context, engine } = live
+  const { storage, undos } = engine
   const { core } = live.run
-  if (live.engine.storage?.isHandingOver === true) return
-  if (!Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))) return
-  const own = [...live.strays].find((stray) => stray instanceof Attempt && stray.spec.index === index)
-  const [inner] = (live.inner.get(index) ?? []).flatMap((strays) => [...strays])
-  if (own !== undefined || inner !== undefined) {
-    expect(live, call)
-    if (own === undefined)
-      inner!.fiber!.addObserver(() => {
-        undoLate(live, call)
-      })
-    return
-  }
-  const undo = new Undo(live, index, take(live, [call]))
-  if (!undo.isEmpty) {
-    // the timers of the engine end with its last run
-    live.engine.opened()
-    run(live, undo, live.context.limits.undo)
-    keepInQuarantine(live, call, undo.fiber!, live.engine.closed)
-  }
-  const expected = live.expected.get(index)
-  if (expected !== undefined) live.context.quarantine.remove(expected)
-}
-
-/** The quarantine lists the call until its late undo is over, so that nothing begins that the undo would disturb. */
-const expect = (live: LiveRun, call: CallFacts): void => {
   const { index } = call.spec
-  const canUndo = call.effects.some(({ order }) => live.engine.undos.has(order))
-  if (live.expected.has(index) || !canUndo) return
-  const member = memberOf(live, call)
-  live.expected.set(index, member)
-  live.context.quarantine.add(member)
+  const earlier = storage?.overtaken.earlier(call.effects.filter(({ order }) => order < engine.firstOrder)) ?? []
+  for (const { isDue, orders } of earlier) if (isDue) for (const order of orders) undos.delete(order)
+  const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
+  if (orders.length === 0) return
+  const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
+  const late: Late = { orders, isDue: isDiscarded && storage?.isHandingOver !== true }
+  const own = [...live.strays].filter((stray) => stray instanceof Attempt && stray.spec.index === index)
+  const inner = (live.inner.get(index) ?? []).flatMap((strays) => [...strays])
+  const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
+  // at once if possible, so that a caller does not count on these undos
+  const items = late.isDue && running.length === 0 ? take(live, [call]) : undefined
+  const stored = Effect.ignore(storage?.flush ?? Effect.void)
+  late.fiber = Effect.runForkWith(context.services)(
+    Effect.gen(function* () {
+      yield* stored
+      if (storage?.isHalted === true) late.isDue = false
+      yield* Fiber.awaitAll(running)
+      if (late.isDue) {
+        const undo = new Undo(live, index, items ?? take(live, [call]))
+        // the timers of the engine end with its last run
+        engine.opened()
+        run(live, undo, context.limits.undo)
+        yield* Fiber.await(undo.fiber!)
+        engine.closed()
+      }
+      // an owner in another process could not wait, and its undo may have come too early
+      yield* stored
+      if (storage !== undefined) yield* storage.overtaken.ended
+    })
+  )
+  storage?.overtaken.keep(late, storage)
+  // nothing may begin that the undo would disturb
+  if (late.isDue) keepInQuarantine(live, call, late.fiber)
 }
 
 /** Until this fiber has ended. */
@@ -273,13 +281,13 @@ const keepInQuarantine = (
   live: LiveRun,
   call: CallFacts,
   fiber: Fiber.Fiber<unknown, unknown>,
-  onEnd: () => void
+  onEnd?: () => void
 ): void => {
   const { quarantine } = live.context
   const member = memberOf(live, call)
   quarantine.add(member)
   fiber.addObserver(() => {
-    onEnd()
+    onEnd?.()
     quarantine.remove(member)
   })
 }

@@ -8,14 +8,18 @@
  *
  * - **O1 The new owner decides.** We repeat an undo only if it is the last thing that the log says about its effect.
  * - **O2 Nothing is stored.** The log belongs to the new owner (invariant I7), so a repetition that fails is only a warning.
+ * - **O3 No overtaking within a process.** A later owner waits for calls that were left behind here, and does not repeat their undos.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Log, LogError } from "../../Log.ts"
 import type { LiveRun } from "../engine/live.ts"
-import type { Acted } from "../engine/storage.ts"
+import type { Acted, Late } from "../engine/storage.ts"
 import { bounded } from "../engine/timers.ts"
 import { journalIn } from "./stored.ts"
+
+/** The calls that were left behind in this process, each with its session (rule O3). */
+const leftBehind = new WeakMap<Log, Map<Late, string>>()
 
 export class Overtaken {
   private readonly unconfirmed = new Set<Acted<LiveRun>>()
@@ -23,10 +27,25 @@ export class Overtaken {
   private isReplaced = false
   private readonly log: Log
   private readonly session: string
+  private readonly inherited: ReadonlyArray<Late>
 
   constructor(log: Log, session: string) {
     this.log = log
     this.session = session
+    this.inherited = [...(leftBehind.get(log) ?? [])].flatMap(([late, id]) => (id === session ? [late] : []))
+  }
+
+  earlier(effects: ReadonlyArray<{ readonly order: number }>): ReadonlyArray<Late> {
+    return this.inherited.filter(({ orders }) => effects.some(({ order }) => orders.includes(order)))
+  }
+
+  keep(late: Late, owner: { readonly isHalted: boolean }): void {
+    const all = leftBehind.get(this.log) ?? new Map<Late, string>()
+    leftBehind.set(this.log, all.set(late, this.session))
+    late.fiber!.addObserver(() => {
+      // we remember an undo that the log lacks
+      if (!late.isDue || !owner.isHalted) all.delete(late)
+    })
   }
 
   add(acted: Acted<LiveRun>): void {

@@ -670,6 +670,45 @@ const found: { readonly [guarantee: string]: Scenario } = {
         }
       }
     }
+  },
+  "the journal of a suspended run has the effects of calls that may still be undone": {
+    tools: {
+      t0: {
+        contract: {
+          effect: "additive",
+          repeat: "keyed",
+          failure: "nothing",
+          interruption: "anywhere",
+          commit: "marked",
+          compensate: "atCommit"
+        },
+        approval: "always"
+      },
+      t1: {
+        contract: {
+          effect: "mutating",
+          repeat: "never",
+          failure: { Refused: "nothing", Broken: "maybe" },
+          interruption: "never",
+          probe: "custom",
+          compensate: "custom"
+        }
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        quorum: 2,
+        of: [
+          { id: "b", call: "t0", params: { then: "answer" } },
+          { id: "c", call: "t1", params: { after: 30, then: "commit" } }
+        ],
+        surplus: "undo"
+      }
+    },
+    interruption: { by: "interrupt", at: { millis: 35 } },
+    questions: { when: "suspend", seed: 216924 },
+    schedule: { order: "plain", seed: 0 }
   }
 }
 

@@ -17,6 +17,14 @@ import {
 } from "./material.ts"
 
 export const faults: ReadonlyArray<Fault> = [
+  ["G4", "provisional", "a verdict for a call that still waits", alterCall("/asks", { verdict: "succeeded" })],
+  ["G4", "provisional", "a success without a verdict in a suspended run", alterCall("/booked", { verdict: "none" })],
+  [
+    "G4",
+    "provisional",
+    "a failure that counts as a success in a suspended run",
+    alterCall("/died", { verdict: "succeeded" })
+  ],
   [
     "G4",
     "fails",

@@ -134,4 +134,16 @@ const together = () => {
   return observe(Session.run(Effect.andThen(refused, both), { id: "s" }))
 }
 
-export const questionBases = { asks, resumes, waits, forgets, planned, together }
+/** A run is suspended after two calls have ended whose effects may still be undone. */
+const provisional = () => {
+  const plan = Plan.atomic(
+    Plan.all({
+      booked: Plan.call(Zoo.tools.undoable, { then: "commit" }),
+      died: Plan.settled(Plan.call(Zoo.tools.undoable, { then: "die" })),
+      asks: reads({ then: "ask" })
+    })
+  )
+  return observe(Fanout.run(plan, { runId: "r" }))
+}
+
+export const questionBases = { provisional, asks, resumes, waits, forgets, planned, together }

@@ -311,7 +311,13 @@ export class Run {
   private conclude(): void {
     if (this.decidedAt === undefined && Decision.decision(this.core, 0) !== undefined) this.decidedAt = this.now.age
     if (this.provisional.size > 0) this.review()
-    if (this.over.length === 0) return
+    if (this.over.length > 0) this.settleOver()
+    // the run may be suspended now, and its report lists these effects
+    if (this.provisional.size > 0 && Decision.isIdle(this.core, 0))
+      for (const call of this.calls.values()) if (this.provisional.has(call.spec.index)) this.tellEffects(call)
+  }
+
+  private settleOver(): void {
     const { over } = this
     this.over = []
     // nearly always sorted already, and sorting allocates
@@ -343,8 +349,12 @@ export class Run {
         if (provisional.delete(i)) over.push(this.calls.get(i)!)
   }
 
-  private settle(call: CallFacts): void {
+  private tellEffects(call: CallFacts): void {
     for (const { order } of call.effects) this.tellEffect(call, order)
+  }
+
+  private settle(call: CallFacts): void {
+    this.tellEffects(call)
     call.settle(this.now)
     this.trace?.settled(call)
     this.commands.settled.push(call)

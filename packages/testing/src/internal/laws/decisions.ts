@@ -6,7 +6,8 @@
  */
 import { isFromAbove, stopFromAbove } from "./above.ts"
 import { type Complain, law } from "./law.ts"
-import { canUndo, type CallJson, type Event, isSuspended, type Of, overOf, type Run } from "./run.ts"
+import { canUndo, type CallJson, type CallTrace, type Event, isSuspended, type Of, overOf, type Run } from "./run.ts"
+import { scopesOf } from "./scopes.ts"
 import { callsBelow, type PlanNode, upwards } from "./tree.ts"
 
 type NodeJson = NonNullable<Run["index"]["report"]>["nodes"][number]
@@ -128,7 +129,11 @@ const agreeing = (
   good: ReadonlyArray<PlanNode>,
   callOf: (node: PlanNode) => CallJson | undefined
 ): ReadonlyArray<PlanNode> | undefined => {
-  if (node.agree === "custom" || good.some(({ policy }) => policy !== "call")) return undefined
+  if (
+    node.agree === "custom" ||
+    good.some((child) => child.policy !== "call" || callOf(child)?.outcome === "Suspended")
+  )
+    return undefined
   const groups = new Map<string, Array<PlanNode>>()
   for (const child of good) {
     const key = canonical(callOf(child)?.value)
@@ -274,10 +279,22 @@ const countsFailures = (
 const by = (decidedBy: ReadonlyArray<string> | string): string =>
   typeof decidedBy === "string" ? decidedBy : decidedBy.length === 0 ? "nothing" : decidedBy.join(", ")
 
+/** A call that has ended has its verdict. While its effects may still be undone, it does not settle, and is reported as Suspended. */
+const outcomeSoFar = (run: Run, { attempts, events, node }: CallTrace): CallJson["outcome"] => {
+  const last = attempts.findLast(({ started }) => started.length > 0)
+  const over = last && overOf(last)
+  if (over === undefined || scopesOf(run, node).length === 0) return "Suspended"
+  const waits = events
+    .slice(events.indexOf(over))
+    .some((event) => event.type === "call.suspended" && event.questions.length > 0)
+  return waits ? "Suspended" : last!.ended[0]?.result === "success" ? "Succeeded" : "Failed"
+}
+
 const checkCall = (run: Run, node: PlanNode, derived: Derived, complain: Complain): void => {
   const call = run.index.call(node.path)!
   if (call.report === undefined) return
-  const { outcome, stoppedBy, used, verdict } = call.report
+  const { stoppedBy, used, verdict } = call.report
+  const outcome = call.report.outcome === "Suspended" ? outcomeSoFar(run, call) : call.report.outcome
   const say = (message: string) => complain(`${call.id} ${message}`, [...call.stops, call.settled[0], run.index.closed])
   if (verdict === "succeeded" && (outcome !== "Succeeded" || stoppedBy !== undefined))
     say(`has the verdict succeeded, but is ${outcome}${stoppedBy === undefined ? "" : " and was stopped"}`)

@@ -22,6 +22,12 @@ import {
 } from "./material.ts"
 
 export const faults: ReadonlyArray<Fault> = [
+  [
+    "G6",
+    "provisional",
+    "a commit without an answer in a suspended run",
+    alter({ type: "effect.unknown", call: "/died" }, { type: "effect.committed" })
+  ],
   ["G6", "fails", "a Cancelled call that may have acted", alterCall("/acts", { outcome: "Cancelled" })],
   ["G6", "succeeds", "a success of a tool that acts, without an effect", alterCall("/some/x", { effects: [] })],
   ["G6", "succeeds", "a failed call whose effect is committed", alterCall("/retried", { outcome: "Failed" })],

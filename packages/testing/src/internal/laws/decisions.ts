@@ -280,14 +280,14 @@ const by = (decidedBy: ReadonlyArray<string> | string): string =>
   typeof decidedBy === "string" ? decidedBy : decidedBy.length === 0 ? "nothing" : decidedBy.join(", ")
 
 /** A call that has ended has its verdict. While its effects may still be undone, it does not settle, and is reported as Suspended. */
-const outcomeSoFar = (run: Run, { attempts, events, node }: CallTrace): CallJson["outcome"] => {
+export const outcomeSoFar = (run: Run, { attempts, events, node }: CallTrace): CallJson["outcome"] => {
   const last = attempts.findLast(({ started }) => started.length > 0)
-  const over = last && overOf(last)
-  if (over === undefined || scopesOf(run, node).length === 0) return "Suspended"
+  const over = last?.ended[0]
+  if (over === undefined || over.result === "stopped" || scopesOf(run, node).length === 0) return "Suspended"
   const waits = events
     .slice(events.indexOf(over))
     .some((event) => event.type === "call.suspended" && event.questions.length > 0)
-  return waits ? "Suspended" : last!.ended[0]?.result === "success" ? "Succeeded" : "Failed"
+  return waits ? "Suspended" : over.result === "success" ? "Succeeded" : "Failed"
 }
 
 const checkCall = (run: Run, node: PlanNode, derived: Derived, complain: Complain): void => {

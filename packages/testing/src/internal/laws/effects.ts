@@ -3,6 +3,7 @@
  */
 import type { Contract } from "@toolscope/core"
 import { type Record, world } from "../../Ledger.ts"
+import { outcomeSoFar } from "./decisions.ts"
 import { atGate, stateAfter } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import { acts, type AttemptTrace, began, type CallJson, type CallTrace, type Event, marks, type Run } from "./run.ts"
@@ -71,7 +72,8 @@ export const known = law(
       if (!acts(call)) {
         if (effects.length > 0) say("only reads, but has effects")
         if (outcome === "Unknown" && report.effects.length === 0) say("only reads, but is Unknown")
-      } else if (!marks(call)) checkAtStart(call, own, say)
+      } else if (!marks(call))
+        checkAtStart(call, outcome === "Suspended" ? { ...own, outcome: outcomeSoFar(run, call) } : own, say)
       if (acts(call) || inner.size + call.doubtful.size > 0) checkOutcome(call, report, say)
       if (outcome === "Skipped" && call.attempts.some(began)) say("is Skipped, but had started")
       if (outcome !== "Suspended") checkInside(run, call, report, complain)

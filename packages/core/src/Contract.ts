@@ -31,7 +31,7 @@ export interface Done<out A = unknown> {
 }
 
 /**
- * Undoes one effect, by its key. Toolscope calls it once, and it must also work if nothing had happened. If it fails,
+ * Undoes one effect, by its key. It must work if nothing had happened, and if it runs again after a crash. If it fails,
  * the report says `compensationFailed`.
  *
  * @since 0.1.0

@@ -10,11 +10,11 @@
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import { Current } from "./Attempt.ts"
 import type { FanoutError } from "./FanoutError.ts"
 import type { Closed } from "./internal/engine/context.ts"
-import { answersOf, execute, heeding, valueComes } from "./internal/engine/launch.ts"
 import type { LiveRun } from "./internal/engine/live.ts"
-import { prepare } from "./internal/engine/open.ts"
+import { answersOf, execute, prepare, valueComes } from "./internal/engine/open.ts"
 import type { RunOptions } from "./internal/limits.ts"
 import { valueOf } from "./internal/run/run.ts"
 import type { Journal } from "./Journal.ts"
@@ -161,3 +161,30 @@ const inBackground = (
       return Effect.as(Effect.exit(driver((wait) => wait)), handle)
     })
   }).pipe(Effect.uninterruptible)
+
+/** Runs the effect. Until it has ended, an abort of the signal calls `stop` with the signal's reason as text. */
+const heeding = <A, E, R>(
+  signal: AbortSignal | undefined,
+  stop: (reason: string) => void,
+  running: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> => {
+  if (signal === undefined) return running
+  return Effect.withFiber((fiber) => {
+    const caller = fiber.getRef(Current)
+    const onAbort = () => {
+      // A caller that is stopped stops its fan-outs itself. Its own signal must not do that again, under another reason.
+      if (caller === undefined || signal.reason !== caller.stopping()) stop(textOf(signal.reason))
+    }
+    if (signal.aborted) onAbort()
+    else signal.addEventListener("abort", onAbort, { once: true })
+    return Effect.ensuring(
+      running,
+      Effect.sync(() => {
+        signal.removeEventListener("abort", onAbort)
+      })
+    )
+  })
+}
+
+const textOf = (reason: unknown): string =>
+  typeof reason === "string" ? reason : reason instanceof Error ? reason.message : "the signal was aborted"

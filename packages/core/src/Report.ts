@@ -8,13 +8,10 @@
  */
 import type * as Schema from "effect/Schema"
 import type { CallError } from "./CallError.ts"
-import type { Shortage, Usage } from "./Budget.ts"
 import * as Contract from "./Contract.ts"
 import type * as Format from "./Format.ts"
-import type { EffectReport, NodeReport, StopReason } from "./Format.ts"
 import * as json from "./internal/json.ts"
 import type { Outcome } from "./Outcome.ts"
-import type { Question } from "./Question.ts"
 
 export type { EffectReport, NodeReport, StopReason } from "./Format.ts"
 
@@ -23,32 +20,14 @@ export type { EffectReport, NodeReport, StopReason } from "./Format.ts"
  *
  * @since 0.1.0
  */
-export interface CallReport<out A = unknown, out E = unknown> {
-  /** The path of the call in the plan; `/` for a call at the root. */
-  readonly id: string
-  readonly tool: string
+export interface CallReport<out A = unknown, out E = unknown> extends Omit<
+  Format.CallReport,
+  "contract" | "outcome" | "value" | "error" | "afterStop"
+> {
   readonly contract: Contract.Contract
   readonly outcome: Outcome<A, E>
-  readonly verdict: "succeeded" | "failed" | "none"
-  /** Whether the verdict is success, and every policy above succeeded and counted the call. */
-  readonly used: boolean
-  /** How many attempts started. */
-  readonly attempts: number
-  readonly effects: ReadonlyArray<EffectReport>
-  readonly stoppedBy?: StopReason
-  /** Whether an attempt had not ended when Toolscope stopped waiting for it. The quarantine holds it. */
-  readonly leftBehind: boolean
   /** An error with which the call ended after it had been stopped. */
   readonly afterStop?: E | CallError
-  /** A failure or defect in the cleanup of the handler. The outcome stays the same. */
-  readonly cleanup?: string
-  /** The attempts that answered after they had been left behind, while the fan-out was still open. */
-  readonly late?: ReadonlyArray<number>
-  /** Why the budget did not let an attempt start. */
-  readonly budget?: Shortage
-  /** When the first attempt started, in milliseconds since 1970. */
-  readonly startedAt?: number
-  readonly settledAt: number
 }
 
 /**
@@ -56,26 +35,11 @@ export interface CallReport<out A = unknown, out E = unknown> {
  *
  * @since 0.1.0
  */
-export interface Report {
-  readonly runId: string
+export interface Report extends Omit<Format.Report, "toolscope" | "status" | "value" | "faults" | "calls"> {
   readonly status: "succeeded" | "failed" | "suspended" | "interrupted"
   /** The value, in the shape of the plan, if the fan-out succeeded. */
   readonly value?: unknown
-  /** The tag of the reason and the calls that it names, if the fan-out failed. */
-  readonly reason?: { readonly _tag: string; readonly calls: ReadonlyArray<string> }
   readonly calls: ReadonlyArray<CallReport>
-  /** Every policy of the plan, in plan order. */
-  readonly nodes: ReadonlyArray<NodeReport>
-  /** Whether every started attempt has ended. If not, calls that are `leftBehind` may still change something. */
-  readonly drained: boolean
-  /** Milliseconds from the decision of the plan until the last attempt had ended, or was left behind. */
-  readonly drainMillis: number
-  /** The amounts that the fan-out used of its own budget; `{}` if it had none. */
-  readonly budget: Usage
-  /** All questions, in the order in which they were asked. */
-  readonly questions: ReadonlyArray<Question>
-  /** Why the journal refused a record. Only this report knows what happened after that. */
-  readonly journalRefused?: string
 }
 
 /**

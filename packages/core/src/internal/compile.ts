@@ -172,13 +172,31 @@ const badQuorum = (need: number, size: number): string => {
 /** Finds the faults of a call, and completes it. */
 const check = (call: Call, level: Open, faults: Faults, toolsByName: Map<string, Tool.Any>): void => {
   const { contract, node, retry, tool } = call
-  const { overlap, undoing } = level
   if (!node.inline) {
     const namesake = toolsByName.get(tool.name)
     if (namesake !== undefined && namesake !== tool)
       faults.add(`${call.pointer}/call`, "DuplicateTool", duplicateTool(tool.name))
     toolsByName.set(tool.name, tool)
   }
+  if (typeof retry === "number") faults.whole(`${call.pointer}/retry`, retry, 0)
+  if (contract.effect !== "none") checkActing(call, level, faults)
+  const isReadable = node.inline || readParams(call, faults)
+  const limit = (name: "timeout" | "totalTimeout"): number | undefined => {
+    const duration = node.options[name] ?? tool[name]
+    return duration === undefined ? undefined : faults.millis(`${call.pointer}/${name}`, duration, 0)
+  }
+  call.terms = {
+    level,
+    timeout: limit("timeout"),
+    totalTimeout: limit("totalTimeout"),
+    resource: isReadable ? resourceOf(call, faults) : undefined,
+    cost: isReadable ? costOf(call, faults) : noTerms.cost
+  }
+}
+
+/** Checks that the contract of a tool with side effects allows what the plan asks for. */
+const checkActing = (call: Call, { overlap, undoing }: Open, faults: Faults): void => {
+  const { contract, retry, tool } = call
   const contradiction = Contract.contradiction(contract)
   if (contradiction !== undefined)
     faults.add(
@@ -186,7 +204,6 @@ const check = (call: Call, level: Open, faults: Faults, toolsByName: Map<string,
       "BadContract",
       `the contract of ${nameOf(tool)} contradicts itself: ${contradiction}`
     )
-  if (typeof retry === "number") faults.whole(`${call.pointer}/retry`, retry, 0)
   if (retry !== undefined && retry !== 0 && !Contract.canRetry(contract)) {
     faults.add(
       `${call.pointer}/retry`,
@@ -207,18 +224,6 @@ const check = (call: Call, level: Open, faults: Faults, toolsByName: Map<string,
       "UndoForbidden",
       `${nameOf(tool)} cannot be undone, but the node at ${undoing} may have to undo it: add compensate to the contract, or move the call elsewhere`
     )
-  }
-  const isReadable = node.inline || readParams(call, faults)
-  const limit = (name: "timeout" | "totalTimeout"): number | undefined => {
-    const duration = node.options[name] ?? tool[name]
-    return duration === undefined ? undefined : faults.millis(`${call.pointer}/${name}`, duration, 0)
-  }
-  call.terms = {
-    level,
-    timeout: limit("timeout"),
-    totalTimeout: limit("totalTimeout"),
-    resource: isReadable ? resourceOf(call, faults) : undefined,
-    cost: isReadable ? costOf(call, faults) : noTerms.cost
   }
 }
 

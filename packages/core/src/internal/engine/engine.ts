@@ -13,24 +13,29 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import type { SchedulerDispatcher } from "effect/Scheduler"
 import { CallError, Overloaded } from "../../CallError.ts"
 import * as Decision from "../../Decision.ts"
+import { FanoutError, type Reason, Suspended } from "../../FanoutError.ts"
+import type { Report } from "../../Report.ts"
 import type { Admission, Member, Refusal } from "../admission/admission.ts"
 import { encodePart, type Part } from "../log/encode.ts"
+import { placeInside } from "../node.ts"
+import { agreeErrorOf, reasonOf, reportOf } from "../report/summary.ts"
 import type { Instant } from "../run/event.ts"
 import type { Commands } from "../run/facts.ts"
+import { valueOf } from "../run/run.ts"
 import * as attempts from "./attempts.ts"
-import type { BoundUndo } from "./context.ts"
+import type { BoundUndo, Closed } from "./context.ts"
 import { refuse, withdrawAll } from "./ends.ts"
-import { close } from "./launch.ts"
 import type { Caller, Engine, LiveRun } from "./live.ts"
 import { approve } from "./questions.ts"
 import { recover } from "./recovery.ts"
 import type { Storage } from "./storage.ts"
 import { Timers } from "./timers.ts"
-import { undoLeftovers, undoScope } from "./undo.ts"
+import { undoLate, undoLeftovers, undoScope } from "./undo.ts"
 import * as waiting from "./waiting.ts"
 
 export class TheEngine implements Engine {
@@ -311,3 +316,84 @@ const isPassing = (live: LiveRun): boolean =>
   live.attempts.some(
     (attempt) => attempt?.isOver === false && (attempt.passing > 0 || [...live.childrenOf(attempt)].some(isPassing))
   )
+
+// ---- the end of a run
+
+/** Makes its report, and hands over to its caller what it did and what was left behind. */
+const close = (live: LiveRun, isSuspended: boolean): void => {
+  const { caller, context, engine, recorder, run } = live
+  if (isSuspended) {
+    for (const call of run.calls.values()) {
+      if (call.conclusion !== undefined) continue
+      const questions = context.desk.openOf(placeInside(run.opening, call.spec))
+      recorder.writeNow({ type: "call.suspended", call: call.spec.id, questions })
+    }
+  }
+  live.phase = isSuspended ? "suspended" : "closed"
+  live.member?.close()
+  live.answering?.close()
+  engine.closed()
+  const leftBehind = run.calls.values().filter(({ history }) => history.leftBehind)
+  live.result = resultOf(live, isSuspended)
+  // whatever ends later changes the state of the run, and must not change its report
+  if (leftBehind.length > 0 || !live.hasDrained) live.result.report()
+  // an earlier process may have closed it, and the journal lacks what is undone now
+  if (recorder.isRead) run.trace ??= recorder
+  // before its owner hears of the close: nothing may begin that a late undo would disturb
+  for (const call of leftBehind) undoLate(live, call)
+  if (caller !== undefined) {
+    const { place } = run.opening
+    const done = run.calls.values().flatMap((call) => call.effects.filter(({ state }) => state !== "absent"))
+    // recovery has given the caller an older state of these effects, which this one replaces
+    const isRecovered = engine.storage?.past.of(place) !== undefined
+    const effects = isRecovered ? done.map((effect) => ({ origin: place, ...effect })) : done
+    const { live: around, own } = caller
+    const { index: node } = own.spec
+    const strays = [live.strays, ...[...live.inner.values()].flat()].filter(({ size }) => size > 0)
+    if (strays.length > 0) around.inner.set(node, [...(around.inner.get(node) ?? []), ...strays])
+    const hasDoubts = isRecovered && around.callOf(own).history.adopted.some(({ state }) => state === "unknown")
+    if (!own.isOver && (effects.length > 0 || strays.length > 0 || hasDoubts))
+      around.note({
+        type: "childClosed",
+        node,
+        effects,
+        ...(isRecovered ? { place } : {}),
+        hasLeftBehind: strays.length > 0
+      })
+    waiting.childHasClosed(live, () => live.owner?.closed())
+    own.onLess?.()
+    engine.hasChanged(around)
+  } else {
+    context.close()
+    if (!isSuspended || engine.storage === undefined) live.owner?.closed()
+    engine.storage?.closed(live)
+  }
+}
+
+const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
+  const { caller, context, engine, recorder, run } = live
+  const { account, ownAccount, top } = context
+  const now = engine.now()
+  const drained = live.hasDrained
+  // a run closes in its last tick, in whichever process that was
+  const drainMillis = run.decidedAt === undefined ? 0 : Math.round(run.now.age - run.decidedAt)
+  const reason: Reason<unknown> | undefined =
+    isSuspended && caller === undefined
+      ? new Suspended({ calls: [], questions: context.desk.listOpen(top) })
+      : reasonOf(run, () => account?.timeIsUp(now))
+  const budget = ownAccount?.usage(now) ?? {}
+  const questions = caller === undefined && context.hasQuestions ? context.desk.list(top) : []
+  let made: Report | undefined
+  const report = () =>
+    (made ??= reportOf(run, {
+      ...{ reason, isSuspended, drained, drainMillis, budget, questions },
+      journalRefused: recorder.refusal
+    }))
+  // the journal has the close of a run that an earlier process has closed
+  if (run.trace !== undefined) recorder.closed(drained, drainMillis, report)
+  const exit =
+    reason === undefined
+      ? Exit.succeed(valueOf(run, 0))
+      : Exit.fail(new FanoutError({ reason, report: report() }, agreeErrorOf(run)))
+  return { report, exit }
+}

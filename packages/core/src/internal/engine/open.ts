@@ -1,5 +1,6 @@
 /**
- * From a plan to a run that can begin. Everything that can be known beforehand is checked here: all faults at once, and nothing has started.
+ * The side of a run that its owner sees. `prepare` checks a plan and reports all faults before anything starts. `execute` begins the run and waits
+ * until it has closed. `Fanout` and `Session` share this code.
  *
  * - **I14 Place is identity.** The place of a child run is that of its caller, with the path of the call, the attempt and a number. Idempotency
  *   keys and ids of questions omit the attempt, so they are the same in all of them.
@@ -7,10 +8,13 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
 import * as References from "effect/References"
+import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
+import type { FanoutError } from "../../FanoutError.ts"
 import * as Journal from "../../Journal.ts"
 import { PlanError } from "../../PlanError.ts"
 import * as Quarantine from "../../Quarantine.ts"
@@ -25,12 +29,16 @@ import { readable, Recorder, unread } from "../report/recorder.ts"
 import { approvalOf } from "../run/questions.ts"
 import { Run } from "../run/run.ts"
 import { Telemetry } from "../telemetry/spans.ts"
+import { Answering } from "./answering.ts"
 import { enter } from "./attempts.ts"
-import type { RunContext } from "./context.ts"
+import type { Closed, RunContext, SessionContext } from "./context.ts"
 import { Desk } from "./desk.ts"
 import { TheEngine } from "./engine.ts"
 import { type Caller, callerOf, type Engine, type Home, LiveRun } from "./live.ts"
 import { CurrentProgram } from "./program.ts"
+import type { Turns } from "./storage.ts"
+import { bounded } from "./timers.ts"
+import { childHasClosed } from "./waiting.ts"
 
 /** The engine of the handler or the program around this fiber, or a new one. */
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
@@ -259,4 +267,164 @@ export const newId = (name: string, fiber: Fiber.Fiber<unknown, unknown>): strin
   let id = `${name}_`
   for (let i = 0; i < 16; i++) id += Math.floor(random.nextDoubleUnsafe() * 32).toString(32)
   return id
+}
+
+// ---- the owner waits
+
+/** Nobody learns a result before it is stored (invariant I4). A program whose log fails ends, and never sees the result. */
+const stored = ({ caller, engine: { storage } }: LiveRun): Effect.Effect<void> =>
+  storage === undefined || caller !== undefined ? Effect.void : Effect.ignore(storage.flush)
+
+/** Waits until the owner of a run may have its value, which can come before its result. */
+export const valueComes = (live: LiveRun): Effect.Effect<void> => {
+  const turns = live.engine.storage?.turnsOf(live)
+  return turns === undefined ? Effect.void : Effect.andThen(stored(live), turns.take(`${live.run.opening.place}=`))
+}
+
+/** Callbacks between a run and its owner, beside the result. */
+export interface Watch {
+  readonly succeeded?: () => void
+  readonly closed?: (closed: Closed) => void
+  /** Does the owner have the value already? Then its effects remain, whatever becomes of the owner. */
+  readonly hasValue?: () => boolean
+}
+
+/**
+ * Runs to the close. Interrupted, it asks everything to stop and waits for that, to the bound. The report is made, and journaled, also then.
+ * To be run in an uninterruptible region, so that whatever was opened is closed.
+ */
+export const execute = (
+  live: LiveRun,
+  interruptible: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>,
+  watch: Watch = {}
+): Effect.Effect<unknown, FanoutError<unknown>> => {
+  const turns = live.engine.storage?.turnsOf(live)
+  const told = Effect.sync(() => {
+    watch.closed?.(live.result!)
+  })
+  const { came, finish, left } =
+    turns === undefined
+      ? { came: closes(live, watch), left: leaves(live, watch), finish: Effect.andThen(told, kept(live)) }
+      : { ...inTurn(live, turns, watch), finish: told }
+  const ended = Effect.onExit(interruptible(came), (exit) =>
+    Exit.isSuccess(exit) ? finish : Effect.andThen(left, finish)
+  )
+  return Effect.uninterruptible(Effect.flatMap(ended, () => live.result!.exit))
+}
+
+/**
+ * The log has the order in which a program got its results. A result comes when it is stored and its turn has come: from then on, nothing else can
+ * come between the result and what its owner does next.
+ */
+const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
+  const { place } = live.run.opening
+  const saved = Effect.andThen(stored(live), kept(live))
+  let hasCome = false
+  const turn = turns.take(place, () => {
+    hasCome = true
+  })
+  return {
+    came: Effect.andThen(closes(live, watch), Effect.andThen(Effect.uninterruptible(saved), turn)),
+    left: Effect.suspend(() => {
+      // a result comes once: whether its owner is interrupted at that very moment depends on chance
+      if (hasCome) return Effect.void
+      turns.skip(place)
+      return Effect.andThen(leaves(live, watch), Effect.andThen(saved, turns.take(`${place}!`)))
+    })
+  }
+}
+
+/** Begins the run, and waits until it has closed. */
+const closes = (live: LiveRun, watch: Watch): Effect.Effect<void> =>
+  waitFor(live, watch, (resume) => {
+    const { caller, engine, phase, result, run } = live
+    // a program that runs again gets what it got before: nothing, until it interrupts this wait
+    if (run.isLeftByProgram) return
+    // after a restart, the owner may need the value before the result can come
+    if (Exit.isSuccess(result!.exit)) watch.succeeded?.()
+    const continuesElsewhere = phase === "suspended" && caller === undefined && engine.storage !== undefined
+    resume(continuesElsewhere ? Effect.interrupt : Effect.void)
+  })
+
+/** The owner was interrupted: stops everything, and waits until the run has closed. */
+const leaves = (live: LiveRun, watch: Watch): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    const interrupted = { source: "parent", reason: "the owner of the fan-out was interrupted" } as const
+    const reason = live.caller?.signal.reason ?? interrupted
+    if (watch.hasValue?.() === true) live.requestStop(reason)
+    else live.abandon(reason)
+    return waitFor(live, watch, (resume) => {
+      resume(Effect.void)
+    })
+  })
+
+const waitFor = (
+  live: LiveRun,
+  { succeeded }: Watch,
+  closed: (resume: (then: Effect.Effect<void>) => void) => void
+): Effect.Effect<void> =>
+  Effect.callback<void>((resume) => {
+    const { caller, engine } = live
+    const owner = {
+      closed: () => {
+        closed(resume)
+      },
+      ...(succeeded === undefined ? {} : { succeeded })
+    }
+    live.owner = owner
+    if (live.isOver) return owner.closed()
+    if (live.phase !== "new") return
+    if (caller === undefined ? engine.storage?.isEnding !== true : !caller.live.isPutOff(caller.own)) return begin(live)
+    // its handler or its program has to end, and will ask for this run when it runs again
+    const end = () => {
+      forget(live)
+      resume(Effect.interrupt)
+    }
+    if (caller === undefined) engine.storage!.postpone(end)
+    else end()
+  })
+
+/** Waits until the journal has its last events too, but not for a journal that hangs. */
+const kept = ({ context, engine, recorder }: LiveRun): Effect.Effect<void> =>
+  Effect.suspend((): Effect.Effect<void> => {
+    const { kept } = recorder
+    return kept === Effect.void
+      ? Effect.void
+      : Effect.ignore(Effect.provideService(bounded(kept, context.limits.drain), Clock.Clock, engine.clock))
+  })
+
+/** Releases what was kept for a run that does not begin. */
+const forget = (live: LiveRun): void => {
+  live.member?.close()
+  if (live.caller === undefined) return
+  childHasClosed(live, () => {})
+  live.caller.own.onLess?.()
+}
+
+const begin = (live: LiveRun): void => {
+  const { caller, context, engine } = live
+  const asked = context.questions?.asked
+  if (caller === undefined && asked !== undefined) {
+    live.answering = new Answering(context.desk, Effect.runForkWith(context.services), () => {
+      engine.hasChanged(live)
+    })
+    live.answering.answerBy(asked)
+  }
+  engine.begin(live)
+}
+
+/** Lets the owner of a fan-out, or of a session, see its questions and answer them. */
+export const answersOf = (context: Pick<SessionContext, "desk">): Questions.Questions => {
+  const questionStream = Effect.suspend(() => context.desk.observe)
+  return {
+    answer: (...args) => context.desk.answer(...args),
+    deny: (...args) => context.desk.deny(...args),
+    questions: () => context.desk.list(),
+    questionStream,
+    onQuestion: (asked) =>
+      Effect.flatMap(questionStream, (stream) => {
+        const each = Stream.runForEach(stream, (question) => Effect.forkScoped(Effect.exit(asked(question))))
+        return Effect.asVoid(Effect.forkScoped(each, { startImmediately: true }))
+      })
+  }
 }

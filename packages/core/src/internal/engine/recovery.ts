@@ -208,8 +208,8 @@ const restoreClosed = (live: LiveRun): void => {
 /** The process of this attempt is gone. May it have acted, and may it run again? */
 const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
   const { contract, params } = call.spec
-  if (call.history.isUndoingOrphan) return endAfterUndo(live, call)
-  if (call.history.notBegun === call.attempts) return end(live, call, isStillWanted(live, call) ? "retry" : "failure")
+  if (call.history.orphan === "undoing") return endAfterUndo(live, call)
+  if (call.history.orphan === "notBegun") return end(live, call, isStillWanted(live, call) ? "retry" : "failure")
   const doubtful = call.history.own.filter(({ state }) => state === "running")
   const actsAtStart = Contract.actsAtStart(contract)
   const keys = actsAtStart ? [keyOf(live.run.opening, call.spec, 0)] : doubtful.map(({ key }) => key)

@@ -52,10 +52,8 @@ export class History {
   /** How many attempts only repeat one whose process had died, and the number of the last of these. */
   orphans = 0
   repeats: number | undefined
-  /** The number of an attempt whose handler has not begun. */
-  notBegun: number | undefined
-  /** The call does not run again: recovery undoes what it did. */
-  isUndoingOrphan = false
+  /** Tells recovery that the handler of the last attempt has not begun, or that the call is being undone and does not run again. */
+  orphan: "notBegun" | "undoing" | undefined
   /** Whether the `totalTimeout` of its last timed-out attempt elapsed, and not the `timeout`. */
   hasReachedTotal = false
 }
@@ -156,6 +154,7 @@ export class CallFacts {
   /** Another attempt follows. */
   retry({ end, isOrphan }: Over): void {
     const more = this.writable
+    more.orphan = undefined
     if (isOrphan === true) {
       more.orphans++
       more.repeats = this.attempts + 1
@@ -180,7 +179,7 @@ export class CallFacts {
         return this.learn(note)
       case "undoingOrphan": {
         const more = this.writable
-        more.isUndoingOrphan = true
+        more.orphan = "undoing"
         more.own = note.effect === undefined ? more.own.map(asSeen) : withImplicit(more.own, note.effect)
         return
       }
@@ -203,7 +202,7 @@ export class CallFacts {
         this.writable.leftBehind = true
         return
       case "notBegun":
-        this.writable.notBegun = this.attempts
+        this.writable.orphan = "notBegun"
     }
   }
 

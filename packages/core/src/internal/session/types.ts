@@ -11,14 +11,13 @@ import type { FanoutError } from "../../FanoutError.ts"
 import type { Journal } from "../../Journal.ts"
 import type { Log } from "../../Log.ts"
 import type * as Plan from "../../Plan.ts"
-import type { Settings } from "../../PlanDocument.ts"
 import type { PlanError } from "../../PlanError.ts"
 import type { Quarantine } from "../../Quarantine.ts"
 import type { Questions } from "../../Questions.ts"
 import type { CallReport, Json, Report } from "../../Report.ts"
 import type { SessionError } from "../../SessionError.ts"
 import type * as Tool from "../../Tool.ts"
-import type { PermitLimits } from "../limits.ts"
+import type { PermitLimits, RunOptions, Settings } from "../limits.ts"
 import type { Message } from "../log/mailbox.ts"
 
 export type { Message } from "../log/mailbox.ts"
@@ -94,14 +93,7 @@ export interface ProgramOptions {
  *
  * @since 0.1.0
  */
-export interface FanoutOptions extends Settings {
-  /**
-   * How long each attempt may take without progress, unless the call or its tool has its own timeout. Default 30
-   * seconds.
-   */
-  readonly timeout?: Duration.Input
-  /** Whether a person must agree before a call starts, in addition to what its tool says. Default `"never"`. */
-  readonly approval?: Tool.Approval<unknown>
+export interface FanoutOptions extends Settings, Pick<RunOptions, "timeout" | "approval"> {
   /**
    * Starts the fan-out although these calls were left behind and may still change something. Takes their
    * `LeftBehind.id`.

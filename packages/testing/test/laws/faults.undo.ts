@@ -62,6 +62,18 @@ export const faults: ReadonlyArray<Fault> = [
   ["Z16", "leaves", "an undo that was given up too soon", alter(compensationFailed("/first#0"), { time: 71 })],
   [
     "Z16",
+    "hurries",
+    "an undo that was given up before its shortened limit",
+    alter({ type: "effect.compensationFailed", call: "/caller/first" }, { time: 500 })
+  ],
+  [
+    "Z16",
+    "hurries",
+    "a shortened undo whose caller was not stopped",
+    drop({ type: "stop.requested", call: "/caller" })
+  ],
+  [
+    "Z16",
     "leaves",
     "an undo of a call that was left behind and still ran",
     move(compensating("/third#0"), { type: "attempt.leftBehind", call: "/third" })

@@ -108,4 +108,15 @@ const runsOut = () =>
     })
   )
 
-export const sessionBases = { replans, spends, runsOut }
+/** A caller is stopped, so its child run has too little time for two undos. */
+const hurries = () => {
+  const books = Zoo.agent("books", Contract.readOnly, { tools: [Zoo.tools.undoable] })
+  const all = [
+    { id: "first", call: "undoable", params: { then: "commit" } },
+    { id: "second", call: "undoable", params: { then: "never", undo: { then: "never" } } }
+  ]
+  const caller = Plan.call(books, { does: "fanout", plan: { toolscope: 1, plan: { atomic: { all } } } })
+  return observe({}, (session) => Effect.exit(session.fanout(Plan.deadline(Plan.all({ caller }), 10))))
+}
+
+export const sessionBases = { hurries, replans, spends, runsOut }

@@ -103,7 +103,7 @@ const checkLost = (
     const since = ready.map(({ readyBy }) => event.time - readyBy!.time)
     if (since.every((millis) => millis > limit + run.tolerance))
       complain(`the undo of ${key} was over only after ${Math.min(...since)} ms`, [ready.at(-1)!.readyBy, event])
-    const isGivenUp = since.some((millis) => millis >= limit - run.tolerance)
+    const isGivenUp = since.some((millis) => millis >= (shortenedLimit(run, event) ?? limit) - run.tolerance)
     const { contract, inner } = call
     const isAtCommit =
       inner.some((effect) => effect.key === key) ||
@@ -113,6 +113,19 @@ const checkLost = (
     if (compensating.length === 0 && event.type === "effect.compensationFailed" && !isGivenUp && !isForgotten)
       complain(`the undo of ${key} was given up before its time limit`, [ready[0]!.readyBy, event])
   }
+}
+
+/** A child run ends before the time limit of a caller that was stopped. Its undo then gets less time, and the error says how much, rounded. */
+const shortenedLimit = ({ id, whole }: Run, event: Event): number | undefined => {
+  const error = event.type === "effect.compensationFailed" ? event.error : ""
+  const millis = /within (\d+) ms, because its caller had to stop/.exec(error)?.[1]
+  if (millis === undefined) return undefined
+  const isStopped = whole.events
+    .slice(0, whole.place(event))
+    .some(
+      (stop) => stop.type === "stop.requested" && whole.isInside(id, whole.idOf(stop.run), stop.call, stop.attempt ?? 0)
+    )
+  return isStopped ? Number(millis) - 0.5 : undefined
 }
 
 const wasResumed = (run: Run, since: Event, until: Event): boolean =>

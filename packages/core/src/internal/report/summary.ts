@@ -111,7 +111,7 @@ export const callReport = ({ core }: Run, call: CallFacts): CallReport => {
     verdict: Decision.verdict(core, index),
     used: Decision.used(core, index),
     attempts,
-    effects: (history.reported ?? call.effects).flatMap(effectReport),
+    effects: (call.reported ?? call.effects).flatMap(effectReport),
     ...(stop === undefined ? {} : { stoppedBy: stop.reason }),
     leftBehind,
     ...(afterStop === undefined ? {} : { afterStop }),

@@ -37,8 +37,6 @@ export class History {
   own: ReadonlyArray<KnownEffect> = []
   /** Effects of child runs, in the order in which these have closed. */
   adopted: ReadonlyArray<KnownEffect> = []
-  /** The effects as they were when the call settled. A late undo does not change its report. */
-  reported: ReadonlyArray<KnownEffect> | undefined
   /** How the attempt before the present one ended. */
   last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
   shortage: Shortage | undefined
@@ -71,6 +69,8 @@ export class CallFacts {
   /** All calls of an instant share it. */
   startedAt: Instant | undefined
   settledAt: Instant | undefined
+  /** The effects as they were when the call settled. A late undo does not change its report. */
+  reported: ReadonlyArray<KnownEffect> | undefined
   /** The outcome of a settled call. Absent for a success, which follows from the end of the call. */
   private concluded: Conclusion | undefined
   private more: History | undefined
@@ -114,7 +114,7 @@ export class CallFacts {
   settle(now: Instant): void {
     const { attempts, effects, end, history, stop } = this
     this.settledAt = now
-    if (history.leftBehind) this.writable.reported = effects
+    this.reported = effects
     if (end?._tag === "success") return
     this.concluded = conclude({
       attempts,

@@ -128,7 +128,7 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
     if (this.reason._tag === "Stopped") return `Stopped (${this.reason.by.source}: ${this.reason.by.reason})`
     if (this.reason._tag === "BudgetExceeded") return `BudgetExceeded (${describeShortage(this.reason.shortage)})`
     if (this.reason._tag === "Suspended")
-      return `Suspended (waiting for answers to ${this.reason.questions.map(({ id, prompt }) => `${id}: ${prompt}`).join("; ")})`
+      return `Suspended (waiting for answers to ${this.reason.questions.map(({ id, prompt }) => `${id}: ${prompt}`).join("; ")}): to answer later, run the plan under Session.run`
     if (this.reason.calls.length === 0 && this.cause !== undefined)
       return `${this.reason._tag} (agree threw: ${describe(this.cause)})`
     const calls = this.reason.calls.map(({ error, id }) => `${id}${error === undefined ? "" : `: ${describe(error)}`}`)

@@ -31,7 +31,10 @@ describe("the message of a FanoutError", () => {
     Effect.gen(function* () {
       const room = Question.ask({ prompt: "Which room?", schema: Schema.Number })
       const error = yield* Effect.flip(Fanout.run(Plan.effect(room, Contract.readOnly), { runId: "r" }))
-      assert.strictEqual(error.message, `Suspended (waiting for answers to ${r}/?0: Which room?)`)
+      assert.strictEqual(
+        error.message,
+        `Suspended (waiting for answers to ${r}/?0: Which room?): to answer later, run the plan under Session.run`
+      )
     })
   )
 

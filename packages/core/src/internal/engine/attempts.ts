@@ -291,7 +291,7 @@ export const hasNews = ({ children, inbox }: LiveRun): boolean => inbox.length >
 /** Does an attempt or an undo run that may still end by itself? Handlers that wait for people do not. */
 export const isBusy = (live: LiveRun): boolean =>
   hasNews(live) ||
-  live.undoings.some(({ isOver }) => !isOver) ||
+  live.undoings.size > 0 ||
   live.attempts.some((attempt, index) => {
     if (attempt?.isOver !== false || isWaiting(live, index)) return false
     const children = [...live.childrenOf(attempt)]

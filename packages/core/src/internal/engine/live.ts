@@ -107,7 +107,8 @@ export class LiveRun {
   /** Its own strays; and by call, those of child runs. */
   readonly strays = new Set<Attempt | Undoing>()
   readonly inner = new Map<number, ReadonlyArray<Strays>>()
-  readonly undoings: Array<Undoing> = []
+  /** The undos that run. */
+  readonly undoings = new Set<Undoing>()
   /** How long stopped attempts, and undos, are waited for; milliseconds. Shorter where the caller has to stop. */
   readonly bounds: { drain: number; undo: number }
   /** Calls whose handlers waited for people when their process ended, or their run was suspended: they run again when a reply is there. */

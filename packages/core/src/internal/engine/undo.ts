@@ -48,8 +48,8 @@ class Undo implements Undoing {
     this.items = items
     this.isLate = live.isOver && onOver === undefined
     this.onOver = onOver
-    this.inner = live.undoings.filter(
-      (undo): undo is Undo => undo instanceof Undo && !undo.isOver && undo.scope > scope && undo.scope < end
+    this.inner = [...live.undoings].filter(
+      (undo): undo is Undo => undo instanceof Undo && undo.scope > scope && undo.scope < end
     )
   }
 
@@ -123,6 +123,7 @@ class Undo implements Undoing {
   /** The next owner of the session begins again with what is not undone yet. */
   leave(): void {
     this.isOver = true
+    this.live.undoings.delete(this)
     this.fiber?.interruptUnsafe()
   }
 
@@ -130,6 +131,7 @@ class Undo implements Undoing {
   conclude(): void {
     if (this.isOver) return
     this.isOver = true
+    this.live.undoings.delete(this)
     Deferred.doneUnsafe(this.over, Effect.void)
     if (this.onOver !== undefined) return this.onOver()
     const { live } = this
@@ -190,7 +192,7 @@ export const undoLeftovers = (live: LiveRun, call: CallFacts, onOver?: () => voi
 
 const begin = (live: LiveRun, undo: Undo): void => {
   if (live.engine.storage?.isHandingOver === true) return
-  live.undoings.push(undo)
+  live.undoings.add(undo)
   run(live, undo, live.bounds.undo)
 }
 
@@ -205,8 +207,8 @@ const run = (live: LiveRun, undo: Undo, millis: number): void => {
 
 /** Ends the undos of a run and of what runs inside it. Returns their fibers. */
 export const leaveUndos = ({ children, undoings }: LiveRun): ReadonlyArray<Fiber.Fiber<unknown, unknown>> => [
-  ...undoings.flatMap((undo) => {
-    if (undo.isOver || undo.fiber === undefined) return []
+  ...[...undoings].flatMap((undo) => {
+    if (undo.fiber === undefined) return []
     undo.leave()
     return [undo.fiber]
   }),

@@ -258,7 +258,7 @@ export class Recorder implements Trace, Builder {
       case "effect":
         return this.effectNote(note, call)
       case "compensating":
-        return this.write({ type: "effect.compensating", call: id, key: keyOfEffect(call, note.order) })
+        return this.write({ type: "effect.compensating", call: id, key: call.effectOf(note.order)!.key })
       case "question": {
         const { expiresAt, id: question, kind, params, prompt, schema } = note.question
         return this.write({
@@ -303,7 +303,7 @@ export class Recorder implements Trace, Builder {
   private effectNote(note: Extract<Note, { readonly type: "effect" }>, call: CallFacts): void {
     const { id } = call.spec
     const { attempt, error, order, probed, state, why } = note
-    const effect = call.effects.find((one) => one.order === order)!
+    const effect = call.effectOf(order)!
     const { key } = effect
     if (probed !== undefined) this.write({ type: "effect.probed", call: id, key, happened: probed })
     switch (state) {
@@ -351,6 +351,3 @@ export const attemptEnded = (
   const result = !induced || end._tag === "notReached" ? end._tag : stop.timeout === undefined ? "stopped" : "timeout"
   return { type: "attempt.ended", call, attempt, result, ...(error === undefined ? {} : { error }) }
 }
-
-const keyOfEffect = ({ effects }: CallFacts, order: number): string =>
-  effects.find((effect) => effect.order === order)!.key

@@ -141,12 +141,10 @@ export const reasonOf = (run: Run, shortage: () => Shortage | undefined): Reason
       : new BudgetExceeded({ calls: [], shortage: time })
   }
   const failed = causes(run)
+  const ids = new Set(failed.map(({ id }) => id))
   const short = calls
     .values()
-    .find(
-      ({ attempts, history, spec }) =>
-        history.shortage !== undefined && attempts === 0 && failed.some(({ id }) => id === spec.id)
-    )
+    .find(({ attempts, history, spec }) => history.shortage !== undefined && attempts === 0 && ids.has(spec.id))
   if (short !== undefined) return new BudgetExceeded({ calls: failed, shortage: short.history.shortage! })
   // wrappers decide what their child decides
   let root = 0

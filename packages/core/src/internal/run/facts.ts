@@ -36,7 +36,9 @@ export class History {
   /** By ordinal. */
   own: ReadonlyArray<KnownEffect> = []
   /** Effects of child runs, in the order in which these have closed. */
-  adopted: ReadonlyArray<KnownEffect> = []
+  adopted: Array<KnownEffect> = []
+  /** The position of each in that list, by its order. A child run may have 100,000 effects. */
+  positions: ReadonlyMap<number, number> | undefined
   /** How the attempt before the present one ended. */
   last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
   shortage: Shortage | undefined
@@ -91,7 +93,7 @@ export class CallFacts {
 
   get effects(): ReadonlyArray<KnownEffect> {
     const { adopted, own } = this.history
-    return adopted.length === 0 ? own : own.length === 0 ? adopted : [...own, ...adopted]
+    return adopted.length === 0 ? own : [...own, ...adopted]
   }
 
   /** The effects that this call must undo for child runs that did not continue after a crash. */
@@ -148,7 +150,7 @@ export class CallFacts {
     const more = this.writable
     more.leftBehind = true
     more.own = more.own.map(asSeen)
-    more.adopted = adopt(more.adopted, inside ?? [])
+    this.setAdopted(adopt(more.adopted, inside ?? []))
   }
 
   /** Another attempt follows. */
@@ -190,7 +192,7 @@ export class CallFacts {
           this.history.answered.delete(note.ordinal)
         return
       case "childClosed":
-        this.writable.adopted = adopt(withoutDoubts(this.history.adopted, note.place), note.effects)
+        this.setAdopted(adopt(withoutDoubts(this.history.adopted, note.place), note.effects))
         if (note.hasLeftBehind) this.writable.leftBehind = true
         return
       case "late":
@@ -236,12 +238,22 @@ export class CallFacts {
     }))
   }
 
+  private setAdopted(effects: ReadonlyArray<KnownEffect>): void {
+    this.writable.adopted = [...effects]
+    this.writable.positions = new Map(effects.map(({ order }, i) => [order, i]))
+  }
+
+  effectOf(order: number): KnownEffect | undefined {
+    const { adopted, own, positions } = this.history
+    const position = positions?.get(order)
+    return position === undefined ? own.find((effect) => effect.order === order) : adopted[position]
+  }
+
   changeEffect(order: number, change: (effect: KnownEffect) => KnownEffect): void {
     const more = this.writable
-    const changed = (effects: ReadonlyArray<KnownEffect>) =>
-      effects.map((effect) => (effect.order === order ? change(effect) : effect))
-    more.own = changed(more.own)
-    more.adopted = changed(more.adopted)
+    const position = more.positions?.get(order)
+    if (position === undefined) more.own = more.own.map((effect) => (effect.order === order ? change(effect) : effect))
+    else more.adopted[position] = change(more.adopted[position]!)
   }
 
   /** Attempts that have begun, without those that only repeat one whose process had died. */

@@ -301,7 +301,7 @@ export class Run {
 
   /** The journal has the state of each effect once, before it is undone and before its call has settled. */
   private tellEffect(call: CallFacts, order: number): void {
-    const effect = call.effects.find((effect) => effect.order === order)
+    const effect = call.effectOf(order)
     if (effect === undefined || effect.isTold || (effect.state !== "committed" && effect.state !== "unknown")) return
     this.trace?.effect(call, effect)
     call.changeEffect(order, (effect) => ({ ...effect, isTold: true }))

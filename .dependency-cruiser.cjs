@@ -17,6 +17,22 @@ const mayImport = {
   cli: ["core", "durable", "cluster", "node", "mcp", "eval", "lint", "trace"]
 }
 
+// The layers of the core, from the bottom up, as in docs/design.md: a folder below `internal`, and its public modules.
+const layers = [
+  ["data", "Format", "Budget", "CallError", "Contract", "Outcome", "Attempt", "Excerpt"],
+  ["tool", "Tool", "Toolset", "Commit", "Question", "QuestionError", "Questions"],
+  ["decision", "Decision"],
+  ["plan", "Plan", "PlanError", "PlanDocument"],
+  ["admission"],
+  ["run"],
+  ["log", "Log"],
+  ["report", "Report", "Journal", "FanoutError"],
+  ["telemetry", "Telemetry"],
+  ["engine", "Fanout", "Quarantine"],
+  ["session", "Session", "SessionError"]
+]
+const pathOf = ([folder, ...modules]) => `^packages/core/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`
+
 module.exports = {
   forbidden: [
     {
@@ -51,12 +67,12 @@ module.exports = {
       from: { path: "^packages/core/src/(Decision\\.ts|internal/decision/)" },
       to: { path: "node_modules/effect|^packages/core/src/(?!Decision\\.ts|internal/decision/)" }
     },
-    {
-      name: "engine-knows-no-session",
+    ...layers.map(([folder], i) => ({
+      name: `${folder}-imports-no-higher-layer`,
       severity: "error",
-      from: { path: "^packages/core/src/internal/(?!session/)" },
-      to: { path: "^packages/core/src/internal/session/" }
-    },
+      from: { path: pathOf(layers[i]) },
+      to: { path: "^packages/core/src/", pathNot: layers.slice(0, i + 1).map(pathOf) }
+    })),
     {
       // They accept every `effect` of version 4, so they cannot use modules that a minor version may break.
       name: "only-stable-effect",

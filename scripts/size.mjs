@@ -17,7 +17,7 @@ const codeOf = (text) =>
     .replace(/^\s*\/\*[^]*?\*\/[ \t]*$/gm, "")
     .split("\n")
     .filter((line) => !/^\s*(\/\/.*)?$/.test(line))
-const promiseEntry = codeOf(texts.get("internal/promise.ts")).length
+const promiseEntry = codeOf(texts.get("internal/tool/promise.ts")).length
 const all = [...texts.values()].reduce((sum, text) => sum + codeOf(text).length, 0)
 console.log(`${files.length} files, ${all - promiseEntry} lines of code, and ${promiseEntry} of the promise entry`)
 

@@ -8,9 +8,9 @@
  */
 import * as Effect from "effect/Effect"
 import type { Done } from "./Contract.ts"
-import { type CommitOptions, running } from "./internal/running.ts"
+import { type CommitOptions, running } from "./internal/tool/running.ts"
 
-export type { CommitOptions as Options } from "./internal/running.ts"
+export type { CommitOptions as Options } from "./internal/tool/running.ts"
 
 /**
  * Runs the effect that changes the world, unless the call has been stopped.

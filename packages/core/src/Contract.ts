@@ -9,7 +9,7 @@ import type * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { ContractData, FailureMeaning } from "./Format.ts"
-import { text } from "./internal/json.ts"
+import { text } from "./internal/data/json.ts"
 
 export type { FailureMeaning } from "./Format.ts"
 

@@ -15,7 +15,7 @@ import type { FanoutError } from "./FanoutError.ts"
 import type { Closed } from "./internal/engine/context.ts"
 import type { LiveRun } from "./internal/engine/live.ts"
 import { answersOf, execute, prepare, valueComes } from "./internal/engine/open.ts"
-import type { RunOptions } from "./internal/limits.ts"
+import type { RunOptions } from "./internal/plan/limits.ts"
 import { valueOf } from "./internal/run/run.ts"
 import type { Journal } from "./Journal.ts"
 import * as Plan from "./Plan.ts"
@@ -23,7 +23,7 @@ import type { PlanError } from "./PlanError.ts"
 import type { Questions } from "./Questions.ts"
 import type { Report } from "./Report.ts"
 
-export type { RunOptions as Options } from "./internal/limits.ts"
+export type { RunOptions as Options } from "./internal/plan/limits.ts"
 
 /**
  * A fan-out that runs in the background.

@@ -8,5 +8,5 @@
  *
  * @since 0.1.0
  */
-export type * from "./internal/formats.ts"
-export type { RunEvent } from "./internal/runEvent.ts"
+export type * from "./internal/data/formats.ts"
+export type { RunEvent } from "./internal/data/runEvent.ts"

@@ -18,7 +18,7 @@ import { dual } from "effect/Function"
 import type * as Option from "effect/Option"
 import { Class, type Pipeable } from "effect/Pipeable"
 import type { Contract } from "./Contract.ts"
-import { type Group, type Node, outline, type Place } from "./internal/node.ts"
+import { type Group, type Node, outline, type Place } from "./internal/plan/node.ts"
 import type { Outcome } from "./Outcome.ts"
 import * as Tool from "./Tool.ts"
 

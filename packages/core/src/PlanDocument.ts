@@ -5,16 +5,16 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { compile } from "./internal/compile.ts"
-import { Document, readDocument } from "./internal/document.ts"
-import { encodeNode } from "./internal/encode.ts"
-import { budgetWith, Faults, limitsOf, type Settings } from "./internal/limits.ts"
-import { planSchemaOf } from "./internal/planSchema.ts"
+import { compile } from "./internal/plan/compile.ts"
+import { Document, readDocument } from "./internal/plan/document.ts"
+import { encodeNode } from "./internal/plan/encode.ts"
+import { budgetWith, Faults, limitsOf, type Settings } from "./internal/plan/limits.ts"
+import { planSchemaOf } from "./internal/plan/planSchema.ts"
 import * as Plan from "./Plan.ts"
 import { type Fault, PlanError } from "./PlanError.ts"
 import type * as Tool from "./Tool.ts"
 
-export type { Settings } from "./internal/limits.ts"
+export type { Settings } from "./internal/plan/limits.ts"
 
 /**
  * A plan from a document. Its value and its outcomes are objects, with the ids of the children as keys.

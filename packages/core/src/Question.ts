@@ -11,11 +11,11 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { CallError, Denied } from "./CallError.ts"
 import type { Question } from "./Format.ts"
-import { type QuestionOptions, running } from "./internal/running.ts"
-import type { AnySchema, Value } from "./internal/codec.ts"
+import { type QuestionOptions, running } from "./internal/tool/running.ts"
+import type { AnySchema, Value } from "./internal/data/codec.ts"
 
 export type { Question } from "./Format.ts"
-export type { QuestionOptions as Options } from "./internal/running.ts"
+export type { QuestionOptions as Options } from "./internal/tool/running.ts"
 
 /**
  * @since 0.1.0

@@ -10,7 +10,7 @@ import type * as Schema from "effect/Schema"
 import type { CallError } from "./CallError.ts"
 import * as Contract from "./Contract.ts"
 import type * as Format from "./Format.ts"
-import * as json from "./internal/json.ts"
+import * as json from "./internal/data/json.ts"
 import type { Outcome } from "./Outcome.ts"
 
 export type { EffectReport, NodeReport, StopReason } from "./Format.ts"

@@ -18,18 +18,18 @@ import * as Schema from "effect/Schema"
 import type { Amounts } from "./Budget.ts"
 import type { CallError, NotReached } from "./CallError.ts"
 import type { Contract } from "./Contract.ts"
-import { guarded as guardedHandler } from "./internal/running.ts"
-import { parametersOf } from "./internal/parametersSchema.ts"
+import { guarded as guardedHandler } from "./internal/tool/running.ts"
+import { parametersOf } from "./internal/tool/parametersSchema.ts"
 import {
   type PromiseCommit,
   type PromiseCommitOptions,
   type PromiseContext,
   type PromiseDone,
   promiseHandler
-} from "./internal/promise.ts"
-import type { AnySchema, Input, Value } from "./internal/codec.ts"
+} from "./internal/tool/promise.ts"
+import type { AnySchema, Input, Value } from "./internal/data/codec.ts"
 
-export type { AnySchema, Input, Value } from "./internal/codec.ts"
+export type { AnySchema, Input, Value } from "./internal/data/codec.ts"
 
 const TypeId = "~@toolscope/core/Tool"
 

@@ -23,8 +23,8 @@
  */
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Fault } from "../../PlanError.ts"
-import { resourcePermit, sessionPermit, toolPermit } from "../limits.ts"
-import type { CallSpec, Compiled } from "../node.ts"
+import { resourcePermit, sessionPermit, toolPermit } from "../plan/limits.ts"
+import type { CallSpec, Compiled } from "../plan/node.ts"
 import { type Account, amountsOf, budgetExceeded } from "./account.ts"
 
 /** Says whether a tool that fails may be called again. */

@@ -6,8 +6,8 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { Answers, Policy } from "../../Questions.ts"
-import { messageOf } from "../json.ts"
-import type { Desk } from "./desk.ts"
+import { messageOf } from "../data/json.ts"
+import type { Board } from "./board.ts"
 
 interface Asked {
   /** The program is giving its reply now, which closes its own question. */
@@ -16,16 +16,16 @@ interface Asked {
 }
 
 export class Answering {
-  private readonly desk: Desk
+  private readonly board: Board
   private readonly fork: <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
   private readonly scheduleWake: () => void
   /** The function of the application that answers questions, if it has one. */
-  private onAsked: Desk["onAsked"]
+  private onAsked: Board["onAsked"]
   /** Those who are being asked. */
   private readonly fibers = new Set<Fiber.Fiber<unknown, unknown>>()
 
-  constructor(desk: Desk, fork: Answering["fork"], scheduleWake: () => void) {
-    this.desk = desk
+  constructor(board: Board, fork: Answering["fork"], scheduleWake: () => void) {
+    this.board = board
     this.fork = fork
     this.scheduleWake = scheduleWake
   }
@@ -35,15 +35,15 @@ export class Answering {
   }
 
   answerBy(ask: NonNullable<Policy["asked"]>): void {
-    const { desk } = this
+    const { board } = this
     const asking = new Map<string, Asked>()
-    this.onAsked = desk.onAsked = (question) => {
+    this.onAsked = board.onAsked = (question) => {
       const one: Asked = { replies: false, fiber: undefined }
       const failed = (cause: unknown) =>
-        Effect.ignore(desk.deny(question.id, { reason: messageOf(cause) ?? String(cause) }))
+        Effect.ignore(board.deny(question.id, { reason: messageOf(cause) ?? String(cause) }))
       asking.set(question.id, one)
       const asked = Effect.flatMap(ask(question, this.answersOf(one)), () =>
-        desk.needsReply(question.id) ? failed("nobody answered, and the call cannot be suspended") : Effect.void
+        board.needsReply(question.id) ? failed("nobody answered, and the call cannot be suspended") : Effect.void
       )
       const fiber = this.fork(Effect.catchCause(asked, (cause) => failed(Cause.squash(cause))))
       one.fiber = fiber
@@ -55,14 +55,14 @@ export class Answering {
         this.scheduleWake()
       })
     }
-    desk.onClosed = (id) => {
+    board.onClosed = (id) => {
       const one = asking.get(id)
       if (one?.replies === false) one.fiber?.interruptUnsafe()
     }
   }
 
   private answersOf(one: Asked): Answers {
-    const { desk } = this
+    const { board } = this
     const own = <A, E>(reply: Effect.Effect<A, E>): Effect.Effect<A, E> =>
       Effect.suspend(() => {
         one.replies = true
@@ -71,13 +71,13 @@ export class Answering {
           Effect.sync(() => (one.replies = false))
         )
       })
-    return { answer: (...args) => own(desk.answer(...args)), deny: (...args) => own(desk.deny(...args)) }
+    return { answer: (...args) => own(board.answer(...args)), deny: (...args) => own(board.deny(...args)) }
   }
 
   close(): void {
     for (const fiber of this.fibers) fiber.interruptUnsafe()
-    // the desk may be that of a session, whose next fan-out asks somebody else
-    if (this.onAsked !== undefined && this.desk.onAsked === this.onAsked)
-      this.desk.onAsked = this.desk.onClosed = undefined
+    // the board may be that of a session, whose next fan-out asks somebody else
+    if (this.onAsked !== undefined && this.board.onAsked === this.onAsked)
+      this.board.onAsked = this.board.onClosed = undefined
   }
 }

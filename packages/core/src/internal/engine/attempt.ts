@@ -14,8 +14,8 @@
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import type { StopReason } from "../../Report.ts"
-import type { CallSpec } from "../node.ts"
-import { keepValue } from "../regions.ts"
+import type { CallSpec } from "../plan/node.ts"
+import { keepValue } from "../tool/regions.ts"
 import type { EffectRefusal, ProbeAnswer } from "../run/event.ts"
 
 /** Why a handler that waits for people ends when its run is suspended. No call is stopped by it. */

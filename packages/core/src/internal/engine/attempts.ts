@@ -18,8 +18,8 @@ import { CallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
 import type { StopReason } from "../../Report.ts"
-import { mustBe, wrongAmounts } from "../limits.ts"
-import { keyOf } from "../node.ts"
+import { mustBe, wrongAmounts } from "../plan/limits.ts"
+import { keyOf } from "../plan/node.ts"
 import { attemptEnded } from "../report/recorder.ts"
 import { type AttemptEnd, mayHaveActed, ofExit } from "../run/ending.ts"
 import type { EffectRefusal } from "../run/event.ts"
@@ -224,10 +224,10 @@ const armKill = ({ bounds, engine }: LiveRun, attempt: Attempt): void => {
 /** A child run belongs to the attempt that it runs in: it stops with it, and is over before it. */
 export const enter = (live: LiveRun): void => {
   if (live.caller === undefined) return
-  const { live: around, own } = live.caller
-  if (around.childrenOf(own).has(live)) return
+  const { live: parent, own } = live.caller
+  if (parent.childrenOf(own).has(live)) return
   if (own.isDone) return live.requestStop(own.signal.reason ?? outlived)
-  around.addChild(own, live)
+  parent.addChild(own, live)
   if (own.boundAt !== Infinity) hurry(live)
   if (own.signal.reason !== undefined) live.requestStop(own.signal.reason)
 }
@@ -273,7 +273,7 @@ export const suspend = (live: LiveRun, all = false): void => {
   live.phase = "suspending"
   live.engine.hasChanged(live)
   // replies come too late now: the questions stay open, and whoever continues the run gives their handlers the replies
-  if (live.caller === undefined) live.context.desk.suspend(live.context.top)
+  if (live.caller === undefined) live.context.board.suspend(live.context.top)
   for (const attempt of live.attempts) {
     if (attempt?.isOver !== false) continue
     const waits = isWaiting(live, attempt.spec.index)
@@ -372,7 +372,7 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   const mayAct =
     (guards === 0 && Contract.actsAtStart(spec.contract)) || attempt.passing > 0 || live.childrenOf(attempt).size > 0
   attempt.phase = "leftBehind"
-  live.strays.add(attempt)
+  live.leftBehind.add(attempt)
   const member: LeftBehind = {
     id: `${run.id}${spec.id}#${number}`,
     runId: run.id,
@@ -422,7 +422,7 @@ const endedForSuspension = (live: LiveRun, attempt: Attempt, hasBegun: boolean, 
 const endedLate = (live: LiveRun, attempt: Attempt): void => {
   const { answer: known, number, spec } = attempt
   const exit = known?.exit
-  live.strays.delete(attempt)
+  live.leftBehind.delete(attempt)
   const hasAnswered = exit !== undefined && (Exit.isSuccess(exit) || !Cause.hasInterruptsOnly(exit.cause))
   const answer = !hasAnswered ? "noAnswer" : Exit.isSuccess(exit) ? "success" : "failure"
   live.note({ type: "late", node: spec.index, attempt: number, answer })

@@ -16,10 +16,10 @@ import type { Report } from "../../Report.ts"
 import type { Approval } from "../../Tool.ts"
 import type { Account } from "../admission/account.ts"
 import type { Admission, Pace } from "../admission/admission.ts"
-import type { Limits } from "../limits.ts"
+import type { Limits } from "../plan/limits.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
-import type { Desk } from "./desk.ts"
+import type { Board } from "./board.ts"
 
 /** Undoes an effect; everything it needs is provided. */
 export type BoundUndo = (value: Option.Option<unknown>) => Effect.Effect<unknown, unknown, Scope>
@@ -33,7 +33,7 @@ export interface SessionContext {
   readonly admission: Admission
   readonly account: Account | undefined
   readonly pace: Pace | undefined
-  readonly desk: Desk
+  readonly board: Board
   readonly onSettled: ((run: Run, call: CallFacts) => void) | undefined
 }
 
@@ -51,9 +51,9 @@ export interface RunContext extends SessionContext {
   readonly questions: Policy | undefined
   /** Whether a budget, a pace or a permit limits one of its calls. */
   readonly isLimited: boolean
-  /** Whether any run that shares its desk has asked a question. */
+  /** Whether any run that shares its board has asked a question. */
   readonly hasQuestions: boolean
-  /** Ends the desk, unless it belongs to a session. */
+  /** Ends the board, unless it belongs to a session. */
   readonly close: () => void
 }
 

@@ -22,7 +22,7 @@ import { FanoutError, type Reason, Suspended } from "../../FanoutError.ts"
 import type { Report } from "../../Report.ts"
 import type { Admission, Member, Refusal } from "../admission/admission.ts"
 import { encodePart, type Part } from "../log/encode.ts"
-import { placeInside } from "../node.ts"
+import { placeInside } from "../plan/node.ts"
 import { agreeErrorOf, reasonOf, reportOf } from "../report/summary.ts"
 import type { Instant } from "../run/event.ts"
 import type { Commands } from "../run/facts.ts"
@@ -325,7 +325,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   if (isSuspended) {
     for (const call of run.calls.values()) {
       if (call.conclusion !== undefined) continue
-      const questions = context.desk.openOf(placeInside(run.opening, call.spec))
+      const questions = context.board.openOf(placeInside(run.opening, call.spec))
       recorder.writeNow({ type: "call.suspended", call: call.spec.id, questions })
     }
   }
@@ -347,22 +347,22 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
     // recovery has given the caller an older state of these effects, which this one replaces
     const isRecovered = engine.storage?.past.of(place) !== undefined
     const effects = isRecovered ? done.map((effect) => ({ origin: place, ...effect })) : done
-    const { live: around, own } = caller
+    const { live: parent, own } = caller
     const { index: node } = own.spec
-    const strays = [live.strays, ...[...live.inner.values()].flat()].filter(({ size }) => size > 0)
-    if (strays.length > 0) around.inner.set(node, [...(around.inner.get(node) ?? []), ...strays])
-    const hasDoubts = isRecovered && around.callOf(own).history.adopted.some(({ state }) => state === "unknown")
-    if (!own.isOver && (effects.length > 0 || strays.length > 0 || hasDoubts))
-      around.note({
+    const running = [live.leftBehind, ...[...live.leftByChildren.values()].flat()].filter(({ size }) => size > 0)
+    if (running.length > 0) parent.leftByChildren.set(node, [...(parent.leftByChildren.get(node) ?? []), ...running])
+    const hasDoubts = isRecovered && parent.callOf(own).history.adopted.some(({ state }) => state === "unknown")
+    if (!own.isOver && (effects.length > 0 || running.length > 0 || hasDoubts))
+      parent.note({
         type: "childClosed",
         node,
         effects,
         ...(isRecovered ? { place } : {}),
-        hasLeftBehind: strays.length > 0
+        hasLeftBehind: running.length > 0
       })
     waiting.childHasClosed(live, () => live.owner?.closed())
     own.onLess?.()
-    engine.hasChanged(around)
+    engine.hasChanged(parent)
   } else {
     context.close()
     if (!isSuspended || engine.storage === undefined) live.owner?.closed()
@@ -379,10 +379,10 @@ const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
   const drainMillis = run.decidedAt === undefined ? 0 : Math.round(run.now.age - run.decidedAt)
   const reason: Reason<unknown> | undefined =
     isSuspended && caller === undefined
-      ? new Suspended({ calls: [], questions: context.desk.listOpen(top) })
+      ? new Suspended({ calls: [], questions: context.board.listOpen(top) })
       : reasonOf(run, () => account?.timeIsUp(now))
   const budget = ownAccount?.usage(now) ?? {}
-  const questions = caller === undefined && context.hasQuestions ? context.desk.list(top) : []
+  const questions = caller === undefined && context.hasQuestions ? context.board.list(top) : []
   let made: Report | undefined
   const report = () =>
     (made ??= reportOf(run, {

@@ -19,13 +19,13 @@ import type { Policy } from "../../Questions.ts"
 import type { StopReason } from "../../Report.ts"
 import { Member } from "../admission/admission.ts"
 import { encodePart } from "../log/encode.ts"
-import { type CallSpec, placeInside } from "../node.ts"
+import { type CallSpec, placeInside } from "../plan/node.ts"
 import type { Recorder } from "../report/recorder.ts"
 import type { Event, Instant, Note } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import type { Retries } from "../run/retry.ts"
 import type { Run } from "../run/run.ts"
-import type { Running } from "../running.ts"
+import type { Running } from "../tool/running.ts"
 import { type Telemetry, warn } from "../telemetry/spans.ts"
 import type { Answering } from "./answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
@@ -33,7 +33,7 @@ import type { BoundUndo, Closed, Owner, RunContext, SessionContext, Undoing } fr
 import type { Storage } from "./storage.ts"
 
 /** The place that a planner's session gives a run. */
-export interface Home extends SessionContext {
+export interface Placement extends SessionContext {
   readonly runId: string
   readonly place: string
   readonly caller: Caller | undefined
@@ -82,7 +82,7 @@ export interface Engine {
 }
 
 /** Attempts and undos that were left behind and still run. */
-type Strays = ReadonlySet<Attempt | Undoing>
+type StillRunning = ReadonlySet<Attempt | Undoing>
 
 const noChildren: ReadonlySet<LiveRun> = new Set()
 
@@ -104,9 +104,9 @@ export class LiveRun {
   /** The open runs of its handlers. */
   private readonly inside = new Map<Attempt, Set<LiveRun>>()
   readonly waits = new Map<number, Waits>()
-  /** Its own strays; and by call, those of child runs. */
-  readonly strays = new Set<Attempt | Undoing>()
-  readonly inner = new Map<number, ReadonlyArray<Strays>>()
+  /** The attempts and undos that this run has left behind; and by call, those of its child runs. */
+  readonly leftBehind = new Set<Attempt | Undoing>()
+  readonly leftByChildren = new Map<number, ReadonlyArray<StillRunning>>()
   /** The undos that run. */
   readonly undoings = new Set<Undoing>()
   /** How long stopped attempts, and undos, are waited for; milliseconds. Shorter where the caller has to stop. */
@@ -262,7 +262,10 @@ export class LiveRun {
 
   /** Does nothing run any more that it has started, child runs included? */
   get hasDrained(): boolean {
-    return this.strays.size === 0 && [...this.inner.values()].every((sets) => sets.every(({ size }) => size === 0))
+    return (
+      this.leftBehind.size === 0 &&
+      [...this.leftByChildren.values()].every((sets) => sets.every(({ size }) => size === 0))
+    )
   }
 
   get whenOnlyQuestionsRemain(): Policy["whenOnlyQuestionsRemain"] {

@@ -21,10 +21,10 @@ import * as Quarantine from "../../Quarantine.ts"
 import * as Questions from "../../Questions.ts"
 import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
-import { compile } from "../compile.ts"
-import { Faults, type Limits, limitsOf, type Permits, permitsOf, type RunOptions } from "../limits.ts"
+import { compile } from "../plan/compile.ts"
+import { Faults, type Limits, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
 import { decodeOpening } from "../log/encode.ts"
-import { type Compiled, type Identity, type Node, type Opening, placeInside } from "../node.ts"
+import { type Compiled, type Identity, type Node, type Opening, placeInside } from "../plan/node.ts"
 import { readable, Recorder, unread } from "../report/recorder.ts"
 import { approvalOf } from "../run/questions.ts"
 import { Run } from "../run/run.ts"
@@ -32,9 +32,9 @@ import { Telemetry } from "../telemetry/spans.ts"
 import { Answering } from "./answering.ts"
 import { enter } from "./attempts.ts"
 import type { Closed, RunContext, SessionContext } from "./context.ts"
-import { Desk } from "./desk.ts"
+import { Board } from "./board.ts"
 import { TheEngine } from "./engine.ts"
-import { type Caller, callerOf, type Engine, type Home, LiveRun } from "./live.ts"
+import { type Caller, callerOf, type Engine, type Placement, LiveRun } from "./live.ts"
 import { CurrentProgram } from "./program.ts"
 import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
@@ -50,11 +50,11 @@ export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | 
   return tracer !== Tracer.nativeTracer && fiber.getRef(References.TracerEnabled) ? tracer : undefined
 }
 
-/** A request for a run. `home` is the place that a session or a stored program gives it. */
+/** A request for a run. `placement` is the place that a session or a stored program gives it. */
 interface Request {
   readonly fiber: Fiber.Fiber<unknown, unknown>
   readonly engine: Engine
-  readonly home: Home | undefined
+  readonly placement: Placement | undefined
   readonly caller: Caller | undefined
   readonly options: RunOptions
   readonly hasHandle: boolean
@@ -64,19 +64,19 @@ export const prepare = (
   plan: Node,
   options: RunOptions,
   hasHandle = false,
-  session?: Pick<Request, "engine" | "home">
+  session?: Pick<Request, "engine" | "placement">
 ): Effect.Effect<LiveRun, PlanError> =>
   Effect.withFiber((fiber) => {
     const caller = callerOf(fiber)
     if (session !== undefined)
-      return open(plan, { ...session, fiber, options, hasHandle, caller: session.home?.caller })
-    const home = caller === undefined ? fiber.getRef(CurrentProgram)?.places.run(options.runId) : undefined
-    return open(plan, { engine: engineOf(fiber), home, fiber, options, hasHandle, caller })
+      return open(plan, { ...session, fiber, options, hasHandle, caller: session.placement?.caller })
+    const placement = caller === undefined ? fiber.getRef(CurrentProgram)?.places.run(options.runId) : undefined
+    return open(plan, { engine: engineOf(fiber), placement, fiber, options, hasHandle, caller })
   })
 
 const open = (plan: Node, request: Request): Effect.Effect<LiveRun, PlanError> => {
-  const { caller, engine, fiber, home, options } = request
-  const prefix = home !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
+  const { caller, engine, fiber, placement, options } = request
+  const prefix = placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
   const faults = new Faults()
   const limits = limitsOf(options, faults)
   const program = compile(plan, faults, prefix)
@@ -108,11 +108,11 @@ const open = (plan: Node, request: Request): Effect.Effect<LiveRun, PlanError> =
   const shortages =
     past !== undefined || startsNothing ? [] : (live.member?.reserveEssential(program, engine.now()) ?? [])
   if (shortages.length > 0) return Effect.fail(new PlanError({ faults: shortages }))
-  if (home === undefined) enter(live)
+  if (placement === undefined) enter(live)
   return Effect.succeed(live)
 }
 
-/** A run outside of a session gets its own desk and admission when it first needs them. Most runs never do. */
+/** A run outside of a session gets its own board and admission when it first needs them. Most runs never do. */
 class Surroundings implements RunContext {
   readonly id
   readonly epoch
@@ -131,14 +131,14 @@ class Surroundings implements RunContext {
   readonly isLimited
   private readonly isAlone
   private knownAdmission
-  private knownDesk
+  private knownBoard
   private isClosed = false
 
   constructor(request: Request, { id, place }: Identity, { typical }: Compiled, limits: Limits, permits?: Permits) {
-    const { caller, engine, fiber, hasHandle, home, options } = request
+    const { caller, engine, fiber, hasHandle, placement, options } = request
     const parent = caller?.live.context
-    const session = home ?? parent
-    const journal = home?.journal ?? fiber.getRef(Journal.Current) ?? parent?.journal ?? unread
+    const session = placement ?? parent
+    const journal = placement?.journal ?? fiber.getRef(Journal.Current) ?? parent?.journal ?? unread
     this.id = session?.id ?? id
     this.epoch = session?.epoch ?? 1
     this.journal = hasHandle ? readable(journal) : journal
@@ -147,7 +147,7 @@ class Surroundings implements RunContext {
     this.ownAccount = limits.budget && new Account(limits.budget, session?.account, engine.now())
     this.account = this.ownAccount ?? session?.account
     this.pace = session?.pace
-    this.onSettled = home?.onSettled
+    this.onSettled = placement?.onSettled
     this.top = parent?.top ?? place
     // the clock of a stored program stores its pauses
     this.services = engine.storage === undefined ? fiber.context : Context.add(fiber.context, Clock.Clock, engine.clock)
@@ -156,7 +156,7 @@ class Surroundings implements RunContext {
     this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
     this.isAlone = session === undefined
     this.knownAdmission = permits === undefined ? session?.admission : new Admission(permits.permits, permits.waiting)
-    this.knownDesk = session?.desk
+    this.knownBoard = session?.board
     this.isLimited =
       this.account !== undefined ||
       this.pace !== undefined ||
@@ -168,19 +168,19 @@ class Surroundings implements RunContext {
     return (this.knownAdmission ??= new Admission(undefined, Infinity))
   }
 
-  get desk(): Desk {
-    this.knownDesk ??= new Desk()
-    if (this.isClosed) this.knownDesk.end()
-    return this.knownDesk
+  get board(): Board {
+    this.knownBoard ??= new Board()
+    if (this.isClosed) this.knownBoard.end()
+    return this.knownBoard
   }
 
   get hasQuestions(): boolean {
-    return this.knownDesk?.isEmpty === false
+    return this.knownBoard?.isEmpty === false
   }
 
   close(): void {
     this.isClosed = this.isAlone
-    if (this.isClosed) this.knownDesk?.end()
+    if (this.isClosed) this.knownBoard?.end()
   }
 }
 
@@ -226,8 +226,9 @@ const approvalsOf = (
   return approvals
 }
 
-const placeOf = ({ caller, fiber, home, options: { runId: given } }: Request, { calls }: Compiled): Identity => {
-  if (home !== undefined) return { id: home.runId, place: home.place, keys: home.runId, questionIds: home.place }
+const placeOf = ({ caller, fiber, placement, options: { runId: given } }: Request, { calls }: Compiled): Identity => {
+  if (placement !== undefined)
+    return { id: placement.runId, place: placement.place, keys: placement.runId, questionIds: placement.place }
   if (caller === undefined) {
     const id = given ?? newId("run", fiber)
     // a run id may be given again, and an old answer must not fit a new question
@@ -236,7 +237,7 @@ const placeOf = ({ caller, fiber, home, options: { runId: given } }: Request, { 
   }
   const number = ++caller.runs
   const suffix = number === 1 ? "" : `~${number}`
-  const around = caller.live.run.opening
+  const parent = caller.live.run.opening
   const inCall = `${caller.live.placeNumberOf(caller.own)}${suffix}`
   // one more `~` for each run around: which of them was the second is a part of the key
   const mark = number === 1 ? "" : `${"~".repeat(depthOf(caller))}${number}`
@@ -245,9 +246,9 @@ const placeOf = ({ caller, fiber, home, options: { runId: given } }: Request, { 
   const end = `${mark}${(isAtCaller && number === 1) || caller.call === "/" ? "/" : ""}`
   return {
     id: given ?? `${caller.runId}${caller.call === "/" ? "" : caller.call}@${inCall}`,
-    place: `${placeInside(around, caller.own.spec)}${inCall}`,
-    keys: given ?? `${around.keys}${end}`,
-    questionIds: `${around.questionIds}${end}`
+    place: `${placeInside(parent, caller.own.spec)}${inCall}`,
+    keys: given ?? `${parent.keys}${end}`,
+    questionIds: `${parent.questionIds}${end}`
   }
 }
 
@@ -405,7 +406,7 @@ const begin = (live: LiveRun): void => {
   const { caller, context, engine } = live
   const asked = context.questions?.asked
   if (caller === undefined && asked !== undefined) {
-    live.answering = new Answering(context.desk, Effect.runForkWith(context.services), () => {
+    live.answering = new Answering(context.board, Effect.runForkWith(context.services), () => {
       engine.hasChanged(live)
     })
     live.answering.answerBy(asked)
@@ -414,12 +415,12 @@ const begin = (live: LiveRun): void => {
 }
 
 /** Lets the owner of a fan-out, or of a session, see its questions and answer them. */
-export const answersOf = (context: Pick<SessionContext, "desk">): Questions.Questions => {
-  const questionStream = Effect.suspend(() => context.desk.observe)
+export const answersOf = (context: Pick<SessionContext, "board">): Questions.Questions => {
+  const questionStream = Effect.suspend(() => context.board.observe)
   return {
-    answer: (...args) => context.desk.answer(...args),
-    deny: (...args) => context.desk.deny(...args),
-    questions: () => context.desk.list(),
+    answer: (...args) => context.board.answer(...args),
+    deny: (...args) => context.board.deny(...args),
+    questions: () => context.board.list(),
     questionStream,
     onQuestion: (asked) =>
       Effect.flatMap(questionStream, (stream) => {

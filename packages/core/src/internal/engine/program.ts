@@ -3,10 +3,10 @@
  */
 import * as Context from "effect/Context"
 import { unread } from "../report/recorder.ts"
-import type { Engine, Home } from "./live.ts"
+import type { Engine, Placement } from "./live.ts"
 
 /** The state that the runs of a session share. */
-export type SharedContext = Omit<Home, "epoch" | "runId" | "place">
+export type SharedContext = Omit<Placement, "epoch" | "runId" | "place">
 
 /** A program that survives its process. */
 export interface StoredProgram {
@@ -40,7 +40,7 @@ export class Places {
   }
 
   /** `given`: the run id that the program wants. Several runs may be given the same. */
-  run(given: string | undefined): Home {
+  run(given: string | undefined): Placement {
     const epoch = ++this.runs
     const runId = given ?? `${this.shared.id}.${epoch}`
     const times = (this.named.get(runId) ?? 0) + 1
@@ -49,7 +49,7 @@ export class Places {
   }
 
   /** The journal does not have pauses. */
-  pause(): Home {
+  pause(): Placement {
     const runId = `${this.shared.id}${pauseSuffix}`
     return { ...this.shared, journal: unread, epoch: this.runs, runId, place: `${runId}${++this.pauses}` }
   }

@@ -1,7 +1,7 @@
 /**
  * Questions to people: those of handlers, and approvals before a call starts. A question is asked, answered once, denied, expired or withdrawn.
  *
- * The state of a question is in its `Run`, and whoever waits for the reply in this process is known to the `Desk`. What waiting means for permits
+ * The state of a question is in its `Run`, and whoever waits for the reply in this process is known to the `Board`. What waiting means for permits
  * and timeouts is in `waiting.ts`.
  */
 import * as Context from "effect/Context"
@@ -12,15 +12,15 @@ import * as Schema from "effect/Schema"
 import { CallError, ContractViolation, Denied } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { Question } from "../../Question.ts"
-import * as codec from "../codec.ts"
-import { sanitize } from "../json.ts"
-import { toMillis } from "../limits.ts"
-import type { CallSpec } from "../node.ts"
+import * as codec from "../data/codec.ts"
+import { sanitize } from "../data/json.ts"
+import { toMillis } from "../plan/limits.ts"
+import type { CallSpec } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
 import { Answer } from "../run/questions.ts"
-import type { QuestionOptions } from "../running.ts"
+import type { QuestionOptions } from "../tool/running.ts"
 import type { Attempt } from "./attempt.ts"
-import type { Asker } from "./desk.ts"
+import type { Asker } from "./board.ts"
 import { refuse, withdraw } from "./ends.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { closed, opened } from "./waiting.ts"
@@ -88,7 +88,7 @@ const waitFor = (
         forget()
         if (!isOpen) return
         isOpen = false
-        if (live.phase === "suspending" || !live.context.desk.isOpen(id)) return
+        if (live.phase === "suspending" || !live.context.board.isOpen(id)) return
         withdraw(live, node, id, reason)
         closed(live, node, id, () => {})
       }
@@ -101,7 +101,7 @@ const waitFor = (
       const isNew = before?.state !== "open" || before.prompt !== question.prompt
       if (isNew) live.note({ type: "question", node, attempt: attempt.number, ordinal, question })
       opened(live, node, id)
-      live.context.desk.ask({
+      live.context.board.ask({
         needsReply,
         ...askerOf(live, question, answers, (reply, value) => {
           isOpen = false
@@ -138,7 +138,7 @@ export const approve = (live: LiveRun, spec: CallSpec): void => {
   })
   live.note({ type: "question", node, attempt: 0, ordinal: -1, question })
   opened(live, node, question.id)
-  context.desk.ask(
+  context.board.ask(
     askerOf(live, question, codec.of(Answer), (reply) => {
       decideApproval(live, spec, question.id, reply)
     })
@@ -195,13 +195,13 @@ const questionOf = (
   const expiresAt = isAgain ? before.expiresAt : Number.isFinite(millis) ? askedAt + millis : undefined
   if (expiresAt !== undefined) expireAt(live, id, expiresAt)
   // a reply names the question by its id and this time, so no two times are equal
-  const asked = isAgain ? before.askedAt : Math.max(askedAt, 1 + (context.desk.askedAt(id) ?? 0))
+  const asked = isAgain ? before.askedAt : Math.max(askedAt, 1 + (context.board.askedAt(id) ?? 0))
   const time = { askedAt: asked, ...(expiresAt === undefined ? {} : { expiresAt }) }
   return { id, runId: run.id, call, tool: tool.name, ...rest, state: "open", ...time }
 }
 
 /**
- * Puts an open question back on the desk, after a restart. `replied` is called when it has its reply. How to read an answer is known only when its
+ * Puts an open question back on the board, after a restart. `replied` is called when it has its reply. How to read an answer is known only when its
  * handler runs again; if that cannot take it, it asks again.
  */
 export const restoreQuestion = (
@@ -211,13 +211,13 @@ export const restoreQuestion = (
   wake?: Asker["wake"]
 ): void => {
   const answers = codec.of(question.kind === "approval" ? Answer : Schema.Unknown)
-  live.context.desk.ask({ ...askerOf(live, question, answers, replied), ...(wake === undefined ? {} : { wake }) })
+  live.context.board.ask({ ...askerOf(live, question, answers, replied), ...(wake === undefined ? {} : { wake }) })
   if (question.expiresAt !== undefined) expireAt(live, question.id, question.expiresAt)
 }
 
 const expireAt = ({ context, engine }: LiveRun, question: string, at: number): void => {
   const expire = () => {
-    context.desk.expire(question, at)
+    context.board.expire(question, at)
   }
   engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), expire)
 }

@@ -13,7 +13,7 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Decision from "../../Decision.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
-import { messageOf } from "../json.ts"
+import { messageOf } from "../data/json.ts"
 import type { CallFacts, KnownEffect } from "../run/facts.ts"
 import { Attempt } from "./attempt.ts"
 import type { BoundUndo, Undoing } from "./context.ts"
@@ -113,9 +113,9 @@ class Undo implements Undoing {
     const { index: node } = current.call.spec
     if (live.isOver) return
     live.note({ type: "strayed", node })
-    live.strays.add(this)
+    live.leftBehind.add(this)
     keepInQuarantine(live, current.call, this.fiber!, () => {
-      live.strays.delete(this)
+      live.leftBehind.delete(this)
       live.note({ type: "late", node, attempt: current.call.attempts, answer: "noAnswer", isUndo: true })
     })
   }
@@ -249,8 +249,8 @@ export const undoLate = (live: LiveRun, call: CallFacts): void => {
   if (orders.length === 0) return
   const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
   const late: Late = { orders, isDue: isDiscarded && storage?.isHandingOver !== true }
-  const own = [...live.strays].filter((stray) => stray instanceof Attempt && stray.spec.index === index)
-  const inner = (live.inner.get(index) ?? []).flatMap((strays) => [...strays])
+  const own = [...live.leftBehind].filter((one) => one instanceof Attempt && one.spec.index === index)
+  const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
   const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
   // at once if possible, so that a caller does not count on these undos
   const items = late.isDue && running.length === 0 ? take(live, [call]) : undefined

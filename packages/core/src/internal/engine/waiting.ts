@@ -168,24 +168,24 @@ export const childIsIdle = (child: LiveRun): void => {
 }
 
 /** May something happen in this child run? If the handler around it waits, it has to get its permits back first. */
-export const mayMove = (live: LiveRun, { live: around, own }: Caller): boolean => {
+export const mayMove = (live: LiveRun, { live: parent, own }: Caller): boolean => {
   const { index } = own.spec
   const wasIdle = live.inCaller === "idle"
   if (own.isOver || live.stopping !== undefined || live.phase === "suspending") {
     live.inCaller = "busy"
     // only this run stops: its handler waits for that, and no longer for people
-    if (wasIdle && !own.isOver && around.stoppingIn(own) === undefined) comeBack(around, index)
+    if (wasIdle && !own.isOver && parent.stoppingIn(own) === undefined) comeBack(parent, index)
     return true
   }
   if (live.inCaller === "held") return false
   live.inCaller = "busy"
-  if (!isWaiting(around, index)) return true
+  if (!isWaiting(parent, index)) return true
   live.inCaller = "held"
-  around.waitsOf(index).held.push(() => {
+  parent.waitsOf(index).held.push(() => {
     live.inCaller = "busy"
     live.engine.hasNews(live)
   })
-  comeBack(around, index)
+  comeBack(parent, index)
   return false
 }
 

@@ -8,10 +8,10 @@ import { CallError, Defect, type Denied, Interrupted, isCallError, MalformedResu
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import * as Outcome from "../../Outcome.ts"
-import type { StopReason } from "../../Report.ts"
+import type { StopReason } from "../../Format.ts"
 import type * as Tool from "../../Tool.ts"
-import * as codec from "../codec.ts"
-import type { CallSpec, Compiled } from "../node.ts"
+import * as codec from "../data/codec.ts"
+import type { CallSpec, Compiled } from "../plan/node.ts"
 
 type Success = { readonly _tag: "success"; readonly value: unknown } & codec.Encoded
 

@@ -11,8 +11,8 @@
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
 import type { Question } from "../../Question.ts"
-import type { StopReason } from "../../Report.ts"
-import type { Encoded } from "../codec.ts"
+import type { StopReason } from "../../Format.ts"
+import type { Encoded } from "../data/codec.ts"
 import type { AttemptEnd } from "./ending.ts"
 
 /** When something happened: milliseconds since 1970, and how long the session had been alive. */

@@ -4,9 +4,9 @@
  */
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
-import type { StopReason } from "../../Report.ts"
+import type { StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
-import type { CallSpec } from "../node.ts"
+import type { CallSpec } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { EffectFact, EffectState, Event, Instant, Note, Over, Reply } from "./event.ts"
 

@@ -8,9 +8,9 @@ import * as Contract from "../../Contract.ts"
 import type { Question } from "../../Question.ts"
 import { AlreadyAnswered, type Reason, Withdrawn } from "../../QuestionError.ts"
 import type { Approval } from "../../Tool.ts"
-import { shownOf } from "../codec.ts"
-import { describeError } from "../json.ts"
-import type { CallSpec } from "../node.ts"
+import { shownOf } from "../data/codec.ts"
+import { describeError } from "../data/json.ts"
+import type { CallSpec } from "../plan/node.ts"
 import type { Reply } from "./event.ts"
 
 /** The question with its reply. */

@@ -9,7 +9,7 @@ import * as Semaphore from "effect/Semaphore"
 import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import type { Question } from "../../Question.ts"
 import { AlreadyAnswered, QuestionError, type Reason, UnknownQuestion } from "../../QuestionError.ts"
-import type { Desk } from "../engine/desk.ts"
+import type { Board } from "../engine/board.ts"
 import type { Tick } from "../log/encode.ts"
 import type { Event, Note } from "../run/event.ts"
 import { runningIn } from "../log/mailbox.ts"
@@ -65,7 +65,7 @@ export const post = (
 export class Replies {
   private readonly log: Opened
   private readonly post: (mail: Mail) => Effect.Effect<boolean, LogError>
-  private readonly desk: Desk
+  private readonly board: Board
   private readonly now: () => number
   private readonly flush: Opened["flush"]
   /** Replies that wait until their questions are asked. */
@@ -78,13 +78,13 @@ export class Replies {
     log: Opened,
     mail: ReadonlyArray<Mail>,
     post: Replies["post"],
-    desk: Desk,
+    board: Board,
     now: () => number,
     flush: Opened["flush"]
   ) {
     this.log = log
     this.post = post
-    this.desk = desk
+    this.board = board
     this.now = now
     this.flush = flush
     this.mail = byQuestion(mail)
@@ -131,22 +131,22 @@ export class Replies {
 
   private deliverAll(): boolean {
     const now = this.now()
-    const { desk } = this
-    return desk.listOpen().filter((question) => this.deliver(question) || desk.expireNow(question.id, now)).length > 0
+    const { board } = this
+    return board.listOpen().filter((question) => this.deliver(question) || board.expireNow(question.id, now)).length > 0
   }
 
   /** Gives a question the reply that waits for it. Returns whether something happens now. */
   deliver({ askedAt, id: question }: Question): boolean {
-    const { desk } = this
+    const { board } = this
     const mail = this.mail.get(question)
-    if (mail === undefined || !desk.isOpen(question)) return false
-    const isOver = desk.expireNow(question, this.now())
-    const wake = isOver ? undefined : desk.wakerOf(question)
+    if (mail === undefined || !board.isOpen(question)) return false
+    const isOver = board.expireNow(question, this.now())
+    const wake = isOver ? undefined : board.wakerOf(question)
     if (wake !== undefined) return wake()
     this.mail.delete(question)
     // it may have been asked again since
-    if (!isOver && mail.askedAt === askedAt) Effect.runSync(Effect.ignore(desk.reply(question, mail.reply)))
-    const isUsed = !desk.isOpen(question)
+    if (!isOver && mail.askedAt === askedAt) Effect.runSync(Effect.ignore(board.reply(question, mail.reply)))
+    const isUsed = !board.isOpen(question)
     // first the log has to have the reply: a crash in between must not lose it
     const dropping = Effect.runFork(Effect.andThen(this.flush, this.log.drop(mail, isUsed)))
     this.dropping.add(dropping)

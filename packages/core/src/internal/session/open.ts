@@ -7,13 +7,13 @@ import * as Journal from "../../Journal.ts"
 import { PlanError } from "../../PlanError.ts"
 import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
-import { Desk } from "../engine/desk.ts"
+import { Board } from "../engine/board.ts"
 import { callerOf } from "../engine/live.ts"
 import { engineOf, newId, sessionPlaceOf } from "../engine/open.ts"
 import { readable, unread } from "../report/recorder.ts"
 import { Loops, paceOf } from "./planners.ts"
 import { CurrentProgram } from "../engine/program.ts"
-import { Faults } from "../limits.ts"
+import { Faults } from "../plan/limits.ts"
 import { settingsOf } from "./settings.ts"
 import { quarantineIn } from "./shared.ts"
 import type { Options, Session } from "./types.ts"
@@ -26,7 +26,7 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const settings = settingsOf(options, caller?.live.context.admission.hasLimits === true, faults)
     if (faults.all.length > 0) return Effect.fail(new PlanError({ faults: faults.all }))
     const program = caller === undefined ? fiber.getRef(CurrentProgram) : undefined
-    const around = caller?.live.context ?? program?.session
+    const parent = caller?.live.context ?? program?.session
     const engine = engineOf(fiber)
     const name = options.id ?? "session"
     // where a log is kept, the same session has to be found again
@@ -34,15 +34,15 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const id = place === undefined ? newId(name, fiber) : `${name}_${place}`
     const { budget, loop, permits, retryRatio, waiting } = settings
     const loops = new Loops(loop)
-    const ownAccount = budget === undefined ? undefined : new Account(budget, around?.account, engine.now())
+    const ownAccount = budget === undefined ? undefined : new Account(budget, parent?.account, engine.now())
     const shared: Shared = {
       id,
-      journal: readable(fiber.getRef(Journal.Current) ?? around?.journal ?? unread),
-      quarantine: quarantineIn(around?.quarantine, id),
-      admission: permits === undefined && around !== undefined ? around.admission : new Admission(permits, waiting),
-      account: ownAccount ?? around?.account,
-      pace: retryRatio === undefined ? around?.pace : paceOf(retryRatio, loops),
-      desk: around?.desk ?? new Desk(),
+      journal: readable(fiber.getRef(Journal.Current) ?? parent?.journal ?? unread),
+      quarantine: quarantineIn(parent?.quarantine, id),
+      admission: permits === undefined && parent !== undefined ? parent.admission : new Admission(permits, waiting),
+      account: ownAccount ?? parent?.account,
+      pace: retryRatio === undefined ? parent?.pace : paceOf(retryRatio, loops),
+      board: parent?.board ?? new Board(),
       caller
     }
     const state = new State(shared, engine, place ?? id, settings, loops, ownAccount)
@@ -50,7 +50,7 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
       state.opened(fiber)
     })
     return Effect.as(
-      Effect.acquireRelease(opened, () => state.close(around === undefined)),
+      Effect.acquireRelease(opened, () => state.close(parent === undefined)),
       state.session
     )
   })

@@ -6,8 +6,8 @@ import type { Shortage } from "../../Budget.ts"
 import { isCallError } from "../../CallError.ts"
 import { furtherAttempts } from "../admission/account.ts"
 import type { Pace } from "../admission/admission.ts"
-import * as json from "../json.ts"
-import type { CallSpec, Compiled } from "../node.ts"
+import * as json from "../data/json.ts"
+import type { CallSpec, Compiled } from "../plan/node.ts"
 import type { CallFacts } from "../run/facts.ts"
 
 interface Failures {

@@ -16,7 +16,7 @@ import * as Quarantine from "../../Quarantine.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
 import { Admission } from "../admission/admission.ts"
 import { bounded } from "../engine/timers.ts"
-import { Desk } from "../engine/desk.ts"
+import { Board } from "../engine/board.ts"
 import { TheEngine } from "../engine/engine.ts"
 import { hasNews, isBusy, suspend } from "../engine/attempts.ts"
 import { callerOf, type LiveRun } from "../engine/live.ts"
@@ -111,17 +111,17 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       admission: new Admission(undefined, Infinity),
       account: undefined,
       pace: undefined,
-      desk: new Desk(),
+      board: new Board(),
       onSettled: undefined,
       caller: undefined
     }
     this.places = new Places(this.session)
-    const { desk } = this.session
+    const { board } = this.session
     const now = () => this.engine.clock.currentTimeMillisUnsafe()
-    this.replies = new Replies(log, mail, (mail) => stored.post(id, mail), desk, now, this.flush)
-    for (const { question, run } of questionsOf(log.ticks)) desk.remember(question, this.past.topOf(run), run)
-    desk.onReply = (question, reply) => this.replies.reply(question, reply, () => this.hasEnded)
-    desk.onReady = (question) => {
+    this.replies = new Replies(log, mail, (mail) => stored.post(id, mail), board, now, this.flush)
+    for (const { question, run } of questionsOf(log.ticks)) board.remember(question, this.past.topOf(run), run)
+    board.onReply = (question, reply) => this.replies.reply(question, reply, () => this.hasEnded)
+    board.onReady = (question) => {
       const isReady = this.replies.deliver(question) || this.replies.has(question.id)
       if (!isReady) this.lookLater()
       return isReady
@@ -300,7 +300,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (this.open.size > 0) return this.idle()
     if (this.suspended.size === 0) return
     // a reply may wait for a question that its handler will ask later
-    const questions = this.session.desk.listOpen().filter(({ id }) => !this.replies.has(id))
+    const questions = this.session.board.listOpen().filter(({ id }) => !this.replies.has(id))
     if (this.phase === "running") this.phase = "ended"
     this.end(new Suspended({ session: this.id, questions }))
     // the program may be in a region that no interruption reaches
@@ -334,8 +334,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       this.later = undefined
       if (_tag === "Failure" || this.open.size === 0) return
       if (this.isIdle) return this.idle()
-      const { desk } = this.session
-      if (!desk.listOpen().some(({ id }) => desk.isOpen(id))) return
+      const { board } = this.session
+      if (!board.listOpen().some(({ id }) => board.isOpen(id))) return
       this.lookForReplies()
       this.lookLater()
     })

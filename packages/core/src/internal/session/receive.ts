@@ -10,7 +10,7 @@ import { BudgetExceeded, NotDrained } from "../../SessionError.ts"
 import * as Tool from "../../Tool.ts"
 import type { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
-import type { Engine, Home } from "../engine/live.ts"
+import type { Engine, Placement } from "../engine/live.ts"
 import { chargeAgain } from "../engine/recovery.ts"
 import type { Past, Storage } from "../engine/storage.ts"
 import { restoreEnd, type SavedEnd } from "../log/encode.ts"
@@ -21,19 +21,19 @@ import { runAlone } from "./run.ts"
 import type { Message } from "./types.ts"
 
 /**
- * `home` is the place after the latest fan-out or part. If the log has a later one (`isFollowed`), the program has taken no further messages in between.
+ * `placement` is the place after the latest fan-out or part. If the log has a later one (`isFollowed`), the program has taken no further messages in between.
  */
 export const receive = (
   engine: Engine,
   mailbox: Mailbox,
-  home: Home,
+  placement: Placement,
   isFollowed: boolean
 ): Effect.Effect<ReadonlyArray<Message>> => {
   const take = (number: number, before: ReadonlyArray<Message>): Effect.Effect<ReadonlyArray<Message>> =>
     Effect.flatMap(
       keep(
         engine,
-        { ...home, place: placeOfMessage(home.place, number) },
+        { ...placement, place: placeOfMessage(placement.place, number) },
         "message",
         Schema.Json,
         mailbox.read(number)
@@ -42,7 +42,7 @@ export const receive = (
     )
   const next = (taken: ReadonlyArray<Message>): Effect.Effect<ReadonlyArray<Message>> =>
     Effect.suspend(() => {
-      const past = mailbox.takenAt(home.place)
+      const past = mailbox.takenAt(placement.place)
       if (past !== undefined) return take(past, taken)
       if (isFollowed) return Effect.succeed(taken)
       return Effect.flatMap(mailbox.waiting, ([first]) =>
@@ -57,13 +57,13 @@ export const placeOfRefusal = (around: string, number: number): string => `${aro
 /** Refuses a fan-out now, and each time that the program runs again. `undefined`: its process died before the log had the reason. */
 export const refuseAgain = (
   engine: Engine,
-  home: Home,
+  placement: Placement,
   reason: NotDrained | BudgetExceeded | undefined
 ): Effect.Effect<NotDrained | BudgetExceeded | undefined> =>
   Effect.map(
     keep(
       engine,
-      home,
+      placement,
       "refusal",
       Schema.Json,
       Effect.succeed(reason === undefined ? null : (Object.fromEntries(Object.entries(reason)) as Schema.Json))
@@ -88,23 +88,24 @@ export const resultAt = (past: Past, place: string): SavedEnd | undefined => {
 /** Finds something out once. Afterwards, the log has it. */
 export const keep = <A>(
   engine: Engine,
-  home: Home,
+  placement: Placement,
   name: string,
   success: Schema.ConstraintCodec<A, any>,
   found: Effect.Effect<A>
 ): Effect.Effect<A> => {
   const tool = Tool.make(name, { success, contract: Contract.readOnly, handler: () => found })
   const { storage } = engine
-  const known = storage === undefined || home.caller !== undefined ? undefined : resultAt(storage.past, home.place)
+  const known =
+    storage === undefined || placement.caller !== undefined ? undefined : resultAt(storage.past, placement.place)
   if (known !== undefined)
     // a chat has thousands of these, and to run them again would take a hundred times as long
     return Effect.uninterruptible(
-      Effect.map(storage!.again(home.place), () => (restoreEnd(known, tool) as { readonly value: A }).value)
+      Effect.map(storage!.again(placement.place), () => (restoreEnd(known, tool) as { readonly value: A }).value)
     )
   const free = { account: undefined, admission: new Admission(undefined, Infinity), pace: undefined }
-  const aside = { ...home, ...free, runId: home.place, journal: unread, onSettled: undefined }
+  const aside = { ...placement, ...free, runId: placement.place, journal: unread, onSettled: undefined }
   // if the log had this as stopped, the program would never get further
-  return Effect.uninterruptible(Effect.orDie(runAlone(tool, { engine, home: aside }))) as Effect.Effect<A>
+  return Effect.uninterruptible(Effect.orDie(runAlone(tool, { engine, placement: aside }))) as Effect.Effect<A>
 }
 
 /** Runs a fan-out that a message may stop. A message that waits already stops it before any call starts. */
@@ -154,23 +155,23 @@ const resultOf = <A>(
   return known
 }
 
-/** `home` is the place of the result. */
+/** `placement` is the place of the result. */
 export const once = <A, E, R>(
   around: Around,
-  home: Home,
+  placement: Placement,
   part: Effect.Effect<A, E, R>,
   success: Schema.ConstraintCodec<A, any>
 ): Effect.Effect<A, E, R> => {
   const { account, engine, own } = around
   const storage = engine.storage!
   const result = (found: Effect.Effect<{ readonly epoch: number; readonly value: A }>) =>
-    Effect.map(keep(engine, home, "part", resultOf(success), found), ({ epoch, value }) => {
+    Effect.map(keep(engine, placement, "part", resultOf(success), found), ({ epoch, value }) => {
       around.continueAfter(epoch)
       return value
     })
-  if (!hasEnded(storage, home.place))
+  if (!hasEnded(storage, placement.place))
     return Effect.flatMap(part, (value) => result(Effect.sync(() => ({ epoch: around.epoch(), value }))))
-  for (const top of storage.leaveOut(own, home.place)) {
+  for (const top of storage.leaveOut(own, placement.place)) {
     const past = account === undefined ? [] : storage.past.placesOf(top).flatMap((run) => storage.past.of(run)!)
     if (account === undefined || past.length === 0) continue
     chargeAgain(account, past)

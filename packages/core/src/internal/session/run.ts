@@ -19,7 +19,7 @@ import { suspension } from "../engine/attempt.ts"
 import { callerOf } from "../engine/live.ts"
 import { execute, prepare, tracerOf } from "../engine/open.ts"
 import { CurrentProgram } from "../engine/program.ts"
-import { notADuration, toMillis } from "../limits.ts"
+import { notADuration, toMillis } from "../plan/limits.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type End, Program } from "./program.ts"
@@ -61,24 +61,24 @@ const runNow = <A, E, R>(
         })
         entry.onReply = host.lookForReplies
         const caller = callerOf(fiber)
-        const around = fiber.getRef(CurrentProgram)
+        const parent = fiber.getRef(CurrentProgram)
         // a handler around it has another log, or none
         const own = Context.add(fiber.context as Context.Context<R>, Current, undefined)
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
-        around?.innerBegins()
+        parent?.innerBegins()
         running = Effect.runForkWith(Context.add(span?.within(own) ?? own, CurrentProgram, host))(program)
         if (end !== undefined) interrupt()
         running.addObserver((exit) => {
           if (end === undefined && exit._tag === "Success") host.hasResult()
           host.finished()
-          around?.innerEnded()
+          parent?.innerEnded()
           if (end?._tag === "Suspended") span?.end("suspended", Exit.void)
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
           resume(end === undefined ? exit : Effect.andThen(host.overtaken.ended, Effect.fail(end)))
         })
         return Effect.suspend(() => {
           // whoever continues later asks for this program again
-          if (caller?.signal.reason === suspension || around?.hasEnded === true)
+          if (caller?.signal.reason === suspension || parent?.hasEnded === true)
             host.leave("the program around this one continues later")
           else if (onInterrupt() === "handOver") return host.handOver(running, drain)
           else host.interrupted()
@@ -146,8 +146,8 @@ const withPauses = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, 
 /** A program inside another one has a log of its own. */
 const withUsualClock = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
-    const around = fiber.getRef(CurrentProgram)
-    return around === undefined ? effect : Effect.provideService(effect, Clock.Clock, around.engine.clock)
+    const parent = fiber.getRef(CurrentProgram)
+    return parent === undefined ? effect : Effect.provideService(effect, Clock.Clock, parent.engine.clock)
   })
 
 const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
@@ -157,7 +157,7 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
     const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => sleep })
     // a pause is no fan-out of the program
     return Effect.withTracerEnabled(
-      Effect.asVoid(Effect.orDie(runAlone(tool, { engine: program.engine, home: program.places.pause() }))),
+      Effect.asVoid(Effect.orDie(runAlone(tool, { engine: program.engine, placement: program.places.pause() }))),
       false
     )
   })

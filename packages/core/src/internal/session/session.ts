@@ -16,8 +16,8 @@ import type { Report, StopReason } from "../../Report.ts"
 import * as Refused from "../../SessionError.ts"
 import { Account } from "../admission/account.ts"
 import { suspension } from "../engine/attempt.ts"
-import { Hub } from "../engine/desk.ts"
-import type { Engine, Home, LiveRun } from "../engine/live.ts"
+import { Hub } from "../engine/board.ts"
+import type { Engine, Placement, LiveRun } from "../engine/live.ts"
 import { answersOf, execute, prepare, tracerOf } from "../engine/open.ts"
 import type { SharedContext } from "../engine/program.ts"
 import type { Mailbox } from "../log/mailbox.ts"
@@ -94,7 +94,7 @@ export class State {
     this.write({ type: "session.opened", budget: this.usage(), limits: this.settings.limits, ...inside })
   }
 
-  close(ownsDesk: boolean): Effect.Effect<void> {
+  close(ownsBoard: boolean): Effect.Effect<void> {
     return Effect.suspend(() => {
       const { current, drained } = this.cohorts
       this.isClosed = true
@@ -104,7 +104,7 @@ export class State {
         this.write({ type: "session.closed", cohorts: this.epoch, budget: this.usage() })
         this.span?.end("closed", Exit.void)
         this.outcomes.end()
-        if (ownsDesk) this.shared.desk.end()
+        if (ownsBoard) this.shared.board.end()
       })
     })
   }
@@ -116,10 +116,10 @@ export class State {
   private readonly receive: Effect.Effect<ReadonlyArray<Message>> = Effect.suspend(() => {
     const { engine, mailbox } = this
     if (mailbox === undefined) return Effect.succeed([])
-    const home = this.home(this.epoch)
+    const placement = this.placement(this.epoch)
     // a part may end without a fan-out, for example because the budget is used up
     const isFollowed = this.isPast(this.epoch + 1) || hasEnded(engine.storage!, `${this.place}.part${this.parts + 1}`)
-    return receive(engine, mailbox, { ...home, place: `${home.place}~${this.parts}` }, isFollowed)
+    return receive(engine, mailbox, { ...placement, place: `${placement.place}~${this.parts}` }, isFollowed)
   })
 
   private once<A, E, R>(part: Effect.Effect<A, E, R>, success: Schema.ConstraintCodec<A, any>): Effect.Effect<A, E, R> {
@@ -134,14 +134,14 @@ export class State {
         epoch: () => this.epoch,
         continueAfter: (epoch: number) => void (this.epoch = epoch)
       }
-      return once(around, { ...this.home(this.epoch), place: `${this.place}.part${++this.parts}` }, part, success)
+      return once(around, { ...this.placement(this.epoch), place: `${this.place}.part${++this.parts}` }, part, success)
     })
   }
 
   private begun(plan: Plan.Any | undefined): Begun | undefined {
     const past = this.engine.storage?.past
-    const [first] = past?.of(this.home(this.epoch + 1).place) ?? []
-    const isRefused = past?.of(placeOfRefusal(this.home(this.epoch).place, this.refusals + 1)) !== undefined
+    const [first] = past?.of(this.placement(this.epoch + 1).place) ?? []
+    const isRefused = past?.of(placeOfRefusal(this.placement(this.epoch).place, this.refusals + 1)) !== undefined
     // the session refuses the plan again
     if (first === undefined || (isRefused && plan !== undefined)) return undefined
     const begun = begunIn(first, plan, (compiled) => this.loops.find(compiled).length > 0)
@@ -153,7 +153,7 @@ export class State {
 
   /** Does the log have this fan-out? */
   private isPast(epoch: number): boolean {
-    return this.engine.storage?.past.of(this.home(epoch).place) !== undefined
+    return this.engine.storage?.past.of(this.placement(epoch).place) !== undefined
   }
 
   private traced(launched: Launched): Launched {
@@ -263,14 +263,14 @@ export class State {
     const { engine, shortage } = this
     const late = shortage === undefined ? undefined : new Refused.BudgetExceeded(shortage)
     const reason = leftBehind.length > 0 ? new Refused.NotDrained({ leftBehind }) : late
-    const home = this.home(this.epoch)
-    const place = placeOfRefusal(home.place, this.refusals + 1)
+    const placement = this.placement(this.epoch)
+    const place = placeOfRefusal(placement.place, this.refusals + 1)
     const wasRefused = engine.storage?.past.of(place) !== undefined
     // if the log has the next fan-out, it was not refused
     if (!wasRefused && (reason === undefined || this.isPast(this.epoch + 1))) return next()
     if (engine.storage === undefined) return refuse(reason!)
     this.refusals++
-    return Effect.flatMap(refuseAgain(engine, { ...home, place }, reason), (known) =>
+    return Effect.flatMap(refuseAgain(engine, { ...placement, place }, reason), (known) =>
       known === undefined ? this.unlessRefused(leftBehind, next) : refuse(known)
     )
   }
@@ -306,13 +306,13 @@ export class State {
     options: FanoutOptions,
     { account }: Pick<Shared, "account"> = this.shared
   ): Effect.Effect<LiveRun, PlanError> {
-    const home = { ...this.home(this.epoch + 1), account }
-    return prepare(Plan.toNode(plan), options, false, { engine: this.engine, home })
+    const placement = { ...this.placement(this.epoch + 1), account }
+    return prepare(Plan.toNode(plan), options, false, { engine: this.engine, placement })
   }
 
-  private home(epoch: number): Home {
+  private placement(epoch: number): Placement {
     const runId = this.runId(epoch)
-    const onSettled: Home["onSettled"] = (run, call) => {
+    const onSettled: Placement["onSettled"] = (run, call) => {
       this.loops.note(call)
       this.outcomes.tell(() => ({ runId, epoch, call: callReport(run, call) }))
     }

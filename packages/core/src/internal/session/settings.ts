@@ -2,7 +2,7 @@
  * Checks the settings of a session, and fills in their defaults.
  */
 import type * as Tool from "../../Tool.ts"
-import { Faults, limitsOfBudget, mustBe, type Names, type Permits, permitsOf } from "../limits.ts"
+import { Faults, limitsOfBudget, mustBe, type Names, type Permits, permitsOf } from "../plan/limits.ts"
 import type { Options } from "./types.ts"
 
 export interface Checked extends Permits {

@@ -17,7 +17,7 @@ import type { Questions } from "../../Questions.ts"
 import type { CallReport, Json, Report } from "../../Report.ts"
 import type { SessionError } from "../../SessionError.ts"
 import type * as Tool from "../../Tool.ts"
-import type { PermitLimits, RunOptions, Settings } from "../limits.ts"
+import type { PermitLimits, RunOptions, Settings } from "../plan/limits.ts"
 import type { Message } from "../log/mailbox.ts"
 
 export type { Message } from "../log/mailbox.ts"

@@ -3,12 +3,12 @@
  * starts. There is no recursion, so the depth of a plan is limited only by memory.
  */
 import * as Result from "effect/Result"
-import type { Amounts } from "../Budget.ts"
-import * as Contract from "../Contract.ts"
-import type { Policy } from "../Decision.ts"
-import type * as Tool from "../Tool.ts"
-import * as codec from "./codec.ts"
-import * as json from "./json.ts"
+import type { Amounts } from "../../Budget.ts"
+import * as Contract from "../../Contract.ts"
+import type { Policy } from "../../Decision.ts"
+import type * as Tool from "../../Tool.ts"
+import * as codec from "../data/codec.ts"
+import * as json from "../data/json.ts"
 import { duplicateTool, type Faults, mustBe, wrongAmounts } from "./limits.ts"
 import {
   ByCall,

@@ -3,9 +3,9 @@
  * tool get names of their own.
  */
 import * as Schema from "effect/Schema"
-import * as codec from "./codec.ts"
-import type { AnySchema } from "./codec.ts"
-import { isRecord } from "./json.ts"
+import * as codec from "../data/codec.ts"
+import type { AnySchema } from "../data/codec.ts"
+import { isRecord } from "../data/json.ts"
 
 export type JsonSchema = { readonly [keyword: string]: unknown }
 

@@ -5,9 +5,9 @@
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { SchemaError } from "effect/Schema"
-import type * as Tool from "../Tool.ts"
-import { issuesOf } from "./codec.ts"
-import { isRecord, show } from "./json.ts"
+import type * as Tool from "../../Tool.ts"
+import { issuesOf } from "../data/codec.ts"
+import { isRecord, show } from "../data/json.ts"
 import { duplicateTool, type Faults, mustBe, type Settings } from "./limits.ts"
 import { type CallNode, type Group, keyBelow, type Node } from "./node.ts"
 

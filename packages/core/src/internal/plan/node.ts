@@ -4,10 +4,10 @@
  */
 import type * as Duration from "effect/Duration"
 import type { Equivalence } from "effect/Equivalence"
-import type { Amounts } from "../Budget.ts"
-import * as Contract from "../Contract.ts"
-import type { Policy, ProgramNode } from "../Decision.ts"
-import type * as Tool from "../Tool.ts"
+import type { Amounts } from "../../Budget.ts"
+import * as Contract from "../../Contract.ts"
+import type { Policy, ProgramNode } from "../../Decision.ts"
+import type * as Tool from "../../Tool.ts"
 
 export interface CallOptions {
   readonly timeout?: Duration.Input

@@ -3,9 +3,9 @@
  * retry, a race or an undo only where the contracts do. Decoding checks what depends on the whole plan, such as unique
  * ids.
  */
-import * as Contract from "../Contract.ts"
-import type * as Tool from "../Tool.ts"
-import { hoistAll, type JsonSchema } from "./parametersSchema.ts"
+import * as Contract from "../../Contract.ts"
+import type * as Tool from "../../Tool.ts"
+import { hoistAll, type JsonSchema } from "../tool/parametersSchema.ts"
 
 const ref = (name: string): JsonSchema => ({ $ref: `#/$defs/${name}` })
 const only = (value: string): JsonSchema => ({ type: "string", enum: [value] })

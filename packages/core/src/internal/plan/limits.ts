@@ -5,10 +5,10 @@
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
-import type { Budget } from "../Budget.ts"
-import type { Fault, FaultTag } from "../PlanError.ts"
-import type { Approval } from "../Tool.ts"
-import { fromPath, isRecord, show } from "./json.ts"
+import type { Budget } from "../../Budget.ts"
+import type { Fault, FaultTag } from "../../PlanError.ts"
+import type { Approval } from "../../Tool.ts"
+import { fromPath, isRecord, show } from "../data/json.ts"
 
 /** Checked limits, in milliseconds. */
 export interface Limits {

@@ -3,8 +3,8 @@
  */
 import * as Duration from "effect/Duration"
 import type { Json } from "effect/Schema"
-import * as codec from "./codec.ts"
-import { sanitize } from "./json.ts"
+import * as codec from "../data/codec.ts"
+import { sanitize } from "../data/json.ts"
 import { type CallSpec, type Compiled, idOf, keyBelow } from "./node.ts"
 
 /** The plan as people may see it: without the secrets in its parameters. */

@@ -5,7 +5,7 @@
 import * as JsonPointer from "effect/JsonPointer"
 import * as Redacted from "effect/Redacted"
 import type { Json } from "effect/Schema"
-import { isCallError } from "../CallError.ts"
+import { isCallError } from "../../CallError.ts"
 
 /** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
 export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000 })

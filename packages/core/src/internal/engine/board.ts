@@ -1,8 +1,8 @@
 /**
- * The desk of a session shows people the open questions, and takes their answers. Child runs put their questions here too.
+ * The board of a session shows people the open questions, and takes their answers. Child runs put their questions here too.
  *
- * The `Run` that asked owns the state of a question, and changes it by events. The desk owns only the handlers and approvals that wait for a
- * reply in this process. The desk is synchronous: when `answer` returns, the answer has been accepted. Each question is answered once.
+ * The `Run` that asked owns the state of a question, and changes it by events. The board owns only the handlers and approvals that wait for a
+ * reply in this process. The board is synchronous: when `answer` returns, the answer has been accepted. Each question is answered once.
  */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -22,9 +22,9 @@ import {
   Withdrawn
 } from "../../QuestionError.ts"
 import type { Answers } from "../../Questions.ts"
-import { encodedBy, noMask, type Codec } from "../codec.ts"
-import { sanitize } from "../json.ts"
-import { ByCaller, placeInside } from "../node.ts"
+import { encodedBy, noMask, type Codec } from "../data/codec.ts"
+import { sanitize } from "../data/json.ts"
+import { ByCaller, placeInside } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
 import { whyClosed } from "../run/questions.ts"
 
@@ -57,7 +57,7 @@ interface Entry extends Asker {
   isAnnounced: boolean
 }
 
-export class Desk implements Answers {
+export class Board implements Answers {
   private readonly entries = new Map<string, Entry>()
   private readonly byCaller = new ByCaller()
   private readonly hub = new Hub<Question>()
@@ -215,7 +215,7 @@ export class Desk implements Answers {
     this.reply(id, by === undefined ? { denied } : { denied, by }, this.onReply)
 
   /** Gives a reply to whoever waits for it, unless `first` says that another one came before. */
-  reply(id: string, mail: Mail["reply"], first?: Desk["onReply"]): Effect.Effect<void, QuestionError> {
+  reply(id: string, mail: Mail["reply"], first?: Board["onReply"]): Effect.Effect<void, QuestionError> {
     return Effect.suspend(() => {
       const found = this.find(id)
       if (Result.isFailure(found)) return refuse(found.failure)

@@ -1,10 +1,12 @@
 /**
- * Keeps the account of a budget. A reservation succeeds in the whole chain, from a fan-out up to its session, or
- * nowhere. Callers pass the time, so this module is pure.
+ * An `Account` owns the used and reserved amounts of one budget. Callers pass the time, so this module is pure.
+ *
+ * - **B1 All or nothing.** A reservation succeeds in every account from a fan-out up to its session, or in none.
+ * - **B2 Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
  */
 import type { Amounts, Shortage, Usage } from "../../Budget.ts"
 
-/** We ignore differences below this part of a limit, because ten times 0.1 is not exactly 1. */
+/** We ignore differences below this fraction of a limit, because ten times 0.1 is not exactly 1. */
 const tolerance = 1e-9
 
 /** We ignore times below this many milliseconds, because clocks count microseconds. */
@@ -17,7 +19,7 @@ export class Account {
   /** How many reservations each name has. At 0, nothing is reserved, whatever rounding has left. */
   private readonly reservations = new Map<string, number>()
   private readonly parent: Account | undefined
-  /** This account, and all above it. */
+  /** This account and its ancestors. */
   readonly chain: ReadonlyArray<Account>
   private readonly wallClock: number
   private openedAt: number
@@ -30,7 +32,7 @@ export class Account {
     this.openedAt = openedAt
   }
 
-  /** Reserves all amounts, here and above, or nothing. */
+  /** Reserves all amounts, or returns the first shortage (B1). */
   reserve(amounts: Amounts, now: number): Shortage | undefined {
     for (const account of this.chain) {
       const shortage = account.shortageOf(amounts, now)
@@ -45,7 +47,7 @@ export class Account {
     this.openedAt -= millis
   }
 
-  /** Replaces a reservation by the amounts that were really used. */
+  /** Replaces a reservation by the amounts that were really used (B2). */
   settle(reserved: Amounts, used: Amounts): void {
     this.change(reserved, -1)
     for (const account of this.chain) {
@@ -117,7 +119,7 @@ export const amountsOf = ({ cost }: { readonly cost: Amounts }, isFirst: boolean
   attempts: 1
 })
 
-/** The charge for an attempt that reported no final cost, or may still run: the greater of its reservation and its report. */
+/** The charge for an attempt whose final cost is unknown: the greater of its reservation and its reported cost. */
 export const ceiling = (reserved: Amounts, said: ReadonlyMap<string, number> | undefined): Amounts => {
   const charged = new Map(Object.entries(reserved))
   for (const [name, amount] of said ?? []) charged.set(name, Math.max(amount, charged.get(name) ?? 0))
@@ -130,7 +132,7 @@ export const counted = ({ attempts, calls }: Amounts): Amounts => ({
   ...(attempts === undefined ? {} : { attempts })
 })
 
-/** The name of a shortage of further attempts starts with this text, and ends with the name of the tool. */
+/** The prefix of the shortage that `retryRatio` causes. The name of the tool follows. */
 export const furtherAttempts = "further attempts of "
 
 export const describeShortage = ({ asked, limit, name, used }: Shortage): string => {

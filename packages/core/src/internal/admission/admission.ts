@@ -1,6 +1,6 @@
 /**
- * Admission decides which attempts of a session may run now. It owns the permits and budgets that the runs of a session share. Runs never
- * read each other: the engine passes their requests on, and returns grants and refusals as events of the run that asked.
+ * `Admission` owns the permits and budgets of a session, and decides which attempts may run now. Runs never read each
+ * other: the engine forwards their requests, and returns grants and refusals as events.
  *
  * ```text
  *   request ──▶ queued ── permits and budget are free ──▶ running ── end ──▶ gone
@@ -10,14 +10,14 @@
  *
  * A **paused** attempt keeps its reservation and holds no permit: it waits for people, or for a child run.
  *
- * - **A1 All or nothing.** An attempt gets every permit it needs and its reservation in one step, or none of them. No limit is exceeded.
- * - **A2 No starvation.** Essential calls are served before advisory ones, and older requests before younger ones. A younger request may
- *   overtake if everything it needs is free. Once the first request has missed a permit because another one was taken, one permit of each
- *   kind that it needs is set aside for it.
+ * - **A1 All or nothing.** An attempt gets all its permits and its reservation in one step. No limit is exceeded.
+ * - **A2 No starvation.** Essential calls are served before advisory ones, and older requests before newer ones. A
+ *   newer request may overtake if everything it needs is free. Once the first request has missed a permit because
+ *   another one was taken, one permit of each kind that it needs is set aside for it.
  * - **A3 Waiting costs no permit.** So a child run can always get the permits of its caller.
- * - **A4 Refusals first.** A run hears of its grants after all refusals of the instant, because a refusal may stop what was about to start.
- * - **A5 One change at a time.** Two calls that change the same resource never hold its permit together, unless the application allows it. A
- *   handler gives that permit back while it waits for a person or a child run (A3).
+ * - **A4 Refusals first.** Grants follow all refusals of the instant, which may stop calls that were about to start.
+ * - **A5 One change at a time.** Two calls that change the same resource never hold its permit together, unless the
+ *   application allows it. A handler gives that permit back while it waits for a person or a child run (A3).
  *
  * Pure: the state follows from the requests alone. It is updated in place.
  */
@@ -29,7 +29,7 @@ import { type Account, amountsOf, budgetExceeded } from "./account.ts"
 
 /** Says whether a tool that fails may be called again. */
 export interface Pace {
-  /** For a first attempt: that of a call that failed before counts as a further one. */
+  /** Checks a first attempt, which counts as a retry if the same call has failed before. */
   readonly forCall: (spec: CallSpec) => Shortage | undefined
   readonly forRetry: (spec: CallSpec) => Shortage | undefined
 }
@@ -53,11 +53,11 @@ interface Ticket {
   /** Has an attempt been granted under this reservation? */
   hasBegun: boolean
   isFirstAttempt: boolean
-  /** Does it count against the length of the queue? */
+  /** Whether the ticket counts toward the limit of the permit queue. */
   isCounted: boolean
 }
 
-/** Tickets in the order of their requests. A ticket that has left keeps its entry until that is the first. */
+/** Tickets in request order. A stale entry is removed only when it reaches the front. */
 class Queue {
   private readonly entries: Array<readonly [Ticket, order: number]> = []
   private head = 0
@@ -98,8 +98,8 @@ export class Member {
   }
 
   /**
-   * Reserves one attempt of each call that the plan cannot succeed without. Returns what is short, call by call. `isNeeded`: after a restart, some
-   * calls have started.
+   * Reserves one attempt of each call that the plan cannot succeed without, and returns a fault for each shortage.
+   * After a restart, `isNeeded` excludes the calls that have already started.
    */
   reserveEssential(
     { calls, nodes }: Compiled,
@@ -124,7 +124,7 @@ export class Member {
     return faults
   }
 
-  /** An attempt wants to start, or to continue after a pause. */
+  /** Queues an attempt that wants to start, or to continue after a pause. */
   request(spec: CallSpec, isFirstAttempt: boolean): void {
     const { tickets } = this
     let ticket = tickets.get(spec.index)
@@ -134,7 +134,7 @@ export class Member {
     this.admission.enqueue(ticket)
   }
 
-  /** An attempt waits for people or for a child run: it gives its permits back. Returns whether it had been waiting for them. */
+  /** Releases the permits of an attempt that waits (A3). Returns whether it was still queued for them. */
   pause(call: number): boolean {
     const ticket = this.tickets.get(call)
     const wasQueued = ticket?.phase === "queued"
@@ -142,17 +142,15 @@ export class Member {
     return wasQueued
   }
 
-  /** Does this attempt hold its permits? */
   isRunning(call: number): boolean {
     return this.tickets.get(call)?.phase === "running"
   }
 
-  /** The amounts reserved for the attempt that runs. */
   reservationOf(call: number): Amounts | undefined {
     return this.tickets.get(call)?.reservation
   }
 
-  /** An attempt is over, was left behind, or will not start. `charged`: what it cost; nothing if it never began. */
+  /** Releases the permits of an attempt, and replaces its reservation with its cost. */
   end(call: number, charged: Amounts = {}): void {
     const ticket = this.tickets.get(call)
     if (ticket === undefined) return
@@ -161,7 +159,7 @@ export class Member {
     if (ticket.reservation !== undefined) this.account!.settle(ticket.reservation, charged)
   }
 
-  /** The run is over: what its calls have reserved and not used is free again. */
+  /** Releases all permits and unused reservations of the run. */
   close(): void {
     for (const call of [...this.tickets.keys()]) this.end(call)
   }
@@ -207,7 +205,6 @@ export class Admission {
     this.longest = longest
   }
 
-  /** Does this call need a permit? */
   isLimited(spec: CallSpec): boolean {
     return this.permitsOf(spec).length > 0
   }
@@ -221,7 +218,7 @@ export class Admission {
     this.fresh.push(ticket)
   }
 
-  /** Serves the queue up to the next refusal. Tell its run, which may drop and request calls in turn, and call again until there is none. */
+  /** Serves the queue up to the next refusal. Pass that to its run, and call again until none is left (A4). */
   serve(now: number): Refusal | undefined {
     for (let ticket = this.next(); ticket !== undefined; ticket = this.next()) {
       this.free(ticket)
@@ -236,12 +233,12 @@ export class Admission {
     return undefined
   }
 
-  /** Turns away what the queue is too short for. To be asked when whoever got a permit has run, and may have given it back. */
+  /** Refuses a request that overflows the queue. Run the granted attempts first: they may free permits at once. */
   turnAway(): Refusal | undefined {
     for (let i = 0; i < this.fresh.length; i++) {
       const ticket = this.fresh[i]!
       if (ticket.phase !== "queued" || ticket.isCounted) continue
-      // whoever was admitted once is not turned away
+      // an attempt that has begun is never turned away
       if (this.waiting >= this.longest && !ticket.hasBegun) {
         this.fresh = this.fresh.slice(i + 1)
         return this.refuse(ticket, undefined)
@@ -253,7 +250,7 @@ export class Admission {
     return undefined
   }
 
-  /** The attempts that may run as soon as the log has this answer. */
+  /** The attempts that may run once their grants are stored. */
   takeGrants(): ReadonlyArray<Grant> {
     if (this.granted.size === 0) return []
     const grants = Array.from(this.granted, ([{ member, spec }, reserved]) => ({ member, call: spec.index, reserved }))
@@ -271,7 +268,7 @@ export class Admission {
     const { account, pace } = member
     const tooFast = isFirstAttempt ? pace?.forCall(spec) : undefined
     if (tooFast !== undefined || account === undefined) return tooFast
-    // what was reserved when the run was opened is there, unless time is up
+    // a reservation from the opening of the run holds until time is up
     if (reservation !== undefined) return account.timeIsUp(now)
     const amounts = amountsOf(spec.terms, isFirstAttempt)
     const shortage = account.reserve(amounts, now)
@@ -317,7 +314,7 @@ export class Admission {
       }
       this.granted.delete(ticket)
     } else if (phase === "queued") {
-      // Calls may name any number of resources.
+      // drop empty queues, because calls may name any number of resources
       if (need!.queue.first === undefined) this.needs.delete(need!.key)
     }
   }
@@ -336,7 +333,7 @@ export class Admission {
     return this.before(({ permits }) => permits.every((name) => this.left(name) > (aside.includes(name) ? 1 : 0)))
   }
 
-  /** The first ticket of the queue among the needs of which `which` is true. */
+  /** The earliest ticket among the needs that match. */
   private before(which: (need: Need) => boolean): Ticket | undefined {
     let first: Ticket | undefined
     for (const need of this.needs.values()) {

@@ -1,5 +1,5 @@
 /**
- * Decides what the exit of an attempt means for its call, and says why a call was stopped. These rules are pure, and stand only here.
+ * The only rules for what the exit of an attempt means for its call, and why a call was stopped. They are pure.
  */
 import * as Cause from "effect/Cause"
 import type * as Exit from "effect/Exit"
@@ -31,7 +31,7 @@ export type AttemptEnd =
   | { readonly _tag: "notReached"; readonly error?: CallError }
   | { readonly _tag: "refused"; readonly error?: CallError }
 
-/** Returns how an attempt ended whose handler had started. */
+/** Classifies the exit of a handler. */
 export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): AttemptEnd => {
   if (exit._tag === "Success") return answered(tool, exit.value)
   const { reasons } = exit.cause
@@ -93,7 +93,7 @@ export interface History {
   readonly attempts: number
   /** Whether the call may have changed something that was not undone. */
   readonly acted: boolean
-  /** Whether nobody knows if one of its effects happened. */
+  /** Whether one of its effects is in doubt. */
   readonly inDoubt: boolean
   /** How the last attempt ended. `undefined` if none started, or if the call was stopped between two attempts. */
   readonly end: Exclude<AttemptEnd, Success> | undefined
@@ -102,7 +102,7 @@ export interface History {
   /** How that attempt ended, if it had timed out. */
   readonly afterTimeout: AttemptEnd | undefined
   readonly stoppedBy: StopReason | undefined
-  /** The limit of the last attempt that elapsed and stopped the call, in milliseconds. */
+  /** The timeout that stopped the last attempt, in milliseconds. */
   readonly timeout: number | undefined
 }
 
@@ -159,7 +159,7 @@ export const timedOut = (millis: number): CallError => new CallError({ reason: n
 
 // ---- reasons of stops
 
-/** Says in the report why a call was stopped, from the node that caused the stop. */
+/** Builds the reported reason for a stop from the node that caused it. */
 export const stopReason = (
   compiled: Compiled,
   state: Decision.State,

@@ -28,25 +28,24 @@ export type Refusal = "stop" | "journal" | "budget" | "overloaded" | "denied"
  * The known state of an effect.
  *
  * - `running`: its start is stored and its end is not. After a crash it stays in doubt (invariant I13).
- * - `absent`: nothing happened, or nothing that its `before` does not say.
+ * - `absent`: this attempt changed nothing. An effect that it repeated keeps its earlier state.
  */
 export type EffectState = "running" | "absent" | "committed" | "unknown" | "compensated" | "compensationFailed"
 
-/** One effect of a call. */
 export interface EffectFact {
-  /** Which commit of its attempt it was; a tool that commits at start has one effect, 0. */
+  /** The index of the commit in its attempt. A tool that commits at start has only effect 0. */
   readonly ordinal: number
   readonly key: string
-  /** Its place among all effects of the session: an undo goes backwards. It also names the effect while the process lives. */
+  /** Identifies the effect, and orders it among all effects of the session. Undos run in reverse order. */
   readonly order: number
   readonly state: EffectState
   readonly value?: unknown
   readonly hasValue: boolean
-  /** Why it could not be undone. */
+  /** Why the undo failed. */
   readonly error?: string
   /** The place of the child run that reported it, if an earlier process began that run. */
   readonly origin?: string
-  /** A crash has cut off the scope around it. Unless its child run continues, the caller undoes it before it settles. */
+  /** A crash cut off the effect's undo scope. Unless the child run continues, the caller undoes it before settling. */
   readonly isLeftover?: true
 }
 
@@ -57,7 +56,7 @@ export interface Over {
   /** The attempt that is over, or that did not begin. */
   readonly attempt: number
   readonly end: AttemptEnd
-  /** The result, as the policies hear it. */
+  /** The result that the policies see. */
   readonly result: "success" | "failure" | "retry"
   readonly acted: Acted
   /** The one effect of a tool that commits at start, if it may have happened. */
@@ -72,39 +71,38 @@ export interface Over {
   readonly charged?: Amounts
   /** Effects so far of child runs that are still open. */
   readonly inside?: ReadonlyArray<EffectFact>
-  /** Its process had died. The attempt that follows is the same one, run again. */
+  /** The attempt's process died. The next attempt repeats it, and does not count as a retry. */
   readonly isOrphan?: true
 }
 
 export type ProbeAnswer = "yes" | "no" | "unknown"
 
-/** The reply to a question, as its asker is told. */
 export type Reply =
   | ({ readonly _tag: "answer"; readonly by?: string } & Encoded)
   | { readonly _tag: "denied"; readonly by?: string; readonly reason?: string; readonly expired: boolean }
 
-/** Events that are applied together with everything else of their instant, because policies decide by them. */
+/** Events that affect decisions, so all those of one instant are applied together. */
 export type Event =
   | Over
-  /** The answer of a retry schedule that took its time: so many milliseconds until the next attempt is due, or none will follow. */
+  /** The answer of an asynchronous retry schedule: retry after `delay` milliseconds, or give up. */
   | { readonly type: "backoff"; readonly node: number; readonly delay: number }
   | { readonly type: "gaveUp"; readonly node: number; readonly end?: AttemptEnd; readonly shortage?: Shortage }
   | { readonly type: "undone"; readonly node: number; readonly result: "success" | "failure" }
-  /** A call waits for people and gives its permit back; it wants one again. */
+  /** `asks`: a call releases its permit to wait for people. `answered`: the call needs a permit again. */
   | { readonly type: "asks" | "answered"; readonly node: number }
   /** `isTotal`: the `totalTimeout` of the attempt has elapsed, and not its `timeout`. */
   | { readonly type: "timeout"; readonly node: number; readonly isTotal?: true }
   | { readonly type: "retryDue" | "grace" | "stagger" | "deadline"; readonly node: number }
   | { readonly type: "stop"; readonly node: 0; readonly reason: StopReason }
   /**
-   * The owner is gone, and nobody will get the result. `byProgram`: the program or the handler around this run has interrupted the owner and
-   * continues. Whenever it runs again, it will interrupt the owner again.
+   * The owner is gone, and nobody will get the result. `byProgram`: the enclosing program or handler interrupted the
+   * owner and continued, and will do so again on every replay.
    */
   | { readonly type: "abandoned"; readonly node: 0; readonly reason: StopReason; readonly byProgram?: true }
-  /** The session has permits and a budget for the next attempt of this call, or for an attempt that wants to continue. */
+  /** The session grants permits and budget to an attempt that wants to start or continue. */
   | { readonly type: "granted"; readonly node: number; readonly reserved?: Amounts }
 
-/** Events that no policy hears of. They are applied as soon as they happen. */
+/** Events that affect no decision, so they are applied at once. */
 export type Note =
   | { readonly type: "intended"; readonly node: number; readonly attempt: number; readonly effect: EffectFact }
   | {
@@ -128,14 +126,14 @@ export type Note =
       readonly why: EffectRefusal
     }
   | { readonly type: "compensating"; readonly node: number; readonly order: number }
-  /** The process of this call died, an effect is in doubt, and the contract forbids a repetition: what the call did is undone before it ends. */
+  /** An orphan has an effect in doubt and must not be repeated, so its effects are undone before the call ends. */
   | {
       readonly type: "undoingOrphan"
       readonly node: number
       /** The one effect of a tool that commits at start. */
       readonly effect?: EffectFact
     }
-  /** `ordinal`: which question of its attempt it is; `-1` for an approval. */
+  /** `ordinal` is the index of the question in its attempt, or -1 for an approval. */
   | {
       readonly type: "question"
       readonly node: number
@@ -145,7 +143,7 @@ export type Note =
     }
   | { readonly type: "reply"; readonly node: number; readonly question: string; readonly reply: Reply }
   | { readonly type: "withdrawn"; readonly node: number; readonly question: string; readonly reason: string }
-  /** A child run of this call has closed: what it did is what the call did. */
+  /** A child run has closed, and the call adopts its effects. */
   | {
       readonly type: "childClosed"
       readonly node: number
@@ -154,7 +152,7 @@ export type Note =
       readonly place?: string
       readonly hasLeftBehind: boolean
     }
-  /** An attempt that was left behind has ended; `isUndo`, the undo of an effect of this call. */
+  /** An attempt that was left behind has ended. With `isUndo`, it was an undo. */
   | {
       readonly type: "late"
       readonly node: number
@@ -166,7 +164,7 @@ export type Note =
   | { readonly type: "stopObserved"; readonly node: number; readonly attempt: number }
   /** A handler that ended because its run was suspended has failed to clean up. */
   | { readonly type: "cleanupFailed"; readonly node: number; readonly cleanup: string }
-  /** Something of this call had not ended at its bound: an undo, or an attempt whose run is being suspended. */
+  /** An undo, or an attempt whose run is being suspended, had not ended at its bound. */
   | { readonly type: "strayed"; readonly node: number }
   /** The session was handed over before the handler of this attempt began. */
   | { readonly type: "notBegun"; readonly node: number }

@@ -1,6 +1,8 @@
 /**
- * The facts about one call of a run that follow from its log. Only `Run` writes here; everybody else reads (invariant I8). Below them: the commands
- * that follow from the events of an instant.
+ * `CallFacts` owns the state of one call that follows from the log. Only `Run` changes it (invariant I8).
+ *
+ * - **F1 Settled is final.** The outcome and the reported effects are fixed when the call settles.
+ * - **F2 Committed stays committed.** A repetition that fails or ends in doubt does not weaken a committed effect.
  */
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
@@ -17,7 +19,7 @@ export interface Stop {
   readonly timeout?: number
 }
 
-/** An effect, with what was known of it when it was last repeated, and whether the journal has its state. */
+/** `before` is the state before the latest repetition. `isTold`: the current state was written to the journal. */
 export interface KnownEffect extends EffectFact {
   readonly before: EffectState
   readonly isTold: boolean
@@ -25,7 +27,7 @@ export interface KnownEffect extends EffectFact {
   readonly orderBefore?: number
 }
 
-/** A question that has its reply. A further attempt that asks the same is given the same. */
+/** A question and its reply. A later attempt that asks the same question gets the same reply. */
 export interface Answered {
   readonly prompt: string
   readonly reply: Reply
@@ -35,9 +37,9 @@ export interface Answered {
 export class History {
   /** By ordinal. */
   own: ReadonlyArray<KnownEffect> = []
-  /** Effects of child runs, in the order in which these have closed. */
+  /** Effects of child runs, in the order in which the runs closed. */
   adopted: Array<KnownEffect> = []
-  /** The position of each in that list, by its order. A child run may have 100,000 effects. */
+  /** Maps `order` to an index in `adopted`, because a child run may have 100,000 effects. */
   positions: ReadonlyMap<number, number> | undefined
   /** How the attempt before the present one ended. */
   last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
@@ -49,10 +51,10 @@ export class History {
   /** The ids of its questions. */
   readonly questions = new Set<string>()
   readonly answered = new Map<number, Answered>()
-  /** How many attempts only repeat one whose process had died, and the number of the last of these. */
+  /** How many attempts only repeat an orphan, and the number of the latest one. */
   orphans = 0
   repeats: number | undefined
-  /** Tells recovery that the handler of the last attempt has not begun, or that the call is being undone and does not run again. */
+  /** For recovery: the last handler never began, or the call is being undone and must not run again. */
   orphan: "notBegun" | "undoing" | undefined
   /** Whether the `totalTimeout` of its last timed-out attempt elapsed, and not the `timeout`. */
   hasReachedTotal = false
@@ -64,14 +66,14 @@ export class CallFacts {
   readonly spec: CallSpec
   /** Attempts that have begun. */
   attempts = 0
-  /** Does the last of them still run, as far as the log knows? */
+  /** Whether the last attempt is still running, according to the log. */
   isRunning = false
   end: AttemptEnd | undefined
   stop: Stop | undefined
-  /** All calls of an instant share it. */
+  /** All calls of an instant share one object. */
   startedAt: Instant | undefined
   settledAt: Instant | undefined
-  /** The effects as they were when the call settled. A late undo does not change its report. */
+  /** The effects as they were when the call settled. A late undo does not change its report (F1). */
   reported: ReadonlyArray<KnownEffect> | undefined
   /** The outcome of a settled call. Absent for a success, which follows from the end of the call. */
   private concluded: Conclusion | undefined
@@ -81,12 +83,11 @@ export class CallFacts {
     this.spec = spec
   }
 
-  /** To be read. */
   get history(): Readonly<History> {
     return this.more ?? nothing
   }
 
-  /** To be written. */
+  /** Allocates the history on the first write. */
   get writable(): History {
     return (this.more ??= new History())
   }
@@ -105,14 +106,13 @@ export class CallFacts {
       : adopted.filter(({ isLeftover, state }) => isLeftover === true && (state === "committed" || state === "unknown"))
   }
 
-  /** Fixed when the call has settled. */
   get conclusion(): Conclusion | undefined {
     const { concluded, end, settledAt } = this
     if (concluded !== undefined || settledAt === undefined || end?._tag !== "success") return concluded
     return { outcome: { _tag: "Succeeded", value: end.value } }
   }
 
-  /** Nothing can change its outcome any more. */
+  /** Fixes the outcome (F1). */
   settle(now: Instant): void {
     const { attempts, effects, end, history, stop } = this
     this.settledAt = now
@@ -139,7 +139,7 @@ export class CallFacts {
     this.end = end
     if (shortage !== undefined) this.writable.shortage = shortage
     if (refusal === "budget") {
-      // a budget that lets no further attempt start leaves the call as its last one ended
+      // if the budget refuses a retry, the call ends as its last attempt did
       const { last } = this.history
       if (last === undefined) this.stop = { reason: { source: "budget", reason: describeShortage(shortage!) } }
       else [this.end, this.stop] = [last.end, last.stop]
@@ -153,7 +153,7 @@ export class CallFacts {
     this.setAdopted(adopt(more.adopted, inside ?? []))
   }
 
-  /** Another attempt follows. */
+  /** Prepares for the next attempt. */
   retry({ end, isOrphan }: Over): void {
     const more = this.writable
     more.orphan = undefined
@@ -165,7 +165,7 @@ export class CallFacts {
     this.stop = undefined
   }
 
-  /** No other attempt follows after all: the call ends as its last one did, unless the schedule itself has failed. */
+  /** Cancels the retry: the call ends as its last attempt did, unless the schedule itself failed. */
   giveUp({ end, shortage }: Extract<Event, { readonly type: "gaveUp" }>): void {
     const last = this.history.last!
     this.end = end ?? last.end
@@ -187,7 +187,7 @@ export class CallFacts {
       }
       case "question":
         this.writable.questions.add(note.question.id)
-        // an answer that its handler could not take counts no more
+        // the handler asks again, so it could not use the earlier answer
         if (this.history.answered.get(note.ordinal)?.prompt === note.question.prompt)
           this.history.answered.delete(note.ordinal)
         return
@@ -213,11 +213,10 @@ export class CallFacts {
     this.writable.cleanup = cleanup === undefined ? text : `${cleanup}\n${text}`
   }
 
-  /** An effect is about to start. */
   private intend(effect: EffectFact): void {
     const { own } = this.history
     const known = own.find(({ ordinal }) => ordinal === effect.ordinal)
-    // what it answered before stays known, whatever comes of the repetition
+    // keep the earlier value, however the repetition ends
     const value = known?.hasValue === true ? { value: known.value, hasValue: true } : {}
     const before = { before: known?.state ?? "absent", isTold: known?.isTold ?? false } as const
     const order = known === undefined ? {} : { orderBefore: known.orderBefore ?? known.order }
@@ -225,7 +224,7 @@ export class CallFacts {
     this.writable.own = [...rest, { ...effect, ...value, ...before, ...order }].sort((a, b) => a.ordinal - b.ordinal)
   }
 
-  /** More is known of an effect: its end, or that of its undo. */
+  /** Records the end of an effect, or of its undo. */
   private learn(note: Extract<Note, { readonly type: "effect" }>): void {
     this.changeEffect(note.order, ({ orderBefore, ...effect }) => ({
       ...effect,
@@ -233,7 +232,7 @@ export class CallFacts {
       state: note.state === "absent" ? effect.before : strongest(effect, note.state),
       ...("value" in note ? { value: note.value, hasValue: true } : {}),
       ...(note.error === undefined ? {} : { error: note.error }),
-      // if nothing happened, the earlier state may still have to be told
+      // if nothing happened, the journal may still lack the earlier state
       isTold: note.state === "absent" ? effect.isTold : true
     }))
   }
@@ -256,19 +255,19 @@ export class CallFacts {
     else more.adopted[position] = change(more.adopted[position]!)
   }
 
-  /** Attempts that have begun, without those that only repeat one whose process had died. */
+  /** The number of attempts, not counting those that repeat an orphan. */
   get tries(): number {
     return this.attempts - this.history.orphans
   }
 
-  /** The error of the last attempt: of its timeout, or as it answered. */
+  /** The error of the last attempt. A timeout takes precedence over the handler's error. */
   get lastError(): unknown {
     if (this.stop?.timeout !== undefined) return timedOut(this.stop.timeout)
     return this.end !== undefined && "error" in this.end ? this.end.error : undefined
   }
 }
 
-/** An effect that was committed before its repetition stays committed, however that ends. */
+/** Keeps a committed effect committed when its repetition ends in doubt (F2). */
 const strongest = ({ before }: KnownEffect, state: KnownEffect["state"]): KnownEffect["state"] =>
   before === "committed" && state === "unknown" ? before : state
 
@@ -310,7 +309,7 @@ const replaces = (effect: EffectFact, before: EffectFact): boolean => {
   return !hasActed(before) || effect.state === "committed"
 }
 
-/** Removes the effects that were in doubt inside the run at this place. That run may have found out that they never happened. */
+/** Removes the in-doubt effects of the run at `place`, which may since have found that they never happened. */
 const withoutDoubts = (adopted: ReadonlyArray<KnownEffect>, place: string | undefined): ReadonlyArray<KnownEffect> =>
   place === undefined
     ? adopted
@@ -319,7 +318,7 @@ const withoutDoubts = (adopted: ReadonlyArray<KnownEffect>, place: string | unde
         return !isInside || state !== "unknown"
       })
 
-/** Adds the one effect of a tool that commits at start. What an earlier attempt committed stays committed. */
+/** Adds the one effect of a tool that commits at start. An earlier commit stays committed (F2). */
 export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact): ReadonlyArray<KnownEffect> => {
   const known = own.find(({ ordinal }) => ordinal === 0)
   const before = known?.state ?? "absent"
@@ -327,25 +326,25 @@ export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact
   return [{ ...known, ...effect, before, state, isTold: false }, ...own.slice(known === undefined ? 0 : 1)]
 }
 
-/** The effect as it is known to somebody who does not wait to learn more. */
+/** Treats a running effect as unknown, for callers that cannot wait for its end. */
 export const asSeen = (effect: KnownEffect): KnownEffect =>
   effect.state === "running" ? { ...effect, state: "unknown", isTold: false } : effect
 
-// ---- what follows from events
+// ---- commands
 
-/** A timer that runs. */
+/** An armed timer. */
 export interface Due {
   readonly type: "grace" | "stagger" | "deadline" | "retryDue"
   readonly node: number
   readonly at: number
-  /** The rest of a paused deadline; milliseconds. */
+  /** The milliseconds left on a paused deadline. */
   readonly left?: number
 }
 
 /** The commands that follow from one instant: first stops, then undos, then starts. A call is given by its index. */
 export class Commands {
   readonly stops: Array<number> = []
-  /** Calls that are over without an attempt that would have to be stopped. */
+  /** Stopped calls that have no running attempt. */
   readonly drops: Array<number> = []
   /** Calls that are over, but settle only when their open questions have been withdrawn. */
   readonly withdrawals: Array<CallFacts> = []
@@ -360,17 +359,14 @@ export class Commands {
   readonly resumes: Array<number> = []
 }
 
-/** Hears what a run does, in the order in which it happens. The journal implements this. */
+/** Observes the changes of a run, in order. `Recorder` implements this. */
 export interface Trace {
   readonly queued: (call: CallFacts) => void
   readonly started: (call: CallFacts, reserved: Amounts | undefined) => void
-  /** `attempt`: which one is over, or did not begin. */
   readonly over: (event: Over, call: CallFacts, attempt: number) => void
-  /** The owner has left. */
   readonly abandoned: (reason: StopReason) => void
   readonly decided: (node: number) => void
   readonly stopRequested: (call: CallFacts) => void
-  /** The state of an effect, as it is known now. */
   readonly effect: (call: CallFacts, effect: EffectFact) => void
   readonly settled: (call: CallFacts) => void
   readonly note: (note: Note, call: CallFacts) => void

@@ -1,6 +1,5 @@
 /**
- * The state of a question follows from the events of its run, also for code that reads only the log. Which calls need an approval follows from their
- * contracts and the rules of their tools.
+ * Pure rules for the state of a question, and for which calls need an approval. Readers of the log use them too.
  */
 import * as Schema from "effect/Schema"
 import type { Json } from "effect/Schema"
@@ -13,7 +12,6 @@ import { describeError } from "../data/json.ts"
 import type { CallSpec } from "../plan/node.ts"
 import type { Reply } from "./event.ts"
 
-/** The question with its reply. */
 export const withReply = (question: Question, reply: Reply): Question => {
   const { by } = reply
   const replied = by === undefined ? question : { ...question, by }
@@ -24,7 +22,7 @@ export const withReply = (question: Question, reply: Reply): Question => {
 
 export const withdrawn = (question: Question, reason: string): Question => ({ ...question, state: "withdrawn", reason })
 
-/** Why nobody can reply to it any more. */
+/** Why a question accepts no reply, or `undefined` if it is open. */
 export const whyClosed = ({ by, id, reason, state }: Question): Reason | undefined => {
   switch (state) {
     case "open":
@@ -39,7 +37,7 @@ export const whyClosed = ({ by, id, reason, state }: Question): Reason | undefin
   }
 }
 
-/** Which question of its attempt this is: its id ends with that. */
+/** The index of a question in its attempt. */
 export const ordinalOf = (id: string): number => Number(id.slice(id.lastIndexOf("?") + 1))
 
 // ---- approvals
@@ -50,14 +48,14 @@ export const Answer = Schema.Union([
   Schema.Struct({ approved: Schema.Boolean, reason: Schema.optionalKey(Schema.String) })
 ])
 
-/** The question to a person before this call starts, or nothing if neither its tool nor the fan-out requires an approval. */
+/** The approval prompt for a call, if its tool or the fan-out requires one. */
 export const approvalOf = (spec: CallSpec, ofFanout: Approval<never> | undefined): string | undefined => {
   const { contract, tool } = spec
   const asked = `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? (${contract.effect})`
   try {
     return requires(tool.approval, spec) || requires(ofFanout, spec) ? asked : undefined
   } catch (error) {
-    // a rule that fails allows nothing, and whoever decides instead has to know why
+    // a rule that throws allows nothing: ask a person, and say why
     return `${asked} The approval rule failed: ${describeError(error)}`
   }
 }

@@ -15,15 +15,15 @@ import type { AttemptEnd } from "./ending.ts"
 /** Milliseconds until the next attempt, or `undefined` for none. */
 export type Delay = number | undefined
 
-/** Asks for the next attempt. `done`: how many further attempts there have been; after a restart a schedule has to catch up with that. */
+/** Returns the next delay. `done` counts the retries so far, so that a schedule can catch up after a restart. */
 export type Retries = (error: unknown, done: number) => Effect.Effect<Delay, CallError>
 
 const first = 100
 const longest = 10_000
-/** A schedule of the application may be more patient. */
+/** The longest delay that a service may request when the application supplies the schedule. */
 const longestScheduled = 60_000
 
-/** Each pause is up to a quarter longer, at random, so that calls that failed together do not come back together. */
+/** Adds up to 25% of jitter, so that calls that failed together do not retry together. */
 const spread = (pause: number): Effect.Effect<number> =>
   Effect.map(Random.next, (random) => Math.round(pause * (1 + random / 4)))
 
@@ -72,7 +72,7 @@ const scheduled = (schedule: Schedule.Schedule<unknown>): Retries => {
 export const make = (retry: Tool.Retry<never>): Retries =>
   typeof retry === "number" ? counted(retry) : scheduled(retry as Schedule.Schedule<unknown>)
 
-/** Errors that would only come again: bugs, refusals, and a journal that refuses. */
+/** Errors that a retry would only repeat: bugs and refusals. */
 const hopeless = new Set<string>([
   "Defect",
   "Threw",

@@ -27,13 +27,13 @@ export class Run {
   readonly calls: ByCall<CallFacts>
   readonly due = new Map<number, Due>()
   readonly questions = new Map<string, Question>()
-  /** Told what happens, in order, if somebody reads the journal. */
+  /** Absent unless the journal has a reader. */
   trace: Trace | undefined
   /** The first error that the `agree` of a quorum threw, by its node. */
   readonly agreeErrors = new Map<number, unknown>()
   /** Why everything was stopped, if it was. */
   stopped: StopReason | undefined
-  /** The program has interrupted the owner, and will do so again when it runs again. Until then, the owner waits. */
+  /** The program interrupted the owner. On replay, the owner waits until the program does so again. */
   isLeftByProgram = false
   /** When the root was decided, by the age of the session. */
   decidedAt: number | undefined
@@ -61,7 +61,7 @@ export class Run {
     return this.opening.id
   }
 
-  /** The first instant. A stop that was asked for before is a part of it: then nothing starts. */
+  /** Applies the first instant. If its events include a stop, nothing starts. */
   open(now: Instant, events: Array<Event> = []): Commands {
     this.now = now
     const commands = (this.commands = new Commands())
@@ -71,7 +71,7 @@ export class Run {
     return commands
   }
 
-  /** All events of one instant. Sorts them in place: they are stored in the order in which they were applied. */
+  /** Applies all events of one instant. Sorts them in place (I3), so they are stored in the order applied. */
   apply(events: Array<Event>, now: Instant): Commands {
     this.now = now
     const commands = (this.commands = new Commands())
@@ -86,7 +86,7 @@ export class Run {
     const decisive = answers.length === 0 ? (events as Array<Decisive>) : events.filter(isDecisive)
     Decision.sortEvents(decisive)
     for (const event of decisive) this.record(event)
-    // without events, further calls start
+    // an empty tick starts the calls that did not fit into the previous one
     if (decisive.length > 0 || answers.length === 0) Decision.step(this.core, decisive, this.listener)
     // last, because a call that was stopped in this instant does not start
     for (const answer of answers) {
@@ -105,7 +105,7 @@ export class Run {
     for (const event of answers) events.push(event)
   }
 
-  /** Something that no policy hears of. Returns the calls that settle now. */
+  /** Applies a note, and returns the calls that settle as a result. */
   note(note: Note, now: Instant): ReadonlyArray<CallFacts> {
     this.now = now
     const call = this.calls.get(note.node)!
@@ -123,7 +123,7 @@ export class Run {
         this.answer(call, note.question, note.reply)
         break
       case "withdrawn": {
-        // a child run may have asked it, and keeps it
+        // the question may belong to a child run
         const question = this.questions.get(note.question)
         if (question !== undefined) this.questions.set(question.id, withdrawn(question, note.reason))
       }
@@ -154,7 +154,7 @@ export class Run {
   private readonly elapsedOf = (spec: CallSpec): number =>
     this.calls.get(spec.index)!.history.hasReachedTotal ? spec.terms.totalTimeout! : this.timeoutOf(spec)
 
-  /** If an `Equivalence` throws, nobody knows whether two values agree: they are not counted together. */
+  /** If an `Equivalence` throws, the two values count as different. */
   private readonly agrees = (quorum: number, a: number, b: number): boolean => {
     try {
       return agree(this, quorum, a, b)
@@ -164,7 +164,7 @@ export class Run {
     }
   }
 
-  /** Carries out what the decision core has decided. */
+  /** Turns the output of the decision core into facts and commands. */
   private readonly listener: Decision.Commands = {
     activated: (node) => {
       this.arm("deadline", node, this.compiled.nodes[node]!.millis)
@@ -256,7 +256,7 @@ export class Run {
       case "abandoned":
         this.trace?.abandoned(event.reason)
         this.isLeftByProgram ||= event.byProgram === true
-        // a stop after the success has changed nothing
+        // a stop that came after the success had no effect, so its reason is replaced
         if (this.stopped === undefined || Decision.decision(this.core, 0) === "succeeded") this.stopped = event.reason
         break
       case "stop":
@@ -299,7 +299,7 @@ export class Run {
     if (question.kind === "question") call.writable.answered.set(ordinalOf(id), { prompt: question.prompt, reply })
   }
 
-  /** The journal has the state of each effect once, before it is undone and before its call has settled. */
+  /** Writes the state of an effect to the journal once, before it is undone or its call settles. */
   private tellEffect(call: CallFacts, order: number): void {
     const effect = call.effectOf(order)
     if (effect === undefined || effect.isTold || (effect.state !== "committed" && effect.state !== "unknown")) return
@@ -307,7 +307,7 @@ export class Run {
     call.changeEffect(order, (effect) => ({ ...effect, isTold: true }))
   }
 
-  /** Fixes the outcome of every call that is over and whose effects can be undone by nobody any more. */
+  /** Settles every call that is over and whose effects can no longer be undone. */
   private conclude(): void {
     if (this.decidedAt === undefined && Decision.decision(this.core, 0) !== undefined) this.decidedAt = this.now.age
     if (this.provisional.size > 0) this.review()
@@ -339,7 +339,7 @@ export class Run {
     }
   }
 
-  /** Looks again at the provisional calls below the nodes that have changed. */
+  /** Rechecks the provisional calls below the nodes that have changed. */
   private review(): void {
     const { changed, compiled, over, provisional } = this
     if (Decision.isClosed(this.core)) changed.push(0)
@@ -363,7 +363,7 @@ export class Run {
 
 const isApproval = ({ kind, state }: Question): boolean => kind === "approval" && state === "answered"
 
-/** Answers of the session or of a retry schedule. The decision core does not hear of them. */
+/** Answers from admission or a retry schedule. They bypass the decision core. */
 type Answer = Extract<Event, { readonly type: "granted" | "backoff" }>
 type Decisive = Exclude<Event, Answer>
 
@@ -381,7 +381,7 @@ export const valueOf = ({ calls, compiled, core }: Run, root: number): unknown =
     none: Option.none()
   })
 
-/** The same as JSON. `outcome`: how to write an outcome that is a part of the value. `read`: without it, the JSON contains secrets. */
+/** Like `valueOf`, but as JSON. The result contains secrets unless `read` masks them. */
 export const jsonOf = (
   { calls, compiled, core }: Run,
   root: number,
@@ -455,14 +455,14 @@ const bottomUp = (
   root: number,
   make: (node: CompiledNode, index: number, partOf: PartOf) => unknown
 ): PartOf => {
-  // V8 turns an empty array into a slow dictionary if it is filled from behind
+  // V8 turns an empty array into a slow dictionary if it is filled from the end
   const parts = new Array<unknown>(nodes[root]!.end - root).fill(undefined)
   const partOf: PartOf = (node) => parts[node - root]
   for (let i = nodes[root]!.end - 1; i >= root; i--) parts[i - root] = make(nodes[i]!, i, partOf)
   return partOf
 }
 
-/** The parts of the children, as an array or a record like the one that the plan has. A wrapper gives the part of its child. */
+/** Collects the parts of the children in an array or a record, as in the plan. Wrappers add no level. */
 const inShape = ({ children, node }: CompiledNode, partOf: PartOf, includes?: (child: number) => boolean): unknown => {
   if (!("children" in node)) return partOf(children[0]!)
   const { ids } = node

@@ -13,11 +13,11 @@ import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
 import type { Run } from "../run/run.ts"
 
-/** Which results had come when a run began: the log keeps this with the beginning of the run. */
+/** The results that were delivered before a run began. Stored with the opening of that run. */
 export interface Turn {
-  /** The program, or the attempt whose handler it is. */
+  /** The place of the attempt that began the run, or `""` for the program. */
   readonly of: string
-  /** The places of the runs whose results had come since the last run began. */
+  /** The places of the runs whose results were delivered since the previous run began. */
   readonly after: ReadonlyArray<string>
 }
 
@@ -43,7 +43,6 @@ export interface Tick {
   readonly parts: ReadonlyArray<Part>
 }
 
-/** A part, and when it happened. */
 export type PastPart = Part & Instant
 
 /** The parts of each run, in order, by its place. */
@@ -58,7 +57,7 @@ export const partsByRun = (ticks: ReadonlyArray<Tick>): ReadonlyMap<string, Read
   return runs
 }
 
-/** So that undos of what happened before and of what happens now have one order. */
+/** New effects are numbered above this, so that the order of undos holds across restarts. */
 export const highestOrder = (ticks: ReadonlyArray<Tick>): number => {
   let highest = 0
   for (const { parts } of ticks)
@@ -92,18 +91,17 @@ const encodeOpening = ({ compiled, opening: { approvals, ...rest } }: Run): Json
   ...(hasSecrets(compiled) ? { shown: shownPlan(compiled) } : {}),
   contracts: contractsOf(compiled) as unknown as Json,
   names: namesOf(compiled),
-  // a number that is not finite is no JSON
+  // JSON cannot represent Infinity
   settings: Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== Infinity)) as Json,
   approvals: [...approvals]
 })
 
-/** Do the parameters of a call contain secrets? */
 const hasSecrets = ({ calls }: Compiled): boolean =>
   [...calls.values()].some(({ paramsJson, tool }) => codec.of(tool.parameters).mask(paramsJson) !== paramsJson)
 
 export interface Opened {
   readonly plan: Json
-  /** The plan as people may see it. */
+  /** The plan with its secrets masked. */
   readonly shown: Json
   readonly contracts: ReturnType<typeof contractsOf>
   readonly names: ReturnType<typeof namesOf>
@@ -131,7 +129,6 @@ export const decodeOpening = (opened: Json): Opened => {
   return { plan, shown, contracts, names, opening }
 }
 
-/** Is this the plan that the log has? */
 export const isSamePlan = (compiled: Compiled, plan: Json): boolean =>
   JSON.stringify(canonical(encodeNode(compiled).json)) === JSON.stringify(canonical(plan))
 
@@ -144,7 +141,7 @@ const encodeEvent = (event: Event | Note, { calls }: Compiled): Json => {
         return {
           ...event,
           end: saveEnd(end, calls.get(event.node)!.tool),
-          // the effect has the value of the call, and the end has that already
+          // `end` already holds the value, so do not store it twice
           ...(effect === undefined
             ? {}
             : { effect: encodeEffect(end._tag === "success" ? { ...effect, hasValue: false } : effect) }),
@@ -242,7 +239,7 @@ const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
   }
 }
 
-/** An error that was thrown says the same as before. */
+/** Rebuilds a thrown `Error` with its name and message. */
 const thrown = (value: Json): unknown => {
   const [name, message] = [text(value, "name"), text(value, "message")]
   return name === undefined || message === undefined ? value : Object.assign(new Error(message), value)
@@ -264,7 +261,7 @@ export const restoreEnd = (saved: SavedEnd, tool: Tool.Any): AttemptEnd => {
       _tag: saved.end,
       ...(saved.error === undefined ? {} : { error: restoreError(saved.error, tool) })
     } as AttemptEnd
-  // a schema of one direction has been applied: the value is its own JSON
+  // a one-way schema was already applied, so the JSON is the value
   const decoded = codec.isEffectSchema(tool.success)
     ? codec.of(tool.success).decode(saved.json)
     : Result.succeed(saved.json)

@@ -1,6 +1,9 @@
 /**
- * The stored programs that run in this process, and messages to stored programs. The mailbox of the log numbers them from 1, and keeps them until a session of the program takes them. In the log,
- * each message is a run of its own, at the place where the program took it.
+ * Messages to stored programs. The mailbox owns a message until the program takes it, and stores it in the log as a
+ * run. A `Mailbox` owns the read position of one program. This module also tracks the programs that run here.
+ *
+ * - **M1 One message per number.** Numbers start at 1. A sender that loses the race for one tries the next.
+ * - **M2 Taken once, in order.** The program is offered only the messages after the last one that it took.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -31,10 +34,10 @@ const messageIn = ({ question, reply }: Mail): ReadonlyArray<Message> => {
   return number === undefined || !("answer" in reply) ? [] : [{ number: Number(number), content: reply.answer }]
 }
 
-/** The place of the run that has this message. */
+/** The place of the run that stores a message. */
 export const placeOfMessage = (around: string, number: number): string => `${around}~message${number}`
 
-/** The numbers of the messages that the log has, by their places. */
+/** The numbers of the stored messages, by the place where the program took them. */
 const takenIn = (ticks: ReadonlyArray<Json>): Map<string, Array<number>> => {
   const taken = new Map<string, Array<number>>()
   for (const { parts } of ticks as unknown as ReadonlyArray<Tick>)
@@ -47,10 +50,10 @@ const takenIn = (ticks: ReadonlyArray<Json>): Map<string, Array<number>> => {
 
 const lastOf = (taken: ReadonlyMap<string, ReadonlyArray<number>>): number => Math.max(0, ...[...taken.values()].flat())
 
-/** So many sessions are remembered for each log. */
+/** How many sessions `sent` remembers per log. */
 const maxRemembered = 10_000
 
-/** The last message of each session that this process has sent to, so that the next one needs no look into the log. */
+/** The last number that this process sent to each session. Saves reading the log for the next message. */
 const sent = new WeakMap<Log, Map<string, number>>()
 
 const remember = (log: Log, id: string, number: number): void => {
@@ -62,7 +65,7 @@ const remember = (log: Log, id: string, number: number): void => {
   if (ofLog.size > maxRemembered) ofLog.delete(oldest!)
 }
 
-/** Puts a message behind all others. The log accepts one message for each number, so that of several senders each finds a number of its own. */
+/** Appends a message, and returns its number (M1). */
 export const send = (log: Log, id: string, content: Json): Effect.Effect<number, LogError> => {
   const postFrom = (number: number): Effect.Effect<number, LogError> =>
     Effect.flatMap(log.post(id, mailOf({ number, content })), (isFirst) =>
@@ -83,9 +86,8 @@ export const send = (log: Log, id: string, content: Json): Effect.Effect<number,
   })
 }
 
-/** The mailbox of a program that runs here. */
 export class Mailbox {
-  /** Those that the log has, and that the program has not taken again. */
+  /** Stored messages that the program has not replayed yet. */
   private readonly past: Map<string, Array<number>>
   /** The number of the last message that the program has taken, in any process. */
   private last: number
@@ -113,12 +115,12 @@ export class Mailbox {
     this.clock = clock
   }
 
-  /** The number of the next message that the program has taken at this place before. */
+  /** The number of the next message to replay at this place. */
   takenAt(place: string): number | undefined {
     return this.past.get(place)?.shift()
   }
 
-  /** The program does not ask for these runs again. */
+  /** Skips the messages of runs that will not be replayed. */
   forget(runs: ReadonlyArray<string>): void {
     for (const run of runs) {
       const [, around, number] = /^(.*)~message(\d+)$/.exec(run) ?? []
@@ -131,7 +133,7 @@ export class Mailbox {
     Effect.map(this.guarded(this.log.mail), (mail) => mail.flatMap(messageIn))
   )
 
-  /** The messages that the program has not taken, in order. */
+  /** The messages that the program has not taken, in order (M2). */
   readonly waiting: Effect.Effect<ReadonlyArray<Message>> = Effect.suspend(() => {
     this.hasMail.closeUnsafe()
     return Effect.map(this.all, (messages) =>
@@ -148,12 +150,12 @@ export class Mailbox {
     })
   }
 
-  /** Waits until another message may have come. Other processes do not tell us, so we look every second. */
+  /** Waits until a message may have arrived. Other processes do not notify us, so we poll every second. */
   readonly news: Effect.Effect<void> = Effect.suspend(() =>
     Effect.provideService(Effect.raceFirst(this.hasMail.await, Effect.sleep("1 second")), Clock.Clock, this.clock)
   )
 
-  /** The log has this message now. */
+  /** Removes a message from the mailbox. Call this only after the message is stored in the log. */
   took(message: Message): Effect.Effect<void> {
     const { number } = message
     if (number <= this.last && !this.undropped.has(number)) return Effect.void
@@ -176,7 +178,7 @@ const programs = new WeakMap<Log, Map<string, Running>>()
 
 export const runningIn = (log: Log, id: string): Running | undefined => programs.get(log)?.get(id)
 
-/** Runs a program. If it runs in this process already, `waits` says whether that run ends first. */
+/** Runs a program. With `waits`, first waits until it no longer runs in this process. */
 export const inTurn = <A, E, R>(
   log: Log,
   id: string,

@@ -1,8 +1,9 @@
 /**
- * The journal of a run: a projection of its events into our public format.
+ * A `Recorder` projects the events of one run into its journal. It owns only the journal's first refusal.
  *
- * Records are written in the order in which the run applies its events, and have the time of their tick. After a journal has refused a record, no
- * further attempt begins, and no effect passes the gate.
+ * - **J1 In order.** Records follow the order in which the run applies its events, and carry the time of their tick.
+ * - **J2 Writing never throws.** An exception from the journal becomes a refusal.
+ * - **J3 A refusal is final.** After it, no handler begins and no effect passes the gate.
  */
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
@@ -35,26 +36,26 @@ export interface Place {
 
 export interface Source {
   readonly journal: Journal
-  /** Waits until the log of the session has everything. */
+  /** Waits until all ticks of the session are stored. */
   readonly stored: Effect.Effect<void, unknown>
   readonly session: string
   readonly epoch: number
   readonly now: () => number
-  /** The attempt that the run was begun inside of, if that belongs to the same session. */
+  /** The attempt that began the run, if it belongs to the same session. */
   readonly inside: Place | undefined
   /** Has the attempt of this call ended because the run was suspended? */
   readonly isAsleep: (call: number) => boolean
 }
 
-/** The journal of runs whose owner cannot see one: nothing is written. */
+/** Discards all records, for runs whose owner cannot read a journal. */
 export const unread: Journal = make({ write: () => {}, flush: Effect.void })
 
-/** For an owner who can see it. */
+/** Replaces `unread` with a journal in memory. */
 export const readable = (journal: Journal): Journal => (journal === unread ? memory() : journal)
 
 /**
- * The key under which a record keeps the function that builds its large part. One getter serves all records: V8 keeps getters in hidden classes, which would hold every
- * run in memory until the next full collection.
+ * The key of the function that builds the large part of a record. All records share one getter: V8 keeps getters in
+ * hidden classes, so a closure would hold its run in memory until the next full collection.
  */
 const part = Symbol("part")
 const builtWhenRead = {
@@ -99,10 +100,7 @@ export class Recorder implements Trace, Builder {
     return this.source.journal !== unread
   }
 
-  /**
-   * Waits until everything written so far is kept: `Effect.void` if there is nothing to wait for. A journal that refused once refuses from then
-   * on.
-   */
+  /** Waits until all records are stored, or fails after a refusal (J3). Is `Effect.void` if no wait is needed. */
   get kept(): Effect.Effect<void, CallError> {
     return this.refusal === undefined ? this.flushed : this.refused
   }
@@ -119,7 +117,7 @@ export class Recorder implements Trace, Builder {
     try {
       if (this.isRead) this.writeLater(builder, time, node, kind)
     } catch (defect) {
-      // whoever watches attempts must never throw
+      // the observer of an attempt must never throw (J2)
       this.refuse(defect)
     }
   }
@@ -137,6 +135,7 @@ export class Recorder implements Trace, Builder {
     return this.draft(usualFields(this.run, node, kind % kinds, Math.floor(kind / kinds)), time)
   }
 
+  /** Writes a record of the current tick (J1). */
   private write(fields: Fields<Draft>, time = this.run.now.time): void {
     this.append({ build: () => this.draft(fields, time) }, time)
   }
@@ -156,7 +155,7 @@ export class Recorder implements Trace, Builder {
     this.append({ build }, this.source.now())
   }
 
-  /** `plan`: as the log has it, if it comes from there. */
+  /** `plan` is given when the run is read from the log. */
   opened({ budget: _, ...limits }: Limits, budget: object | undefined, plan?: Json): void {
     if (!this.isRead) return
     const { compiled } = this.run
@@ -213,7 +212,7 @@ export class Recorder implements Trace, Builder {
     else this.write(attemptEnded(spec.id, attempt, end, stop))
   }
 
-  /** Not kept: a handler that says much would fill the journal with what no guarantee is about. */
+  /** Progress is shown but not stored: it could flood the journal, and no guarantee depends on it. */
   progress(call: string, attempt: number, progress: Progress): void {
     this.source.journal.show(this.draft({ type: "attempt.progress", call, attempt, ...progress }, this.source.now()))
   }
@@ -312,7 +311,7 @@ export class Recorder implements Trace, Builder {
       case "committed":
         return this.write({ type: "effect.committed", call: id, key })
       case "unknown":
-        // what a repetition leaves in doubt may be known to have happened before
+        // the effect may have been committed before this repetition (F2)
         return this.effect(call, effect)
       case "compensated":
         return this.write({ type: "effect.compensated", call: id, key })
@@ -345,7 +344,7 @@ export const attemptEnded = (
   stop: CallFacts["stop"]
 ): Fields<Draft> => {
   const induced = stop !== undefined && isInduced(end)
-  // its own error, not that of a timeout that it did not hear
+  // report the handler's own error, even if it ignored a timeout
   const error = induced || !("error" in end) ? undefined : messageOf(end.error)
   // "not reached" says more than "stopped": nothing happened
   const result = !induced || end._tag === "notReached" ? end._tag : stop.timeout === undefined ? "stopped" : "timeout"

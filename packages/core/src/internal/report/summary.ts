@@ -1,5 +1,5 @@
 /**
- * The report of a run that has closed: a projection of its state, made when somebody reads it. Also, why the run failed, if it did.
+ * Derives the report of a run, and the reason for its failure, from the state of the run.
  */
 import * as Result from "effect/Result"
 import type { Shortage, Usage } from "../../Budget.ts"
@@ -75,7 +75,7 @@ const statusOf = (reason: Reason<unknown> | undefined): Report["status"] => {
   }
 }
 
-/** An outcome that is part of the value (`settled`), as a call of the report has it. */
+/** Encodes an outcome in the value of a `settled` node, in the format of the report. */
 const outcomeJson = ({ conclusion, end, spec }: CallFacts): unknown => {
   const { outcome } = conclusion!
   if (outcome._tag === "Succeeded")
@@ -126,7 +126,7 @@ export const callReport = ({ core }: Run, call: CallFacts): CallReport => {
   return report
 }
 
-/** Why a run did not succeed. `shortage`: the wall clock that is over, if one is. */
+/** Why a run did not succeed. `shortage` returns the wall clock limit that has passed, if any. */
 export const reasonOf = (run: Run, shortage: () => Shortage | undefined): Reason<unknown> | undefined => {
   const { calls, compiled, core, stopped } = run
   const decision = Decision.decision(core, 0)
@@ -166,7 +166,7 @@ export const reasonOf = (run: Run, shortage: () => Shortage | undefined): Reason
 export const agreeErrorOf = ({ agreeErrors, core }: Run): unknown =>
   [...agreeErrors].find(([quorum]) => Decision.decision(core, quorum) === "failed")?.[1]
 
-/** The calls that made the root fail, in plan order: down through the children that were counted. */
+/** The calls that made the root fail, in plan order. Descends only through failed nodes. */
 const causes = (run: Run): ReadonlyArray<FailedCall<unknown>> => {
   const { calls, compiled, core } = run
   const found: Array<FailedCall<unknown>> = []
@@ -185,7 +185,6 @@ const causes = (run: Run): ReadonlyArray<FailedCall<unknown>> => {
   return found
 }
 
-/** A node as the report has it. */
 export const nodeReport = (compiled: Compiled, state: Decision.State, node: number): NodeReport => {
   const { pointer, policy } = compiled.nodes[node]!
   const by = Decision.decidedBy(state, node)

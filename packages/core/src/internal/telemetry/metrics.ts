@@ -1,9 +1,8 @@
 /**
- * The names of spans, attributes and metrics, in one place because half of them are not ours. And the metrics of a run: counted when it closes, from
- * its report.
+ * The names of spans, attributes and metrics, in one place because half of them are not ours. Also updates the metrics.
  *
- * `gen_ai.*` and `error.type` follow OpenTelemetry's conventions for generative AI, which were still in development in December 2026. These have no
- * words for attempts, policies, stops and undos: such facts are below `toolscope.*`.
+ * `gen_ai.*` and `error.type` follow OpenTelemetry's conventions for generative AI, still in development in December
+ * 2026. The conventions do not cover attempts, policies, stops or undos, so those go under `toolscope.*`.
  */
 import type * as Context from "effect/Context"
 import * as Metric from "effect/Metric"

@@ -1,7 +1,10 @@
 /**
- * The spans of runs and sessions, and warnings for the application. The spans of a run are one more projection of its events, beside the journal.
+ * `Telemetry` owns the spans of a run, and derives them from its journal records. `SessionSpan` owns the span of a
+ * session. Both exist only if the owner has a tracer.
  *
- * They exist only if the owner has a tracer. Whatever goes wrong here ends the telemetry of this run or session, and changes nothing else.
+ * - **Y1 Tracing only observes.** A tracer that throws loses spans, and changes nothing else.
+ * - **Y2 A stop is not an error.** A stopped attempt or an interrupted session does not fail its span.
+ * - **Y3 Content is opt-in.** Spans carry arguments and results only with `RecordContent`.
  */
 import * as Cause from "effect/Cause"
 import type { Clock } from "effect/Clock"
@@ -26,6 +29,7 @@ export class Telemetry {
   private readonly clock: Clock
   private readonly services: Context.Context<never>
   private readonly tracer: Tracer.Tracer
+  /** Guards every attribute that holds arguments or results (Y3). */
   private readonly recordsContent: boolean
   private root: Tracer.Span | undefined
   private readonly calls = new Map<string, { readonly span: Tracer.Span; readonly facts: CallFacts }>()
@@ -45,7 +49,7 @@ export class Telemetry {
     this.recordsContent = fiber.getRef(RecordContent)
   }
 
-  /** The journal, which tells us each event too. */
+  /** Wraps a journal so that each record also updates the spans, until the first exception (Y1). */
   around(journal: Journal): Journal {
     return {
       ...journal,
@@ -154,7 +158,7 @@ export class Telemetry {
     const span = this.attempts.get(call)
     this.attempts.delete(call)
     span?.attribute(attributes.attemptResult, result)
-    // a stop is no error
+    // a stop is not an error (Y2)
     const isError = result !== "success" && result !== "stopped"
     if (isError) span?.attribute(attributes.error, result)
     span?.end(this.now, isError ? failWith(error ?? result) : Exit.void)
@@ -178,7 +182,7 @@ export class Telemetry {
     span.end(this.now, isError ? failWith(ending.error) : Exit.void)
   }
 
-  /** The span of the call has ended, so this is a span of its own. */
+  /** A late answer gets its own span, because the span of its call has ended. */
   private late(call: string, answer: string): void {
     const values = { [attributes.call]: call, [attributes.answer]: answer }
     this.span(spans.late, this.calls.get(call)?.span, values).end(this.now, Exit.void)
@@ -188,7 +192,6 @@ export class Telemetry {
 
 // ---- sessions
 
-/** The span of a session, around its fan-outs. */
 export class SessionSpan {
   private readonly span: Tracer.Span
   private readonly clock: Clock
@@ -220,7 +223,7 @@ export class SessionSpan {
     this.around = around
   }
 
-  /** Puts what runs with these services below the session, unless a span that was opened since is nearer. */
+  /** Makes the session the parent span, unless the caller has opened another span since. */
   within<R>(services: Context.Context<R>): Context.Context<R> {
     return parentIn(services) === this.around ? Context.add(services, Tracer.ParentSpan, this.span) : services
   }
@@ -231,7 +234,7 @@ export class SessionSpan {
     })
   }
 
-  /** A session that was stopped is no error. */
+  /** An interruption is not an error (Y2). */
   end(status: string, exit: Exit.Exit<unknown, unknown>): void {
     this.safely(() => {
       const isError = Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)
@@ -245,14 +248,14 @@ export class SessionSpan {
     try {
       report()
     } catch {
-      // the session does not depend on its tracer
+      // the session does not depend on its tracer (Y1)
     }
   }
 }
 
 // ---- the tracer and the loggers of a fiber
 
-/** The span that new spans are below. */
+/** The nearest span that accepts children. */
 const parentIn = (services: Context.Context<never>): Tracer.AnySpan | undefined => {
   let span = Context.getOrUndefined(services, Tracer.ParentSpan)
   while (span !== undefined && Context.get(span.annotations, Tracer.DisablePropagation))
@@ -298,8 +301,8 @@ const startSpan = (
 }
 
 /**
- * Writes a warning into the log of the application. Effect's default logger prints to standard output, which may carry a protocol or the result of a
- * program: so only loggers and tracers that the application has chosen get these warnings.
+ * Warns only through loggers and tracers that the application chose. Effect's default logger prints to standard output,
+ * which may carry a protocol or the result of a program.
  */
 export const warn = (
   services: Context.Context<never>,

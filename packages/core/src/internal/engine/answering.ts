@@ -1,6 +1,9 @@
 /**
- * Passes every question to a function of the application, in a fiber of its own. The fiber is interrupted when somebody else has closed the
- * question. A function that fails denies.
+ * Passes each question to the application's `asked` callback. `Answering` owns one fiber per question.
+ *
+ * - **W1 Failure denies.** If the callback fails, its question is denied.
+ * - **W2 Closing interrupts.** The callback is interrupted when its run closes, or when anything but its own reply
+ *   closes its question.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -10,7 +13,7 @@ import { messageOf } from "../data/json.ts"
 import type { Board } from "./board.ts"
 
 interface Asked {
-  /** The program is giving its reply now, which closes its own question. */
+  /** The callback is replying, so the close of its question must not interrupt it (W2). */
   replies: boolean
   fiber: Fiber.Fiber<unknown, unknown> | undefined
 }
@@ -19,9 +22,8 @@ export class Answering {
   private readonly board: Board
   private readonly fork: <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
   private readonly scheduleWake: () => void
-  /** The function of the application that answers questions, if it has one. */
+  /** The hook that this run installed on the board. */
   private onAsked: Board["onAsked"]
-  /** Those who are being asked. */
   private readonly fibers = new Set<Fiber.Fiber<unknown, unknown>>()
 
   constructor(board: Board, fork: Answering["fork"], scheduleWake: () => void) {
@@ -45,13 +47,14 @@ export class Answering {
       const asked = Effect.flatMap(ask(question, this.answersOf(one)), () =>
         board.needsReply(question.id) ? failed("nobody answered, and the call cannot be suspended") : Effect.void
       )
+      // a callback that fails denies (W1)
       const fiber = this.fork(Effect.catchCause(asked, (cause) => failed(Cause.squash(cause))))
       one.fiber = fiber
       this.fibers.add(fiber)
       fiber.addObserver(() => {
         this.fibers.delete(fiber)
         if (asking.get(question.id) === one) asking.delete(question.id)
-        // it may have left its question open: then nothing may be left to wait for
+        // if the callback left its question open, the run may now have to suspend
         this.scheduleWake()
       })
     }
@@ -76,7 +79,7 @@ export class Answering {
 
   close(): void {
     for (const fiber of this.fibers) fiber.interruptUnsafe()
-    // the board may be that of a session, whose next fan-out asks somebody else
+    // the next fan-out of the session may have installed its own hooks
     if (this.onAsked !== undefined && this.board.onAsked === this.onAsked)
       this.board.onAsked = this.board.onClosed = undefined
   }

@@ -18,18 +18,18 @@ import type { CallSpec } from "../plan/node.ts"
 import { keepValue } from "../tool/regions.ts"
 import type { EffectRefusal, ProbeAnswer } from "../run/event.ts"
 
-/** Why a handler that waits for people ends when its run is suspended. No call is stopped by it. */
+/** The reason that a handler receives when its run is suspended. The handler ends, but its call is not stopped. */
 export const suspension: StopReason = { source: "suspend", reason: "the fan-out is suspended" }
 
 /**
- * Tells one attempt to stop, in two steps. `close` shuts the fence: from then on nothing that the attempt asks for is let through. `tell` informs
- * the handler. Between the two, all attempts that stop in the same instant are fenced, so none of them can act on what another one gives back.
+ * Stops one attempt in two steps: `close` closes the fence, then `tell` notifies the handler. We fence all attempts
+ * that stop in an instant before we notify any, so none can act on a resource that another one releases.
  */
 class StopSignal {
   reason: StopReason | undefined
-  /** Was it the timeout of this very attempt? */
+  /** Whether the attempt's own timeout caused the stop. */
   isTimeout = false
-  /** Has a stop held the attempt back that no tick has applied yet (V3)? */
+  /** Whether a stop blocked the attempt before any tick applied that stop (V3). */
   isAhead = false
   private isTold = false
   private controller: AbortController | undefined
@@ -41,7 +41,7 @@ class StopSignal {
     this.isTimeout = isTimeout
   }
 
-  /** Returns whether the handler hears of it only now. */
+  /** Returns whether this call was the one that notified the handler. */
   tell(): boolean {
     const { listeners, reason } = this
     if (reason === undefined || this.isTold) return false
@@ -52,7 +52,7 @@ class StopSignal {
     return true
   }
 
-  /** Calls `listener` once, at once if the fence is shut. Returns what forgets the listener. */
+  /** Calls `listener` once, immediately if the fence is closed. Returns a function that unsubscribes. */
   onStop(listener: (reason: StopReason) => void): () => void {
     if (this.reason !== undefined) {
       listener(this.reason)
@@ -72,7 +72,7 @@ class StopSignal {
 
 /** The effects of an attempt at the gate. */
 interface AtGate {
-  /** How many commits it has asked for. */
+  /** How many commits the handler has requested. */
   commits: number
   /** How many effects are passing now. */
   passing: number
@@ -83,7 +83,7 @@ interface AtGate {
 
 /** When the `timeout` and the `totalTimeout` of an attempt elapse, in the time of `Engine.running`. A pause moves both by its length. */
 export class Timeouts {
-  /** Each sign of life moves this. */
+  /** Progress, and activity in child runs, postpone this. */
   silentAt: number
   readonly totalAt: number
   /** Set while the attempt waits only for people. */
@@ -95,12 +95,11 @@ export class Timeouts {
   }
 }
 
-/** How a handler ended, fixed before its cleanup runs; and what was found out after that. */
+/** The exit of a handler, fixed before its cleanup runs (H2). */
 export interface Answer {
   readonly exit: Exit.Exit<unknown, unknown>
-  /** How its cleanup failed. */
+  /** The error of the cleanup. */
   cleanup?: string
-  /** Whether it has acted. */
   probed?: ProbeAnswer
 }
 
@@ -111,28 +110,28 @@ export interface Waits {
   held: Array<() => void>
 }
 
-/** Most attempts neither act nor ask: what only some of them need is made when it is needed. */
+/** Most attempts neither act nor ask, so the state for that is allocated on demand. */
 export class Attempt {
   readonly spec: CallSpec
   /** Counted from 1. */
   readonly number: number
   readonly signal = new StopSignal()
-  /** `finished`: its handler has ended, and everything that was waited for. Whatever begins inside now is no part of it. */
+  /** `finished`: the handler, its effects, its child runs and its cleanup have all ended. */
   phase: "starting" | "running" | "finished" | "ended" | "leftBehind" = "starting"
   fiber: Fiber.Fiber<unknown, unknown> | undefined
   answer: Answer | undefined
   /** The value of its handler, if that is uninterruptible and was stopped before it answered. */
   kept: Exit.Exit<unknown> | undefined
-  /** How many guards in front of the tool hold it back: while there is one, nothing has happened. */
+  /** How many guards are holding the attempt back. While any is, the tool has done nothing. */
   guards = 0
-  /** Once it was told to stop or has answered: when it has to be over, and what ends it for sure. */
+  /** When a stopped or answered attempt must have ended, and how to kill it. */
   bound: { at: number; kill: (() => void) | undefined } | undefined
   /** Absent until the handler first waits, and after a timeout has elapsed. */
   timeouts: Timeouts | undefined
   gate: AtGate | undefined
   /** The cost that the handler has reported. */
   said: Map<string, number> | undefined
-  /** The place of its implicit effect among all effects, once that is known. */
+  /** The order of its implicit effect, once assigned. */
   order: number | undefined
   /** Called when an effect has passed the gate, or a child run has closed. */
   onLess: (() => void) | undefined
@@ -142,32 +141,29 @@ export class Attempt {
     this.number = number
   }
 
-  /** When it has to be over. */
   get boundAt(): number {
     return this.bound?.at ?? Infinity
   }
 
-  /** How many effects are passing the gate. */
   get passing(): number {
     return this.gate?.passing ?? 0
   }
 
-  /** Nobody waits for it any more (V4). */
+  /** Whether the run has stopped waiting for this attempt (V4). */
   get isOver(): boolean {
     return this.phase === "ended" || this.phase === "leftBehind"
   }
 
-  /** Then whatever begins inside of it is no part of it. */
+  /** Whether it is too late for a child run to join this attempt. */
   get isDone(): boolean {
     return this.isOver || this.phase === "finished"
   }
 
-  /** Has its handler ended, or is nobody waiting for it? Then it may ask for nothing more. */
+  /** Whether it is too late for the handler to commit or ask. */
   get hasEnded(): boolean {
     return this.answer !== undefined || this.phase === "ended"
   }
 
-  /** Does a stop interrupt it now? */
   get canInterruptNow(): boolean {
     const { contract } = this.spec
     const hasCommitted =

@@ -1,10 +1,10 @@
 /**
- * The life of attempts in this process: start, stop, end, or the bound. Whether a call starts, stops or is tried again is for the decision core, the
- * contract and the retry schedule to say.
+ * Starts and stops attempts, runs their handlers and cleanup, and leaves them behind at their bound. The decision core,
+ * the contract and the retry schedule decide whether a call starts, stops or retries.
  *
  * - **H1 Nobody joins.** An observer watches each fiber, so an attempt cannot interrupt, fail or hold its caller.
- * - **H2 The answer comes first.** The exit of the handler is fixed before we wait for effects at the gate, child runs, a probe and finalizers.
- *   A failure there is reported beside the exit, and changes nothing else.
+ * - **H2 The answer comes first.** The exit of the handler is fixed before we wait for effects at the gate, child runs,
+ *   a probe and finalizers. A failure there is reported beside the exit, and changes nothing else.
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -34,10 +34,10 @@ export const start = (live: LiveRun, index: number): void => {
   const { attempts, spec } = live.run.calls.get(index)!
   const { stopping } = live
   live.attempts[index] = undefined
-  // somebody has asked for a stop since the tick was applied: the tick that applies it ends this call
+  // a stop was requested after this tick was applied; the next tick ends the call
   if (stopping !== undefined) return live.requestStop(stopping)
   if (live.engine.storage?.isHandingOver === true) return live.note({ type: "notBegun", node: index })
-  // it may have waited for its approval
+  // the call may have waited for an approval
   if (live.waits.size > 0) live.waits.delete(index)
   const attempt = new Attempt(spec, attempts)
   live.attempts[index] = attempt
@@ -60,7 +60,7 @@ const fork = (live: LiveRun, attempt: Attempt): Fiber.Fiber<unknown, unknown> =>
   const { kept } = recorder
   const { spec } = attempt
   const caller = new InHandler(live, attempt)
-  // nothing has begun while it waits: a stop ends that wait whatever the contract says
+  // the handler has not begun, so a stop may interrupt this wait whatever the contract says
   const program = kept === Effect.void ? begin : Effect.andThen(Effect.interruptible(kept), begin)
   const traced = telemetry?.within(spec.id, context.services) ?? context.services
   const own = Context.addUnsafe(Context.addUnsafe(traced, Scope.Scope.key, caller.scope), Current.key, caller)
@@ -103,7 +103,7 @@ const call = (attempt: Attempt, handler: Handler): Effect.Effect<unknown, unknow
     return handler(attempt.spec.params)
   } catch (defect) {
     const exit = Exit.fail(new CallError({ reason: new Threw({ defect }) }))
-    // the handler has ended, also if a stop comes before its fiber has
+    // fix the answer now, because a stop may arrive before the fiber ends
     attempt.answer = { exit }
     return exit
   }
@@ -111,7 +111,7 @@ const call = (attempt: Attempt, handler: Handler): Effect.Effect<unknown, unknow
 
 const isAlone = (live: LiveRun, attempt: Attempt): boolean => live.childrenOf(attempt).size === 0
 
-/** Waits until nothing passes the gate any more and every child run has closed; those that the handler did not wait for are stopped. */
+/** Waits for the effects at the gate, then stops the remaining child runs and waits until they have closed. */
 const quiet = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
   Effect.callback<void>((resume) => {
     const look = () => {
@@ -125,7 +125,7 @@ const quiet = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
     look()
   })
 
-/** Why a child run stops that its handler did not wait for. */
+/** The stop reason for a child run that outlives its handler. */
 const outlived: StopReason = { source: "parent", reason: "the handler that started it has ended" }
 
 const stopChildren = (live: LiveRun, attempt: Attempt): void => {
@@ -139,7 +139,7 @@ const finish = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
   )
 
 const finished = (attempt: Attempt): Effect.Effect<void> => {
-  // what was left behind stays so
+  // an attempt that was left behind keeps that phase
   if (attempt.phase === "running") attempt.phase = "finished"
   return Effect.void
 }
@@ -180,7 +180,7 @@ const probeOf = (live: LiveRun, { answer, spec }: Attempt): Effect.Effect<void> 
 
 // ---- stops
 
-/** From now on there is a bound. */
+/** Sets the bound of an attempt, or moves it earlier. */
 export const bound = (live: LiveRun, attempt: Attempt): void => {
   const { bounds, engine } = live
   const leave = () => {
@@ -196,8 +196,8 @@ export const bound = (live: LiveRun, attempt: Attempt): void => {
 }
 
 /**
- * The caller has to stop: what is left of its time is shared out between the drain and the undo of its child run, so that the child run is
- * over first, and its caller can say what was done (invariant I12).
+ * Splits the caller's remaining time between the drain and the undo of its child run. The child run then ends first,
+ * and the caller can report its effects (invariant I12).
  */
 const hurry = (live: LiveRun): void => {
   const { bounds, caller, context, engine } = live
@@ -221,7 +221,7 @@ const armKill = ({ bounds, engine }: LiveRun, attempt: Attempt): void => {
   engine.limit(attempt, attempt.boundAt - margin, kill)
 }
 
-/** A child run belongs to the attempt that it runs in: it stops with it, and is over before it. */
+/** Attaches a child run to its calling attempt, so that it stops with the attempt and ends before it. */
 export const enter = (live: LiveRun): void => {
   if (live.caller === undefined) return
   const { live: parent, own } = live.caller
@@ -232,7 +232,7 @@ export const enter = (live: LiveRun): void => {
   if (own.signal.reason !== undefined) live.requestStop(own.signal.reason)
 }
 
-/** Stops these calls. First all are fenced, then they are told: none may begin anything with what another one gives back. */
+/** Fences all these calls before it notifies any, so none can act on a resource that another one releases. */
 export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
   const running: Array<Attempt> = []
   for (const index of calls) {
@@ -248,11 +248,11 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
     const attempt = live.attempts[index]
     const { isRunning, spec, stop } = live.run.calls.get(index)!
     if (attempt?.isOver !== false) {
-      // an attempt that has ended says so itself; a call that waits for permits or for people will not start
+      // an attempt that has ended reports its own end; a call that waits for permits or people never starts
       const hasNotBegun = (attempt === undefined && !ends.has(index)) || !isRunning || live.asleep.has(index)
       if (hasNotBegun) refuse(live, spec, "stop")
     } else if (attempt.signal.reason === suspension) {
-      // a handler that ends for a suspension does not hear of the stop, and has left its questions open
+      // a handler that is being suspended misses the stop, and leaves its questions open
       withdrawOpen(live, index, stop!.reason.reason)
     }
   }
@@ -261,18 +261,18 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
     attempt.tellToStop(attempt.signal.reason!)
     stopChildren(live, attempt)
     release(live, index)
-    // it needs no permit to end
+    // an attempt needs no permit to end
     if (isWaiting(live, index)) live.member?.pause(index)
   }
 }
 
-/** Ends the handlers that wait for people, or all of them. They run again elsewhere. */
+/** Ends the handlers that wait for people, or `all` handlers. They run again when the run resumes. */
 export const suspend = (live: LiveRun, all = false): void => {
-  // what has not begun never will: its handler ends
+  // this run will never begin, because the calling handler is ending
   if (live.phase === "new") return
   live.phase = "suspending"
   live.engine.hasChanged(live)
-  // replies come too late now: the questions stay open, and whoever continues the run gives their handlers the replies
+  // refuse replies from now on; the questions stay open until the run resumes
   if (live.caller === undefined) live.context.board.suspend(live.context.top)
   for (const attempt of live.attempts) {
     if (attempt?.isOver !== false) continue
@@ -280,15 +280,15 @@ export const suspend = (live: LiveRun, all = false): void => {
     if (!all && !waits) continue
     bound(live, attempt)
     for (const child of [...live.childrenOf(attempt)]) suspend(child, all)
-    // an answer that we have is stored
+    // a handler that has answered may finish, so that its answer is stored
     if (waits || attempt.answer === undefined) attempt.tellToStop(suspension)
   }
 }
 
-/** Has something happened in this run, or inside it, that no tick has applied? */
+/** Whether this run or a descendant has events that no tick has applied. */
 export const hasNews = ({ children, inbox }: LiveRun): boolean => inbox.length > 0 || children.some(hasNews)
 
-/** Does an attempt or an undo run that may still end by itself? Handlers that wait for people do not. */
+/** Whether any work can still end without a reply from a person. */
 export const isBusy = (live: LiveRun): boolean =>
   hasNews(live) ||
   live.undoings.size > 0 ||
@@ -321,7 +321,7 @@ const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown
   }
   if (end._tag === "noAnswer" && call.stop === undefined) warnOfDefect(live, attempt, end)
   judge(live, attempt, "ended", end)
-  // a large run would keep all of them, and a timer keeps its attempt
+  // free the memory: a large run would retain every attempt, and a timer still refers to this one
   live.attempts[node] = undefined
   attempt.fiber = attempt.answer = undefined
 }
@@ -340,7 +340,7 @@ const offerUndo = (live: LiveRun, { answer, spec }: Attempt): void => {
   storage.overtaken.add({ live, spec, key, undo })
 }
 
-/** Effects that still wait for the store never pass the gate. The report says so, whenever it is made. */
+/** Refuses the effects that still wait for the store, so that no report lists them as unknown. */
 const refusePending = ({ gate }: Attempt, why: EffectRefusal): void => {
   if (gate !== undefined) for (const refuse of [...gate.pending.values()]) refuse(why)
 }
@@ -355,7 +355,7 @@ const warnOfDefect = (
     live.warn(spec, "died: its handler has a bug", Cause.die(reason.defect))
 }
 
-/** Its bound has come. It is fenced, and lives in the quarantine until it ends. */
+/** Gives up on an attempt at its bound. The attempt stays fenced and quarantined until it ends. */
 const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   if (attempt.isOver) return
   const { answer, guards, number, spec } = attempt
@@ -368,7 +368,7 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
     return refuse(live, spec, "stop")
   }
   refusePending(attempt, "stop")
-  // what has not reached its tool never will: its fence is closed
+  // an attempt that a guard holds back never reaches its tool, because its fence is closed
   const mayAct =
     (guards === 0 && Contract.actsAtStart(spec.contract)) || attempt.passing > 0 || live.childrenOf(attempt).size > 0
   attempt.phase = "leftBehind"
@@ -388,7 +388,7 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
     context.quarantine.remove(member)
   })
   if (isSuspended) {
-    // behind its fence it does nothing at the gate: its call waits on, and runs again elsewhere
+    // the fence keeps the attempt from the gate; its call stays open, and runs again when the run resumes
     live.member?.end(spec.index, charge(live, attempt, { _tag: "noAnswer" }))
     live.asleep.add(spec.index)
     live.recorder.writeNow({ type: "attempt.leftBehind", call: spec.id, attempt: number })
@@ -397,17 +397,17 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   }
   withdrawAll(live, spec.index, call.stop?.reason.reason ?? "its handler was left behind")
   release(live, spec.index)
-  // the answer may be known, and only the cleanup hang
+  // the handler may have answered, with only its cleanup hanging
   const end: AttemptEnd =
     answer === undefined ? { _tag: guards > 0 ? "notReached" : "noAnswer" } : ofExit(spec.tool, answer.exit)
   if (answer !== undefined)
     answer.cleanup = "a finalizer, or something that the handler started, did not end within drain"
   judge(live, attempt, "leftBehind", end)
-  // what child runs have done is known by now: one that closes at once could no longer be asked
+  // only after `judge` has read their effects, because a child run may close at once
   stopChildren(live, attempt)
 }
 
-/** Its call waits on, and runs again elsewhere: the log hears only of a cleanup that failed. */
+/** Stores no end for the attempt: its call stays open, and runs again when the run resumes. */
 const endedForSuspension = (live: LiveRun, attempt: Attempt, hasBegun: boolean, end: AttemptEnd): void => {
   const { answer, number, spec } = attempt
   const { id, index: node } = spec
@@ -430,7 +430,7 @@ const endedLate = (live: LiveRun, attempt: Attempt): void => {
 
 // ---- the requests of a handler
 
-/** An attempt, as its handler sees it. Functions that the handler may take out of it are made when it does. */
+/** A handler's view of its attempt. Getters create the functions on demand, so handlers can destructure them. */
 class InHandler implements Caller {
   readonly live: LiveRun
   readonly own: Attempt
@@ -510,7 +510,7 @@ class InHandler implements Caller {
       const { live, own } = this
       let isKilled = false
       const bound = (own.bound ??= { at: Infinity, kill: undefined })
-      // its bound may come nearer when it has been killed already
+      // kill only once, even if the bound moves and arms a second timer
       bound.kill = () => {
         if (!isKilled) kill()
         isKilled = true

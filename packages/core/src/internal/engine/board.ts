@@ -1,8 +1,10 @@
 /**
- * The board of a session shows people the open questions, and takes their answers. Child runs put their questions here too.
+ * The board shows the questions of a session and its child runs, and accepts replies. The `Run` that asked owns the
+ * state of a question. The board owns only the handlers and approvals that wait for a reply in this process.
  *
- * The `Run` that asked owns the state of a question, and changes it by events. The board owns only the handlers and approvals that wait for a
- * reply in this process. The board is synchronous: when `answer` returns, the answer has been accepted. Each question is answered once.
+ * - **Q1 One reply.** Only an open question accepts a reply, and not while its run is suspended.
+ * - **Q2 Checked first.** An answer that does not match the schema is refused, and the question stays open.
+ * - **Q3 The handler decodes.** After a restart, an answer waits until its handler asks again and supplies the schema.
  */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -30,30 +32,29 @@ import { whyClosed } from "../run/questions.ts"
 
 /** A handler or an approval that waits for a reply. */
 export interface Asker {
-  /** The question, as its run has it now. */
+  /** The current state of the question. */
   readonly question: () => Question
-  /** The id of the outermost run that it belongs to. */
+  /** The place of the outermost run. */
   readonly of: string
   /** The place of the run that asked. */
   readonly run: string
-  /** Has that run been suspended? The runs around it may still go on. */
+  /** Whether the run that asked is suspended. Its parent runs may still be active. */
   readonly hasLeft: () => boolean
   /** The question must not stay open, because that would suspend a handler that may have acted. */
   readonly needsReply?: boolean
-  /** Reads an answer. */
   readonly codec: Pick<Codec, "decode" | "mask">
   /** Called once, unless the question is withdrawn before. `value`: the decoded answer. */
   readonly replied: (reply: Reply, value: unknown) => void
-  /** After a restart its handler has to run again before it can take a reply: this makes it. Returns whether it did not run yet. */
+  /** Reruns the handler after a restart (Q3). Returns `false` if it is already running. */
   readonly wake?: () => boolean
 }
 
 interface Entry extends Asker {
-  /** The question. It changes if its handler runs again and asks something else. */
+  /** A handler that runs again may ask something else under the same id. */
   readonly prompt: string
-  /** Its run has been suspended: nobody waits here. */
+  /** The run is suspended, so nothing in this process waits for the reply. */
   isSuspended: boolean
-  /** Have people been told of it? */
+  /** Whether observers have been notified of the question. */
   isAnnounced: boolean
 }
 
@@ -61,13 +62,13 @@ export class Board implements Answers {
   private readonly entries = new Map<string, Entry>()
   private readonly byCaller = new ByCaller()
   private readonly hub = new Hub<Question>()
-  /** Answers to questions whose handlers have to run again before they can read them. */
+  /** Answers that wait until their handlers ask again (Q3). */
   private readonly unread = new Map<string, Set<(why?: string) => void>>()
-  /** Does the reply to this question wait already? Then nobody else is asked. */
+  /** Returns whether a reply is already in the mailbox. If so, the question is not announced. */
   onReady: ((question: Question) => boolean) | undefined
-  /** Others may reply through the log. Puts this reply there first, takes it from there, and returns whether no other one came before. */
+  /** Routes a reply through the mailbox, where other processes reply too. Returns whether it was the first. */
   onReply: ((question: Question, reply: Mail["reply"]) => Effect.Effect<boolean>) | undefined
-  /** Told of each question that is asked, and of each that has been closed in any way. */
+  /** Called when a question is announced, and when it closes for any reason. */
   onAsked: ((question: Question) => void) | undefined
   onClosed: ((id: string) => void) | undefined
 
@@ -77,7 +78,7 @@ export class Board implements Answers {
     const before = this.entries.get(id)
     const entry: Entry = { ...asker, prompt, isSuspended: false, isAnnounced: false }
     this.put(question, entry)
-    // its handler runs again, and can read answers now
+    // the handler is running again, and can decode answers now (Q3)
     const isAgain = before?.wake !== undefined && !before.isSuspended
     const isSame = isAgain && before.prompt === prompt
     if (isAgain) this.read(id, isSame ? undefined : "its handler now asks something else")
@@ -88,7 +89,7 @@ export class Board implements Answers {
     this.onAsked?.(question)
   }
 
-  /** A question of an earlier process. Nobody here waits for its reply yet. */
+  /** Lists a question for which nothing in this process waits, such as one from an earlier process. */
   remember(question: Question, of: string, run: string): void {
     const asker: Asker = {
       question: () => question,
@@ -106,12 +107,10 @@ export class Board implements Answers {
     this.byCaller.add(placeInside({ place: entry.run }, { id: call }), id)
   }
 
-  /** When this was asked last, if it was. */
   askedAt(id: string): number | undefined {
     return this.entries.get(id)?.question().askedAt
   }
 
-  /** Has nobody asked anything yet? */
   get isEmpty(): boolean {
     return this.entries.size === 0
   }
@@ -125,7 +124,6 @@ export class Board implements Answers {
     return this.isOpen(id) && this.entries.get(id)?.needsReply === true
   }
 
-  /** If the handler that asked this has to ask again before it can take a reply: what makes it run. */
   wakerOf(id: string): Asker["wake"] {
     return this.entries.get(id)?.wake
   }
@@ -135,7 +133,7 @@ export class Board implements Answers {
     this.read(id)
   }
 
-  /** Answers that waited for this question are given now. */
+  /** Releases the answers that wait for this question, or refuses them with `why`. */
   private read(id: string, why?: string): void {
     const unread = this.unread.get(id)
     this.unread.delete(id)
@@ -154,7 +152,7 @@ export class Board implements Answers {
       return Effect.sync(() => unread.delete(give))
     })
 
-  /** Its time is up, unless the question has been asked again since and has more time. */
+  /** Expires a question, unless it has since been asked again with another expiry. */
   expire(id: string, at: number): void {
     const entry = this.entries.get(id)
     const question = entry?.question()
@@ -171,7 +169,7 @@ export class Board implements Answers {
     return !this.isOpen(id)
   }
 
-  /** The open questions of this run stay open, and nobody here waits for them. */
+  /** Stops accepting replies for a run and its child runs (Q1). Their questions stay open. */
   suspend(of: string): void {
     for (const entry of this.entries.values())
       if (entry.of === of && entry.question().state === "open") {
@@ -180,7 +178,7 @@ export class Board implements Answers {
       }
   }
 
-  /** In the order in which they were asked; of one run, with those of its child runs. */
+  /** Lists questions in the order asked. `of` selects one outermost run, with its child runs. */
   list(of?: string): ReadonlyArray<Question> {
     return [...this.entries.values()].flatMap((entry) =>
       of === undefined || entry.of === of ? [{ ...entry.question() }] : []
@@ -196,7 +194,7 @@ export class Board implements Answers {
     return this.byCaller.get(place).filter((id) => this.entries.get(id)!.question().state === "open")
   }
 
-  /** Withdraws the open questions of suspended runs whose places begin with this. Returns their ids. */
+  /** Withdraws the open questions of the suspended runs below `place`. Returns their ids. */
   withdrawInside(place: string, reason: string): ReadonlyArray<string> {
     const ids: Array<string> = []
     for (const id of this.openOf(place)) {
@@ -214,7 +212,7 @@ export class Board implements Answers {
   readonly deny: Answers["deny"] = (id, { by, reason: denied = "" } = {}) =>
     this.reply(id, by === undefined ? { denied } : { denied, by }, this.onReply)
 
-  /** Gives a reply to whoever waits for it, unless `first` says that another one came before. */
+  /** Checks a reply (Q1, Q2) and delivers it, through `first` if that is given. */
   reply(id: string, mail: Mail["reply"], first?: Board["onReply"]): Effect.Effect<void, QuestionError> {
     return Effect.suspend(() => {
       const found = this.find(id)
@@ -262,8 +260,8 @@ export class Board implements Answers {
   }
 
   /**
-   * Those that somebody here waits for, then each as it is asked; ends with the run or the session. After a restart, a question comes when its run
-   * continues, unless its reply is there already.
+   * Streams the questions that wait in this process, then each new one, until the run or session ends. After a restart,
+   * a question appears when its run resumes, unless it already has a reply.
    */
   readonly observe = this.hub.observe(() => this.listOpen().filter(({ id }) => this.isOpen(id)))
 
@@ -272,12 +270,12 @@ export class Board implements Answers {
   }
 }
 
-/** Streams the same to all who listen. The number of messages is limited, so nothing is dropped for a slow reader. */
+/** Broadcasts to all subscribers. The number of messages is limited, so nothing is dropped for a slow reader. */
 export class Hub<A> {
   private readonly queues = new Set<Queue.Queue<A, Cause.Done>>()
   private isClosed = false
 
-  /** A stream of what comes from now on, after what there is already. */
+  /** Streams the messages of `before`, then all new ones. */
   observe(before: () => ReadonlyArray<A> = () => []): Effect.Effect<Stream.Stream<A>, never, Scope.Scope> {
     const queue = Effect.map(Queue.unbounded<A, Cause.Done>(), (queue) => {
       for (const message of before()) Queue.offerUnsafe(queue, message)

@@ -1,6 +1,5 @@
 /**
- * A run depends on its surroundings: the session whose budget, permits and questions it shares, its limits, and the services of whoever
- * runs it. Whoever waits for the run gets its result.
+ * The types that connect a run to its session and to its owner.
  */
 import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
@@ -37,16 +36,16 @@ export interface SessionContext {
   readonly onSettled: ((run: Run, call: CallFacts) => void) | undefined
 }
 
-/** Everything around a run. A child run takes most of this from the run of its caller. */
+/** The environment of a run. A child run inherits most of it from its parent run. */
 export interface RunContext extends SessionContext {
-  /** The place of the outermost run: its own, or that of the run around all that are around it. */
+  /** The place of the outermost run, which may be this one. */
   readonly top: string
   readonly services: Context.Context<never>
   readonly limits: Limits
-  /** Its own budget, if it has one. `account` is that, or the one around it. */
+  /** The run's own budget. Without one, `account` is inherited. */
   readonly ownAccount: Account | undefined
   readonly approval: Approval<never> | undefined
-  /** Does its owner have a handle? Then questions are waited for, unless a policy says otherwise, and the journal can be read. */
+  /** If the owner has a handle, the journal is readable, and the run waits for replies by default. */
   readonly hasHandle: boolean
   readonly questions: Policy | undefined
   /** Whether a budget, a pace or a permit limits one of its calls. */
@@ -61,7 +60,7 @@ export interface RunContext extends SessionContext {
 export interface Undoing {
   readonly isOver: boolean
   readonly fiber: Fiber.Fiber<unknown, unknown> | undefined
-  /** Gives the undo so many milliseconds from now. */
+  /** Limits the undo to `millis` from now. */
   readonly limit: (millis: number) => void
   readonly leave: () => void
 }

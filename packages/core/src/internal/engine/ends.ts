@@ -27,7 +27,7 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   const { number, spec } = attempt
   const { index: node } = spec
   const call = live.callOf(attempt)
-  // an answer after a timeout is not what the policies are told
+  // an answer after a timeout counts as a failure for the policies
   const result = end._tag === "success" && call.stop === undefined ? "success" : "failure"
   const event: Draft = { type, node, attempt: number, end, acted: "no", result }
   if (spec.contract.effect !== "none" || type === "leftBehind" || call.effects.length > 0)
@@ -38,7 +38,7 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   if (charged !== undefined) event.charged = charged
   live.member?.end(node, charged)
   const timeout = call.stop?.timeout
-  // what interrupted a timed-out attempt is its timeout: that is no bug of the handler
+  // an interruption by the timeout is not a bug in the handler, so it may be retried
   const why = timeout !== undefined && end._tag === "noAnswer" ? { _tag: end._tag } : end
   if (spec.retry !== undefined && isOpen(live, node) && Retry.mayFollow(spec.contract, why, event.acted !== "no")) {
     const error = timeout !== undefined ? timedOut(timeout) : "error" in end ? end.error : undefined
@@ -49,7 +49,7 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   live.pushEnd(attempt, event)
 }
 
-/** Says what the call has done so far. */
+/** Adds the effects of the call so far to the event. */
 const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Draft): void => {
   const isLeftBehind = event.type === "leftBehind"
   const probed = attempt.answer?.probed
@@ -67,14 +67,14 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
 export const charge = (live: LiveRun, { phase, said, spec }: Attempt, end: AttemptEnd): Amounts | undefined => {
   const reservation = live.member?.reservationOf(spec.index)
   if (reservation === undefined) return undefined
-  // what was not reached has cost no more than its try
+  // an attempt that never reached its tool counts only against `calls` and `attempts`
   const due = end._tag === "notReached" ? counted(reservation) : reservation
   return phase === "leftBehind" || end._tag === "noAnswer"
     ? ceiling(due, said)
     : { ...due, ...Object.fromEntries(said ?? []) }
 }
 
-/** A call will not start. */
+/** Ends a call whose next attempt will not start. */
 export const refuse = (
   live: LiveRun,
   spec: CallSpec,
@@ -87,7 +87,7 @@ export const refuse = (
   const hasReserved = call.isRunning && live.member?.reservationOf(node) !== undefined
   live.member?.end(node)
   withdrawAll(live, node, call.stop?.reason.reason ?? "its call will not start")
-  // an attempt that began and did not reach its handler is taken back
+  // an attempt that never reached its handler does not count
   const isTakenBack = call.isRunning && !live.asleep.has(node)
   const attempt = call.attempts + (isTakenBack ? 0 : 1)
   const end = { _tag: "refused", ...(error === undefined ? {} : { error }) } as const
@@ -106,13 +106,13 @@ export const refuse = (
   })
 }
 
-/** A call is over: nobody waits for answers to it any more. */
+/** Ends the wait of a call that is over, and withdraws its questions. */
 export const withdrawAll = (live: LiveRun, node: number, reason: string): void => {
   if (live.waits.size > 0) live.waits.delete(node)
   withdrawOpen(live, node, reason)
 }
 
-/** Withdraws what this call has asked, and what its child runs have asked that do not go on here: they cannot do it themselves. */
+/** Withdraws the questions of a call, and those of its suspended child runs, which cannot do so themselves. */
 export const withdrawOpen = (live: LiveRun, node: number, reason: string): void => {
   const { context, run } = live
   if (!context.hasQuestions) return
@@ -154,7 +154,7 @@ const implicitEffect = (
   return { fact, replaces: known?.order }
 }
 
-/** The place of its implicit effect among all effects; with that, its undo is known. `before`: that of the attempt that it repeats. */
+/** Numbers the implicit effect and registers its undo. `before` is the order of the effect that it repeats. */
 const orderOf = ({ engine, run }: LiveRun, attempt: Attempt, before: number | undefined): number => {
   if (attempt.order !== undefined) return attempt.order
   const order = (attempt.order = engine.nextOrder())
@@ -164,7 +164,6 @@ const orderOf = ({ engine, run }: LiveRun, attempt: Attempt, before: number | un
   return order
 }
 
-/** How an effect is undone, if the contract says it. */
 export const undoByContract = ({ contract, params }: CallSpec, key: string): BoundUndo | undefined => {
   if (contract.effect === "none" || typeof contract.compensate !== "function") return undefined
   const { compensate } = contract
@@ -178,7 +177,7 @@ const seenInside = (live: LiveRun, attempt: Attempt): ReadonlyArray<EffectFact> 
     return child.run.calls.values().flatMap((call) => seenOf(child, call, ends.get(call.spec.index)))
   })
 
-/** Calls that have ended, and no tick has applied that. */
+/** The ends that no tick has applied yet, by call. */
 export const endsOf = ({ deferred, inbox }: LiveRun): ReadonlyMap<number, Over> =>
   new Map([...inbox, ...deferred].filter(isOver).map((end) => [end.node, end]))
 
@@ -221,7 +220,7 @@ const chooseRetry = (live: LiveRun, call: CallFacts, error: unknown): Choice | u
   return undefined
 }
 
-/** The retry schedule had not answered when its process ended. */
+/** Asks a retry schedule that had not answered when its process ended. */
 export const askAgain = (live: LiveRun, call: CallFacts): void => {
   const choice = chooseRetry(live, call, call.history.last!.error)
   if (choice !== undefined) tell(live, call.spec.index, choice)
@@ -237,7 +236,7 @@ const choiceOf = (live: LiveRun, { spec }: CallFacts, exit: Exit.Exit<Option.Opt
     return { end: { _tag: "failure", error } }
   }
   const delay = Option.getOrUndefined(exit.value)
-  // a clock or a schedule can stop the run from within
+  // a clock or a schedule is user code, and may have stopped the run
   if (delay === undefined || !isOpen(live, spec.index)) return {}
   const shortage = live.context.pace?.forRetry(spec)
   return shortage === undefined ? { delay } : { shortage }

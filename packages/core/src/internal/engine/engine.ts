@@ -1,15 +1,15 @@
 /**
- * One engine drives all runs of a session, child runs and undos included. It turns the ends of fibers, promises and timers into events,
- * applies all events of an instant, stores the tick, and carries out the commands. It decides nothing.
+ * One engine drives all runs of a session. It turns the ends of fibers, promises and timers into events, applies all
+ * events of an instant, stores the tick, carries out the commands, and closes finished runs. It decides nothing.
  *
- * The engine owns the timers, the open runs, and the order of ticks. Nothing else calls `Run.apply`.
+ * The engine owns the timers, the open runs, and the order of ticks. Apart from replay, nothing else calls `Run.apply`.
  *
- * - **I3 Sorted.** Whatever is ready now ends first; then one tick takes it all.
- * - **I4 Stored first.** No handler begins, no effect passes the gate and nobody outside learns a result before the ticks behind it are
- *   stored. Each of these waits for the store itself, so a slow store delays no stop.
- * - **I12 One bound per tree.** Child runs are over before their caller has to be, so every caller can say what they did.
+ * - **I3 Sorted.** All fibers that are ready run first; then one tick applies their events together.
+ * - **I4 Stored first.** No handler begins, no effect passes the gate and no caller receives a result before the ticks
+ *   that led to it are stored. Each of these waits for the store itself, so a slow store delays no stop.
+ * - **I12 One bound per tree.** Child runs end before the bound of their caller, so it can report their effects.
  *
- * A tick never runs inside another one. User code that it starts may push events and ask for stops; the next round looks at them.
+ * Ticks never nest. User code that a tick starts may push events and request stops, which the next round handles.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -45,26 +45,26 @@ export class TheEngine implements Engine {
   readonly storage: Storage<LiveRun> | undefined
   private readonly dispatcher: SchedulerDispatcher
   private readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
-  /** Absent until something waits. The second timers limit attempts and undos, and pause while nothing can end. */
+  /** Created on demand. `limits` times attempts and undos, and pauses while they cannot make progress (T3). */
   private armed: readonly [plain: Timers, limits: Timers] | undefined
   private readonly admissions = new Set<Admission>()
-  /** Runs with events that have not been applied, and runs to be looked at because something else has changed there. */
+  /** `news`: runs with events to apply. `changed`: runs that may have closed or become idle. */
   private readonly news = new Set<LiveRun>()
   private readonly changed = new Set<LiveRun>()
   private readonly answeredNow: Array<Caller> = []
   private order = 0
   /** How many attempts this tick has started. */
   private started = 0
-  /** How many runs are open, and undos that are late. */
+  /** The number of open runs and late undos. */
   private open = 0
   private phase: "idle" | "scheduled" | "ticking" = "idle"
-  /** Has something happened that no tick has looked at? */
+  /** Whether another round was requested since the last one began. */
   private isAwaited = false
 
   /** How long the session had been alive when this process opened its log, and when that was. */
   private readonly since: { readonly age: number; readonly now: number }
 
-  /** `past`: what an earlier process has stored: the age of the session, and the highest order of an effect. */
+  /** `past` holds the stored age of the session, and the first unused order for an effect. */
   constructor(
     fiber: Fiber.Fiber<unknown, unknown>,
     storage?: Storage<LiveRun>,
@@ -103,7 +103,7 @@ export class TheEngine implements Engine {
     this.isAwaited = true
     if (this.phase !== "idle") return
     this.phase = "scheduled"
-    // behind everything that is ready now: ends of one instant are decided together
+    // run after every task that is ready now, so that the ends of one instant are decided together (I3)
     this.dispatcher.scheduleTask(this.tick, 10)
   }
 
@@ -118,7 +118,7 @@ export class TheEngine implements Engine {
   }
 
   readonly answered = (caller: Caller): void => {
-    // nearly all end at once, and a large run would keep them until the next round
+    // overwrite an attempt that has ended, or a large run would retain them all until the next round
     const { answeredNow: list } = this
     list[list.length - (list.at(-1)?.own.isOver === true ? 1 : 0)] = caller
     this.schedule()
@@ -128,14 +128,14 @@ export class TheEngine implements Engine {
     this.open++
   }
 
-  /** The timers of the last open run would keep the process alive, and nobody waits for them. */
+  /** Clears the timers after the last run, because they would keep the process alive. */
   readonly closed = (): void => {
     if (--this.open > 0) return
     for (const timers of this.armed ?? []) timers.clear()
     if (this.admissions.size > 0) this.admissions.clear()
   }
 
-  /** Opens a run, and lets everything happen that needs no waiting. */
+  /** Opens a run, and advances it as far as possible without waiting. */
   readonly begin = (live: LiveRun): void => {
     const { caller, context } = live
     const { account, limits, ownAccount } = context
@@ -175,17 +175,17 @@ export class TheEngine implements Engine {
     if (isNews) this.schedule()
   }
 
-  /** Looks at everything that has happened. Returns whether there is more to look at. */
+  /** Handles pending work. Returns whether another round is needed. */
   private round(): boolean {
-    // its handler has ended, and its fiber has not: that waits for what the handler had forked
+    // a fiber that outlives its handler is waiting for fibers that the handler forked
     for (const { live, own } of this.answeredNow.splice(0)) if (!own.isOver) attempts.bound(live, own)
-    // those of one instant together, whichever the clock has told of first
+    // fire both sets of timers together, whichever woke first
     if (this.armed?.some(({ hasElapsed }) => hasElapsed) === true)
       for (const timers of this.armed) for (const elapsed of timers.takeDue()) elapsed()
     return this.applyAll() || this.admit() || this.look() || this.isAwaited
   }
 
-  /** Applies all events that have come, inner runs first: what they come to, their callers hear of in the next round. */
+  /** Applies all pending events, child runs first. Their callers see the results in a later round. */
   private applyAll(): boolean {
     if (this.news.size === 0) return false
     const ready = [...this.news].filter((live) => live.isOver || (live.orphans.size === 0 && mayMove(live)))
@@ -218,7 +218,7 @@ export class TheEngine implements Engine {
       for (const due of timers) waiting.arm(live, due)
       for (const index of drops) {
         live.member?.end(index)
-        // what ran inside an earlier attempt may have asked, and does not continue
+        // a child run of an earlier attempt may have left questions open
         withdrawAll(live, index, live.run.calls.get(index)!.stop!.reason.reason)
       }
       for (const { spec, stop } of withdrawals)
@@ -246,10 +246,7 @@ export class TheEngine implements Engine {
     }
   }
 
-  /**
-   * Once everything else of the instant is decided, free permits are given to the calls that wait. Runs hear of refusals first, because these
-   * may stop what was about to start (invariant A4).
-   */
+  /** Grants free permits once the rest of the instant is decided. Refusals come first (invariant A4). */
   private admit(): boolean {
     for (const admission of this.admissions) {
       if (this.refuseAll(() => admission.serve(this.now()))) return true
@@ -275,7 +272,7 @@ export class TheEngine implements Engine {
     else refuse(live, spec, "overloaded", new CallError({ reason: new Overloaded({ waiting: length }) }))
   }
 
-  /** Nothing more happens now: runs may have closed, or only people may be waited for. */
+  /** Closes finished runs and handles idle ones, once no events are left to apply. */
   private look(): boolean {
     if (this.changed.size === 0) return false
     if (this.storage?.isHandingOver === true) this.storage.changed()
@@ -299,10 +296,9 @@ export class TheEngine implements Engine {
   }
 }
 
-/** Are there calls that did not fit into this instant? Those of a suspended run start elsewhere. */
+/** Whether some calls did not fit into this instant. A suspended run starts them when it resumes. */
 const canStartMore = ({ phase, run }: LiveRun): boolean => phase === "open" && Decision.canStartMore(run.core)
 
-/** May something happen in this run? */
 const mayMove = (live: LiveRun): boolean => live.caller === undefined || waiting.mayMove(live, live.caller)
 
 const liveOf = (member: Member): LiveRun => member.owner as LiveRun
@@ -311,7 +307,7 @@ const liveOf = (member: Member): LiveRun => member.owner as LiveRun
 const isIdle = (live: LiveRun): boolean =>
   Decision.isIdle(live.run.core, 0) && live.run.withLeftovers.length === 0 && !isPassing(live)
 
-/** Does an effect pass the gate somewhere below? */
+/** Whether an effect is passing the gate in this run or a descendant. */
 const isPassing = (live: LiveRun): boolean =>
   live.attempts.some(
     (attempt) => attempt?.isOver === false && (attempt.passing > 0 || [...live.childrenOf(attempt)].some(isPassing))
@@ -319,7 +315,7 @@ const isPassing = (live: LiveRun): boolean =>
 
 // ---- the end of a run
 
-/** Makes its report, and hands over to its caller what it did and what was left behind. */
+/** Fixes the result of a run, and passes its effects and left-behind work to its caller. */
 const close = (live: LiveRun, isSuspended: boolean): void => {
   const { caller, context, engine, recorder, run } = live
   if (isSuspended) {
@@ -335,11 +331,11 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   engine.closed()
   const leftBehind = run.calls.values().filter(({ history }) => history.leftBehind)
   live.result = resultOf(live, isSuspended)
-  // whatever ends later changes the state of the run, and must not change its report
+  // build the report now, because late ends still change the state of the run
   if (leftBehind.length > 0 || !live.hasDrained) live.result.report()
-  // an earlier process may have closed it, and the journal lacks what is undone now
+  // a run that an earlier process closed has no trace yet, and late undos belong in the journal
   if (recorder.isRead) run.trace ??= recorder
-  // before its owner hears of the close: nothing may begin that a late undo would disturb
+  // before the owner is notified, so that it starts nothing that a late undo would disturb
   for (const call of leftBehind) undoLate(live, call)
   if (caller !== undefined) {
     const { place } = run.opening
@@ -389,7 +385,7 @@ const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
       ...{ reason, isSuspended, drained, drainMillis, budget, questions },
       journalRefused: recorder.refusal
     }))
-  // the journal has the close of a run that an earlier process has closed
+  // if an earlier process closed the run, it has already journaled the close
   if (run.trace !== undefined) recorder.closed(drained, drainMillis, report)
   const exit =
     reason === undefined

@@ -52,21 +52,21 @@ export const commit = (
       const known = own.find((effect) => effect.ordinal === ordinal)
       const undo = undoOf(attempt, key, options)
       if (known !== undefined && known.order < engine.firstOrder && repeats === number) {
-        // what happened before a restart is not done again, and neither is what may have happened and must not be repeated
+        // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
         if (undo !== undefined) engine.undos.set(known.order, undo(context))
         if (known.state === "committed") return Effect.succeed(known.value)
         if (known.state !== "absent" && !Contract.mayRepeat(spec.contract, true))
-          // now that its handler has said how, everything that the call did is undone
+          // the handler has now supplied its undos, so undo all effects of the call
           return Effect.andThen(undone(live, attempt), Effect.die(new CallError({ reason: new NotRepeated({ key }) })))
       }
       const order = engine.nextOrder()
       const undoBefore = known === undefined ? undefined : engine.undos.get(known.order)
-      // what an earlier attempt did is still undone if this effect does not pass
+      // keep the undo of the earlier attempt, in case this effect does not pass
       if (undoBefore !== undefined) engine.undos.set(order, undoBefore)
       const effect = { ordinal, key, order, state: "running", hasValue: false } as const
       live.note({ type: "intended", node, attempt: number, effect })
       const refuse = (why: EffectRefusal) => {
-        // an attempt that was left behind meanwhile has said so
+        // the effect is already refused if its attempt was left behind meanwhile
         if (pending.delete(order)) live.note({ type: "effect", node, attempt: number, order, state: "absent", why })
       }
       const { pending } = gate
@@ -88,7 +88,7 @@ export const commit = (
             refuse("stop")
             return Effect.interrupt
           }
-          // what the handler let go may have waited for the store longer than the handler
+          // a commit that the handler did not await may outlive it while waiting for the store
           if (attempt.hasEnded) {
             refuse("contract")
             return Effect.die(new CallError({ reason: new ContractViolation({ rule: "hasEnded" }) }))
@@ -134,7 +134,7 @@ const conclude = (
   const note = (fields: Pick<Extract<Note, { readonly type: "effect" }>, "state" | "value" | "why" | "probed">) => {
     live.note({ type: "effect", node: spec.index, attempt: number, order, ...fields })
   }
-  // its fate was settled when it was left behind; what comes now is journaled as late
+  // the effect was recorded as unknown at the bound; the attempt's end is journaled as late
   if (attempt.phase === "leftBehind") return exit
   if (exit._tag === "Success") {
     note({ state: "committed", value: exit.value })
@@ -144,7 +144,7 @@ const conclude = (
     note({ state: "absent", why: "failure" })
     return exit
   }
-  // only what acts has passed
+  // the cast is safe: read-only tools never pass the gate
   const probe = (options.probe as Contract.Probe | undefined) ?? (spec.contract as Contract.Acting).probe
   if (probe === undefined) {
     note({ state: "unknown" })
@@ -184,13 +184,13 @@ const begin = (forward: Forward, key: string): ReturnType<Forward> => {
   }
 }
 
-/** How the effect will be undone: as the commit says, else as the contract does. Its services are those of the commit. */
+/** The undo from the commit, or else from the contract. It runs with the services of the commit. */
 const undoOf = (
   { spec: { contract, params } }: Attempt,
   key: string,
   { compensate }: AnyOptions
 ): ((context: Context.Context<never>) => BoundUndo) | undefined => {
-  // where the contract says "atCommit", the commit says how
+  // the cast is safe: with "atCommit", `violationOf` requires an undo in the options
   const undo = (compensate ?? (contract as Contract.Acting).compensate) as Contract.Compensate | undefined
   if (undo === undefined) return undefined
   return (context) => (value) =>
@@ -204,7 +204,7 @@ const undoOf = (
 /** By the contract, does this failure mean that nothing happened? */
 const saysNothing = (contract: Contract.Contract, { cause }: Exit.Failure<unknown, unknown>): boolean => {
   const [reason, ...others] = cause.reasons
-  // what went wrong beside it may have come later
+  // a second error may have occurred after the tool acted
   return (
     reason !== undefined &&
     others.length === 0 &&
@@ -213,7 +213,7 @@ const saysNothing = (contract: Contract.Contract, { cause }: Exit.Failure<unknow
   )
 }
 
-/** Waits for the effect. At a limit of its own it is interrupted, and waited for all the same. */
+/** Waits for the effect to end, even after its own timeout has interrupted it. */
 const ended = (
   { engine }: LiveRun,
   own: Fiber.Fiber<unknown, unknown>,

@@ -1,6 +1,6 @@
 /**
- * The effects of calls whose process has ended. A handler that does not run again cannot say what its fan-outs did, or how to undo that. So we read the
- * effects from the log, and their undos from the tools that were given to `Session.run`.
+ * Restores effects and undos after a restart. A handler that does not run again cannot report the effects of its child
+ * runs. So we read them from the log, and take their undos from the tools that were given to `Session.run`.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -21,7 +21,7 @@ import { lostUndo } from "./undo.ts"
 /** Stands in for an undo that this process lacks, so that a discarded scope reports the effect as `compensationFailed`. */
 const lost: BoundUndo = () => Effect.fail(lostUndo)
 
-/** How effects are undone, as far as the contract says it: what a handler said at its commit is lost with its process. */
+/** Restores the undos that contracts declare. An undo that was passed to a commit dies with its process. */
 export const restoreUndos = (
   live: LiveRun,
   { history, spec }: CallFacts,
@@ -58,7 +58,7 @@ const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<r
     const { compensate } = contract
     const params = codec.of(tool!.parameters).decode(spec.paramsJson)
     if (Result.isFailure(params)) return missing
-    // the gate stores what an effect gave, and an end the encoded result of its tool
+    // the gate stores the raw value of an effect, but the end of an attempt stores the encoded result
     const read = Contract.actsAtStart(contract) ? codec.of(tool!.success).decode : Result.succeed
     return keys.map((key) => [
       key,
@@ -101,7 +101,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   restoreUndos(live, call)
 }
 
-/** Must the effects of this call go if its run stops now? */
+/** Whether the effects of this call must be undone if its run stops now. */
 const isDiscarded = ({ core }: Run, { spec }: CallFacts): boolean =>
   Decision.scopesOf(core, spec.index).some(
     (scope) => Decision.isDiscarded(core, scope) || Decision.decision(core, scope) === undefined

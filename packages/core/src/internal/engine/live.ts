@@ -32,7 +32,7 @@ import { type Attempt, suspension, type Waits } from "./attempt.ts"
 import type { BoundUndo, Closed, Owner, RunContext, SessionContext, Undoing } from "./context.ts"
 import type { Storage } from "./storage.ts"
 
-/** The place that a planner's session gives a run. */
+/** The identity and shared state that a session or a stored program gives a run. */
 export interface Placement extends SessionContext {
   readonly runId: string
   readonly place: string
@@ -43,7 +43,7 @@ export interface Placement extends SessionContext {
 export interface Caller extends Running {
   readonly live: LiveRun
   readonly own: Attempt
-  /** How many child runs and sessions it has opened, and questions it has asked. */
+  /** How many child runs, sessions and questions the handler has opened. */
   runs: number
   sessions: number
   questions: number
@@ -58,25 +58,25 @@ export interface Engine {
   readonly now: () => number
   /** Like `now`, but counts only time in which an attempt or an undo could end. */
   readonly running: () => number
-  /** The time of the wall, and how long the session has been alive; milliseconds. */
+  /** The wall clock time and the age of the session. */
   readonly instant: () => Instant
   /** Stores the ticks; absent if nobody will read them. */
   readonly storage: Storage<LiveRun> | undefined
   readonly nextOrder: () => number
-  /** Effects of a lower order happened before this process has opened the log. */
+  /** Effects with a lower order happened before this process opened the log. */
   readonly firstOrder: number
-  /** Calls `then` after so many milliseconds, in a tick. */
+  /** Calls `then` in a tick, after `millis`. */
   readonly after: (millis: number, then: () => void) => void
   /** Calls `then` in a tick when {@link running} has reached `at`. The timer may be dropped once its attempt or undo is over. */
   readonly limit: (of: { readonly isOver: boolean }, at: number, then: () => void) => void
-  /** The handler of this attempt has ended. If its fiber has not at the next tick, there has to be a bound. */
+  /** Reports that a handler has ended. If its fiber still runs at the next tick, the attempt gets a bound. */
   readonly answered: (caller: Caller) => void
-  /** The next tick looks at this run, behind everything that is ready now: it has new events, or something else has changed in it. */
+  /** Schedules a tick for a run that has new events (`hasNews`), or may be closed or idle (`hasChanged`). */
   readonly hasNews: (live: LiveRun) => void
   readonly hasChanged: (live: LiveRun) => void
-  /** Opens the run, and lets everything happen that needs no waiting. */
+  /** Opens a run, and advances it as far as possible without waiting. */
   readonly begin: (live: LiveRun) => void
-  /** Something begins that needs timers, or has ended: a run, or an undo after its run. */
+  /** Count the runs and late undos that need timers. */
   readonly opened: () => void
   readonly closed: () => void
 }
@@ -93,7 +93,7 @@ export class LiveRun {
   readonly recorder: Recorder
   /** Makes spans, if its owner has a tracer. */
   readonly telemetry: Telemetry | undefined
-  /** The attempt whose handler it runs in. */
+  /** The attempt whose handler began this run. */
   readonly caller: Caller | undefined
   /** Absent if no budget and no permit limits this run. */
   readonly member: Member | undefined
@@ -107,19 +107,18 @@ export class LiveRun {
   /** The attempts and undos that this run has left behind; and by call, those of its child runs. */
   readonly leftBehind = new Set<Attempt | Undoing>()
   readonly leftByChildren = new Map<number, ReadonlyArray<StillRunning>>()
-  /** The undos that run. */
   readonly undoings = new Set<Undoing>()
-  /** How long stopped attempts, and undos, are waited for; milliseconds. Shorter where the caller has to stop. */
+  /** How many milliseconds the drain and an undo may take. The caller's bound may shorten both (I12). */
   readonly bounds: { drain: number; undo: number }
-  /** Calls whose handlers waited for people when their process ended, or their run was suspended: they run again when a reply is there. */
+  /** Open calls whose handlers ended in a suspension, or died while waiting for people. A reply reruns them. */
   readonly asleep = new Set<number>()
-  /** Calls whose attempts have lost their process, while a probe is asked (invariant I10). */
+  /** Calls that recovery is probing or undoing. The run applies no events meanwhile (invariant I10). */
   readonly orphans = new Set<number>()
   /** The retry schedules that have been asked. */
   readonly retries = new Map<number, Retries>()
 
   phase: "new" | "open" | "suspending" | "suspended" | "closed" = "new"
-  /** For its caller: `idle` if only people think here, `held` if there is news that waits until the caller has its permits again. */
+  /** `idle`: only unanswered questions remain. `held`: events wait until the caller has its permits again. */
   inCaller: "busy" | "idle" | "held" = "busy"
   inbox: Array<Event> = []
   /** Ends that followed from a stop which no tick has applied yet (V3). */
@@ -127,7 +126,7 @@ export class LiveRun {
   /** The first stop that somebody asked for (V1, V2). */
   stopAsked: StopReason | undefined
   owner: Owner | undefined
-  /** Asks the program of the application, if that answers questions. */
+  /** Present if the application answers questions with a callback. */
   answering: Answering | undefined
   /** The result; set when the run closes. */
   result: Closed | undefined
@@ -156,17 +155,17 @@ export class LiveRun {
 
   push(event: Event): void {
     this.inbox.push(event)
-    // what comes before the run is opened is a part of its first instant
+    // earlier events become part of the first instant
     if (this.phase !== "new") this.engine.hasNews(this)
   }
 
-  /** The end of this attempt. */
+  /** Pushes the end of an attempt, or defers it until the stop that caused it is applied (V3). */
   pushEnd(attempt: Attempt | undefined, event: Event): void {
     if (attempt?.signal.isAhead === true && this.run.stopped === undefined) this.deferred.push(event)
     else this.push(event)
   }
 
-  /** Takes the events of this instant. A stop that was requested in a run around it is one of them, so nothing starts after that. */
+  /** Takes the events of this instant, including a stop that was requested in a parent run (V2). */
   takeInbox(): Array<Event> {
     const { stopping } = this
     if (stopping !== undefined) this.requestStop(stopping)
@@ -175,7 +174,7 @@ export class LiveRun {
     return events
   }
 
-  /** Applies and stores at once what no policy hears of. */
+  /** Applies a note and appends it to the log, without waiting for the next tick. */
   note(note: Note): void {
     const { context, engine, run } = this
     const now = engine.instant()
@@ -190,12 +189,12 @@ export class LiveRun {
     // a suspension stops no call
     if (this.stopAsked !== undefined || this.isOver || reason === suspension) return
     this.stopAsked = reason
-    // what it has reserved is for calls that will not start
+    // no call will start, so release the reservations
     if (this.phase === "new") this.member?.close()
     this.push({ type: "stop", node: 0, reason })
   }
 
-  /** Its owner is gone: everything stops, and nothing that an `atomic` did remains. */
+  /** Stops the run because its owner is gone, which also discards its undo scopes. */
   abandon(reason: StopReason): void {
     if (this.isOver || reason === suspension) return
     const byProgram = this.engine.storage?.isInterrupted === false && this.stopping === undefined
@@ -203,7 +202,7 @@ export class LiveRun {
     this.push({ type: "abandoned", node: 0, reason, ...(byProgram ? { byProgram } : {}) })
   }
 
-  /** The reason why nothing may begin here: a stop of this run, or of a run around it (V2). */
+  /** The stop that was requested for this run or an ancestor (V2). */
   get stopping(): StopReason | undefined {
     const { caller } = this
     return this.stopAsked ?? caller?.live.stoppingIn(caller.own)
@@ -214,15 +213,15 @@ export class LiveRun {
     return reason === undefined || reason === suspension ? this.stopping : reason
   }
 
-  /** Open until a stop is requested. What happens later changes nothing, and nothing begins. */
+  /** The fence closes for good when a stop is requested or the attempt is left behind. */
   isFenceOpen({ phase, signal }: Attempt): boolean {
     return signal.reason === undefined && phase !== "leftBehind" && this.stopping === undefined
   }
 
-  /** May this attempt go on now? If a stop keeps it back that no tick has applied yet, whatever comes of the attempt comes after that stop. */
+  /** Checks the fence. If a stop closed it and no tick has applied that stop, defers the attempt's end (V3). */
   mayPass(attempt: Attempt): boolean {
     if (this.isFenceOpen(attempt)) return true
-    // its own stop has been applied, or concerns an attempt that another one has followed
+    // there is nothing to defer if the call's stop was applied, or if only this attempt is fenced
     const reason = this.stopping
     if (this.callOf(attempt).stop === undefined && reason !== undefined) {
       this.requestStop(reason)
@@ -231,14 +230,14 @@ export class LiveRun {
     return false
   }
 
-  /** Has the session been handed over? Then the attempt ends where it needs something new, and runs again with the next owner. */
+  /** Whether the attempt is suspended. During a handover this suspends it, so the next owner runs it again. */
   isPutOff(attempt: Attempt): boolean {
     if (this.engine.storage?.isHandingOver === true && this.stoppingIn(attempt) === undefined)
       attempt.tellToStop(suspension)
     return attempt.signal.reason === suspension
   }
 
-  // ---- what it is
+  // ---- queries
 
   get isOver(): boolean {
     return this.phase === "closed" || this.phase === "suspended"
@@ -248,7 +247,7 @@ export class LiveRun {
     return this.run.calls.get(spec.index)!
   }
 
-  /** Tells the policies what a call has done so far. */
+  /** Sums up the effects of a call for the policies. */
   actedOf(index: number): Acted {
     const { effects, history } = this.run.calls.get(index)!
     return actedOf(effects, ({ order }) => this.engine.undos.has(order), history.leftBehind)
@@ -260,7 +259,7 @@ export class LiveRun {
     return waits
   }
 
-  /** Does nothing run any more that it has started, child runs included? */
+  /** Whether everything that this run and its child runs left behind has ended. */
   get hasDrained(): boolean {
     return (
       this.leftBehind.size === 0 &&
@@ -277,7 +276,7 @@ export class LiveRun {
     return this.whenOnlyQuestionsRemain === "wait" || this.answering?.isAnybodyAsked === true
   }
 
-  /** Warns the application of what nobody may read in a report. */
+  /** Logs a warning, because the application may never read the report. */
   warn({ id: call, tool }: CallSpec, message: string, cause?: Cause.Cause<unknown>): void {
     const { context, run, telemetry } = this
     const services = telemetry?.within(call, context.services) ?? context.services
@@ -290,9 +289,8 @@ export class LiveRun {
     )
   }
 
-  // ---- what its handlers have begun
+  // ---- child runs
 
-  /** The open child runs of this attempt. */
   childrenOf(attempt: Attempt): ReadonlySet<LiveRun> {
     return this.inside.size === 0 ? noChildren : (this.inside.get(attempt) ?? noChildren)
   }
@@ -313,7 +311,7 @@ export class LiveRun {
     if (runs?.size === 0) this.inside.delete(attempt)
   }
 
-  /** The program, or the attempt, that runs it: `""` for the program. */
+  /** The place of the attempt that began this run, or `""` for the program. */
   get ownerPlace(): string {
     const { caller } = this
     if (caller === undefined) return ""
@@ -321,7 +319,7 @@ export class LiveRun {
     return `${placeInside(live.run.opening, own.spec)}${live.placeNumberOf(own)}`
   }
 
-  /** The number of an attempt among those of its call, without those that only repeat an orphan: a part of the ids of child runs. */
+  /** The attempt number in the places of child runs. Repeating an orphan does not increase it. */
   placeNumberOf(attempt: Attempt): number {
     return attempt.number - this.callOf(attempt).history.orphans
   }

@@ -40,7 +40,7 @@ import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
 import { childHasClosed } from "./waiting.ts"
 
-/** The engine of the handler or the program around this fiber, or a new one. */
+/** The engine of the enclosing handler or program, or a new one. */
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
   callerOf(fiber)?.live.engine ?? fiber.getRef(CurrentProgram)?.engine ?? new TheEngine(fiber)
 
@@ -103,7 +103,7 @@ const open = (plan: Node, request: Request): Effect.Effect<LiveRun, PlanError> =
   )
   if (past === undefined && recorder.isRead) run.trace = recorder
   const live: LiveRun = new LiveRun(engine, run, context, recorder, caller, telemetry)
-  // a run that is begun when its handler has ended, or has to stop, starts nothing
+  // a child run starts nothing if its handler has ended or is stopping
   const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
   const shortages =
     past !== undefined || startsNothing ? [] : (live.member?.reserveEssential(program, engine.now()) ?? [])
@@ -149,7 +149,7 @@ class Surroundings implements RunContext {
     this.pace = session?.pace
     this.onSettled = placement?.onSettled
     this.top = parent?.top ?? place
-    // the clock of a stored program stores its pauses
+    // handlers need the plain clock, because the clock of a stored program logs every sleep
     this.services = engine.storage === undefined ? fiber.context : Context.add(fiber.context, Clock.Clock, engine.clock)
     this.limits = limits
     this.approval = options.approval ?? parent?.approval
@@ -239,7 +239,7 @@ const placeOf = ({ caller, fiber, placement, options: { runId: given } }: Reques
   const suffix = number === 1 ? "" : `~${number}`
   const parent = caller.live.run.opening
   const inCall = `${caller.live.placeNumberOf(caller.own)}${suffix}`
-  // one more `~` for each run around: which of them was the second is a part of the key
+  // one `~` per level of nesting, so that keys differ by the level at which the second run began
   const mark = number === 1 ? "" : `${"~".repeat(depthOf(caller))}${number}`
   // a plan without ids has its one call on the path of its caller
   const isAtCaller = calls.values().some(({ id }) => id === caller.call)
@@ -258,11 +258,11 @@ export const sessionPlaceOf = (caller: Caller): string => {
   return `${placeInside(live.run.opening, own.spec)}${live.placeNumberOf(own)}~s${++caller.sessions}`
 }
 
-/** How many runs of its session it runs inside of. */
+/** The nesting depth of the caller's run within its session, counted from 1. */
 const depthOf = ({ live: { caller, context } }: Caller): number =>
   caller === undefined || caller.live.context.id !== context.id ? 1 : 1 + depthOf(caller)
 
-/** An id that begins with a name, and that nothing else of this name has. */
+/** Appends a random suffix to `name`. */
 export const newId = (name: string, fiber: Fiber.Fiber<unknown, unknown>): string => {
   const random = fiber.getRef(Random.Random)
   let id = `${name}_`
@@ -286,13 +286,13 @@ export const valueComes = (live: LiveRun): Effect.Effect<void> => {
 export interface Watch {
   readonly succeeded?: () => void
   readonly closed?: (closed: Closed) => void
-  /** Does the owner have the value already? Then its effects remain, whatever becomes of the owner. */
+  /** Whether the owner has received the value. If so, interrupting the owner does not discard the effects. */
   readonly hasValue?: () => boolean
 }
 
 /**
- * Runs to the close. Interrupted, it asks everything to stop and waits for that, to the bound. The report is made, and journaled, also then.
- * To be run in an uninterruptible region, so that whatever was opened is closed.
+ * Begins a run and waits until it has closed. An interruption stops the run and waits up to the bound; the report is
+ * still made and journaled. Call this in an uninterruptible region, so that every prepared run is closed.
  */
 export const execute = (
   live: LiveRun,
@@ -314,8 +314,8 @@ export const execute = (
 }
 
 /**
- * The log has the order in which a program got its results. A result comes when it is stored and its turn has come: from then on, nothing else can
- * come between the result and what its owner does next.
+ * Delivers a result once it is stored and its turn has come (R1). Nothing can run between the delivery and the owner's
+ * next step.
  */
 const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   const { place } = live.run.opening
@@ -327,7 +327,7 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   return {
     came: Effect.andThen(closes(live, watch), Effect.andThen(Effect.uninterruptible(saved), turn)),
     left: Effect.suspend(() => {
-      // a result comes once: whether its owner is interrupted at that very moment depends on chance
+      // deliver a result only once, even if the owner happens to be interrupted at that moment
       if (hasCome) return Effect.void
       turns.skip(place)
       return Effect.andThen(leaves(live, watch), Effect.andThen(saved, turns.take(`${place}!`)))
@@ -339,7 +339,7 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
 const closes = (live: LiveRun, watch: Watch): Effect.Effect<void> =>
   waitFor(live, watch, (resume) => {
     const { caller, engine, phase, result, run } = live
-    // a program that runs again gets what it got before: nothing, until it interrupts this wait
+    // replay the original behaviour: no result arrives, and the program interrupts this wait
     if (run.isLeftByProgram) return
     // after a restart, the owner may need the value before the result can come
     if (Exit.isSuccess(result!.exit)) watch.succeeded?.()
@@ -376,7 +376,7 @@ const waitFor = (
     if (live.isOver) return owner.closed()
     if (live.phase !== "new") return
     if (caller === undefined ? engine.storage?.isEnding !== true : !caller.live.isPutOff(caller.own)) return begin(live)
-    // its handler or its program has to end, and will ask for this run when it runs again
+    // the handler or program is ending, and will request this run again on replay
     const end = () => {
       forget(live)
       resume(Effect.interrupt)
@@ -385,7 +385,7 @@ const waitFor = (
     else end()
   })
 
-/** Waits until the journal has its last events too, but not for a journal that hangs. */
+/** Waits until the journal is flushed, but at most for `drain`. */
 const kept = ({ context, engine, recorder }: LiveRun): Effect.Effect<void> =>
   Effect.suspend((): Effect.Effect<void> => {
     const { kept } = recorder
@@ -394,7 +394,7 @@ const kept = ({ context, engine, recorder }: LiveRun): Effect.Effect<void> =>
       : Effect.ignore(Effect.provideService(bounded(kept, context.limits.drain), Clock.Clock, engine.clock))
   })
 
-/** Releases what was kept for a run that does not begin. */
+/** Releases the reservations of a run that will not begin, and detaches it from its caller. */
 const forget = (live: LiveRun): void => {
   live.member?.close()
   if (live.caller === undefined) return

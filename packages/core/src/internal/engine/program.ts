@@ -1,5 +1,8 @@
 /**
- * The stored program around a fiber, as the engine knows it: its runs find their places in the log here.
+ * The engine's view of a stored program. `Places` owns the counters that name its runs, sessions and pauses.
+ *
+ * - **N1 Same order, same places.** Places depend only on the program's requests, so a replay finds its runs again.
+ * - **N2 Ids may repeat.** A run that reuses a run id still gets a new place.
  */
 import * as Context from "effect/Context"
 import { unread } from "../report/recorder.ts"
@@ -11,12 +14,11 @@ export type SharedContext = Omit<Placement, "epoch" | "runId" | "place">
 /** A program that survives its process. */
 export interface StoredProgram {
   readonly engine: Engine
-  /** The state that the runs of the program share. */
   readonly session: SharedContext
   readonly places: Places
   /** The program has ended in this process. */
   readonly hasEnded: boolean
-  /** Another stored program runs inside this one. */
+  /** Called when a nested stored program begins and ends. */
   readonly innerBegins: () => void
   readonly innerEnded: () => void
 }
@@ -26,7 +28,7 @@ export const CurrentProgram: Context.Reference<StoredProgram | undefined> = Cont
   StoredProgram | undefined
 >("@toolscope/core/Program", { defaultValue: () => undefined })
 
-/** Numbers what a stored program begins. When it runs again, it gets the same numbers, and so finds everything in its log. */
+/** Numbers runs, sessions and pauses separately, in the order of their requests (N1). */
 export class Places {
   /** How many runs the program has asked for. */
   runs = 0
@@ -39,7 +41,7 @@ export class Places {
     this.shared = shared
   }
 
-  /** `given`: the run id that the program wants. Several runs may be given the same. */
+  /** `given` is the run id that the program chose, and may have used before (N2). */
   run(given: string | undefined): Placement {
     const epoch = ++this.runs
     const runId = given ?? `${this.shared.id}.${epoch}`
@@ -48,7 +50,7 @@ export class Places {
     return { ...this.shared, epoch, runId, place: times === 1 ? runId : `${runId}~${times}` }
   }
 
-  /** The journal does not have pauses. */
+  /** Pauses do not appear in the journal. */
   pause(): Placement {
     const runId = `${this.shared.id}${pauseSuffix}`
     return { ...this.shared, journal: unread, epoch: this.runs, runId, place: `${runId}${++this.pauses}` }
@@ -61,5 +63,4 @@ export class Places {
 
 const pauseSuffix = "~pause"
 
-/** Is this run a pause of a program? */
 export const isPause = (runId: string): boolean => runId.endsWith(pauseSuffix)

@@ -1,8 +1,6 @@
 /**
- * Questions to people: those of handlers, and approvals before a call starts. A question is asked, answered once, denied, expired or withdrawn.
- *
- * The state of a question is in its `Run`, and whoever waits for the reply in this process is known to the `Board`. What waiting means for permits
- * and timeouts is in `waiting.ts`.
+ * Asks people the questions of handlers, and for approvals before calls start. The `Run` owns the state of a question,
+ * the `Board` delivers its reply, and `waiting.ts` handles permits and timeouts during the wait.
  */
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
@@ -32,7 +30,7 @@ export const IsAtGate: Context.Reference<boolean> = Context.Reference<boolean>("
 
 type Reaction = Result.Result<unknown, Denied>
 
-/** Asks people for a handler, and waits for the reply. */
+/** Asks a handler's question, and waits for the reply. */
 export const ask = (caller: Caller, options: QuestionOptions<any>): Effect.Effect<Reaction> =>
   Effect.withFiber((fiber) => {
     const { live, own: attempt } = caller
@@ -96,7 +94,7 @@ const waitFor = (
         leave(reason)
         resume(Effect.interrupt)
       })
-      // after a restart it has been asked already
+      // after a restart, the question may already be open
       const before = live.run.questions.get(id)
       const isNew = before?.state !== "open" || before.prompt !== question.prompt
       if (isNew) live.note({ type: "question", node, attempt: attempt.number, ordinal, question })
@@ -113,7 +111,7 @@ const waitFor = (
         })
       })
       return Effect.sync(() => {
-        // of several that it asks, the first to hear of a stop may end the others
+        // with concurrent questions, the first one to see a stop may interrupt the others
         leave(attempt.signal.reason?.reason ?? "its handler continued without an answer")
       })
     })
@@ -153,19 +151,19 @@ export const decideApproval = (live: LiveRun, spec: CallSpec, id: string, reply:
   refuse(live, spec, "denied", new CallError({ reason: denied(reply) }))
 }
 
-/** Nobody has approved this call, as its question says. */
+/** Refuses a call whose stored approval was denied, expired or withdrawn. */
 export const refuseDenied = (live: LiveRun, spec: CallSpec, { by, reason, state }: Question): void => {
   const reply = { ...(by === undefined ? {} : { by }), ...(reason === undefined ? {} : { reason }) }
   const why = denied({ _tag: "denied", expired: state === "expired", ...reply })
   refuse(live, spec, "denied", new CallError({ reason: why }))
 }
 
-/** An attempt in between has asked something else under this number, and nobody waits for the reply to that any more. */
+/** Withdraws a different question that an intervening attempt asked under the same ordinal. */
 const withdrawOther = (live: LiveRun, { id: call, index: node }: CallSpec, ordinal: number): void => {
   const id = `${live.run.opening.questionIds}${call}?${ordinal}`
   if (live.run.questions.get(id)?.state !== "open") return
   withdraw(live, node, id, "its handler now asks something else")
-  // nothing else may be left to wait for
+  // the run may be idle now
   live.engine.hasChanged(live)
 }
 
@@ -190,20 +188,17 @@ const questionOf = (
   const askedAt = engine.clock.currentTimeMillisUnsafe()
   const before = run.questions.get(id)
   const millis = expires === undefined ? Infinity : (toMillis(expires) ?? Duration.toMillis(expires))
-  // its time runs on from when it was asked first
+  // a repeated question keeps its original expiry
   const isAgain = before?.state === "open" && before.prompt === rest.prompt
   const expiresAt = isAgain ? before.expiresAt : Number.isFinite(millis) ? askedAt + millis : undefined
   if (expiresAt !== undefined) expireAt(live, id, expiresAt)
-  // a reply names the question by its id and this time, so no two times are equal
+  // a reply identifies its question by id and time, so a reused id needs a later time
   const asked = isAgain ? before.askedAt : Math.max(askedAt, 1 + (context.board.askedAt(id) ?? 0))
   const time = { askedAt: asked, ...(expiresAt === undefined ? {} : { expiresAt }) }
   return { id, runId: run.id, call, tool: tool.name, ...rest, state: "open", ...time }
 }
 
-/**
- * Puts an open question back on the board, after a restart. `replied` is called when it has its reply. How to read an answer is known only when its
- * handler runs again; if that cannot take it, it asks again.
- */
+/** Puts an open question back on the board after a restart. Its schema is unknown until its handler asks (Q3). */
 export const restoreQuestion = (
   live: LiveRun,
   question: Question,
@@ -222,7 +217,7 @@ const expireAt = ({ context, engine }: LiveRun, question: string, at: number): v
   engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), expire)
 }
 
-/** A handler that runs again after a restart must not have acted before. */
+/** Whether this handler or an ancestor commits at start, and so cannot be suspended and run again. */
 const isInsideActing = (caller: Caller | undefined): boolean =>
   caller !== undefined && (Contract.actsAtStart(caller.own.spec.contract) || isInsideActing(caller.live.caller))
 
@@ -232,7 +227,7 @@ const denied = ({ by, expired, reason }: Extract<Reply, { readonly _tag: "denied
 const reactionTo = (reply: Reply, value: unknown): Reaction =>
   reply._tag === "answer" ? Result.succeed(value) : Result.fail(denied(reply))
 
-/** The earlier reply, or nothing if the question has changed since. */
+/** The earlier reply, unless it no longer matches the schema. */
 const replay = (reply: Reply, decode: codec.Codec["decode"]): Reaction | undefined => {
   if (reply._tag === "denied") return Result.fail(denied(reply))
   const value = decode(reply.json)

@@ -1,12 +1,12 @@
 /**
- * Recovery: a run that an earlier process has opened continues here.
+ * Continues a run that an earlier process opened.
  *
- * The log says what happened. Handlers that ran when it ends are gone: these attempts are **orphans**. We find out whether an orphan acted, and
- * run its handler again from the top if its contract allows that. The handler finds its answers, effects and child runs in the log. If nobody knows
- * whether the orphan acted, and its handler must not run again, the contract's `compensate` undoes what it may have done.
+ * An **orphan** is an attempt that was running when its process died. We find out whether it acted, and run its handler
+ * again if the contract allows. The handler finds its answers, effects and child runs in the log. If an effect stays in
+ * doubt and must not be repeated, the contract's `compensate` undoes it.
  *
  * - **I10 Recovery looks first.** Nothing is decided until every orphan has been examined.
- * - A call that waits for people starts again only when an answer is there.
+ * - A call that waits for people starts again only when a reply arrives.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -29,7 +29,6 @@ import { approve, decideApproval, refuseDenied, restoreQuestion } from "./questi
 import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
 import { arm, watchBudget } from "./waiting.ts"
 
-/** Continues a run that an earlier process has begun. */
 export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { engine, recorder, run } = live
   const { plan } = decodeOpening(past[0]!.opened!)
@@ -44,7 +43,7 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   if (live.inbox.length > 0 || Decision.canStartMore(run.core)) engine.hasNews(live)
 }
 
-/** Applies what the log has of this run, and tells its session of each call. Returns what differs, if anything does (invariant I6). */
+/** Replays a run, and reports settled calls to its session. Returns the first divergence (invariant I6). */
 const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefined => {
   const pathsOf = (starts: ReadonlyArray<number>) =>
     starts.map((node) => live.run.compiled.nodes[node]?.path ?? `call ${node}`).join(", ") || "nothing"
@@ -70,7 +69,7 @@ export const replayPart = (
   return { starts: [], settled: run.note(first, now) }
 }
 
-/** Charges again what was used here. */
+/** Charges the stored costs of a run to an account. */
 export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>): void => {
   for (const { events } of past)
     for (const event of events) {
@@ -79,7 +78,7 @@ export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>): vo
     }
 }
 
-/** Charges again what was used inside of the attempts of a call. `which` is asked whether to charge the last attempt, and the others. */
+/** Charges the stored costs of a call's child runs, for the attempts that `which` selects. */
 const chargeInside = (
   { context, engine, run }: LiveRun,
   { attempts, history, spec }: CallFacts,
@@ -94,14 +93,14 @@ const chargeInside = (
   }
 }
 
-/** Charges what the run had used to its budget, and to those around it. The wall clock of a budget stands still while there is no process. */
+/** Restores the spending of a run in its budget and those above. Time without a process does not count. */
 const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { account, ownAccount } = live.context
   if (account === undefined) return
   chargeAgain(account, past)
-  // an attempt that runs again has its runs again, and they charge what they had used themselves
+  // a repeated attempt reopens its child runs, which restore their own costs
   for (const call of live.run.calls.values()) chargeInside(live, call, (isLast) => !(isLast && call.isRunning))
-  // an inner run takes the time of its caller, which has that in its own log
+  // the time of the parent run already includes that of its child runs
   const accounts = live.caller === undefined ? account.chain : ownAccount === undefined ? [] : [ownAccount]
   for (const each of accounts) each.addTime(past.at(-1)!.age - past[0]!.age)
   watchBudget(live, account)
@@ -109,7 +108,7 @@ const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
 
 const stillOpen = new Set<Decision.Phase>(["waiting", "returning", "running", "stopping", "leaving"])
 
-/** A call that had not started: it waited for its approval, or for a permit of the session. */
+/** Restores a call that was waiting for an approval, or for a permit of the session. */
 const restoreStart = (live: LiveRun, { spec, tries }: CallFacts): void => {
   const { run } = live
   const { index: node } = spec
@@ -205,7 +204,7 @@ const restoreClosed = (live: LiveRun): void => {
     if (call.history.leftBehind || live.caller !== undefined) restoreUndos(live, call)
 }
 
-/** The process of this attempt is gone. May it have acted, and may it run again? */
+/** Finds out whether an orphan has acted, and whether it may run again. */
 const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
   const { contract, params } = call.spec
   if (call.history.orphan === "undoing") return endAfterUndo(live, call)
@@ -281,7 +280,7 @@ const endAfterUndo = (live: LiveRun, call: CallFacts): void => {
 }
 
 const end = (live: LiveRun, call: CallFacts, result: "retry" | "failure", effect?: EffectFact): void => {
-  // also before a retry: a stop may come before the handler reaches its child runs again
+  // even before a retry, because a stop may come before the handler reopens its child runs
   adoptInside(live, call)
   if (result === "failure") {
     withdrawAll(live, call.spec.index, call.stop?.reason.reason ?? "the process of its handler has ended")
@@ -299,7 +298,7 @@ const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", ef
   // a stop may come before the handler runs again
   if (effect !== undefined) restoreUndos(live, call, [effect])
   const { account } = live.context
-  // nobody knows what it cost; an attempt that runs again pays then
+  // the real cost is unknown, so charge the maximum; a repeated attempt is charged when it ends
   const charged = account === undefined || result === "retry" ? undefined : amountsOf(call.spec.terms, call.tries === 1)
   if (charged !== undefined) account!.settle({}, charged)
   live.push({

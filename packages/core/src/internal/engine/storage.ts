@@ -1,13 +1,11 @@
 /**
- * The log of a session, as the engine uses it; and the order in which a program, or a handler, began its runs and got their results.
+ * `Storage` is the engine's view of the log. `Turns` owns the order in which one program or handler receives results.
+ * Parallel branches number their runs as they reach them, so a replay finds its runs only if that order is the same.
  *
- * Runs are recognized by their numbers. Parallel branches number theirs in the order in which they come to them, and that depends on when earlier
- * runs ended. So whoever runs again gets each result at the same place among its runs as before:
- *
- * - A result that came before a certain run began comes before it again, and after the same earlier results.
- * - All other results come once every run that the log has has begun.
- *
- * A program that has changed may never begin one of these runs. That is an error: somebody is told if a result has waited for half a minute.
+ * - **R1 Same order.** A replay delivers each result after the same runs have begun and the same results have arrived.
+ * - **R2 New results last.** A result without a stored turn waits until every stored run has begun again.
+ * - **R3 No silent hang.** A changed program may omit a stored run. We call `onStuck` after 30 seconds without
+ *   progress.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -28,9 +26,9 @@ export interface Past {
   readonly of: (place: string) => ReadonlyArray<PastPart> | undefined
   /** The places of the runs inside a call, given its `placeInside`. */
   readonly placesInside: (place: string) => ReadonlyArray<string>
-  /** The tools that may have been called there, by name, as far as the program names them. */
+  /** The tools that were given to `Session.run`, by name. */
   readonly tools: ReadonlyMap<string, Tool.Any>
-  /** These runs as the log has them, over tools that do nothing. */
+  /** Replays the runs inside a call, with stub tools. */
   readonly inside: (place: string) => ReadonlyArray<Run>
   /** The places of a run of the program, and of everything inside it. */
   readonly placesOf: (top: string) => ReadonlyArray<string>
@@ -53,13 +51,12 @@ export interface Late {
   fiber?: Fiber.Fiber<void>
 }
 
-/** The log of a session, as the engine uses it. */
 export interface Storage<Live> {
   /** Collects effects that the undo of a later owner may have overtaken. */
   readonly overtaken: {
     readonly add: (acted: Acted<Live>) => void
     readonly ended: Effect.Effect<unknown>
-    /** Tells later owners in this process of a call that was left behind. */
+    /** Registers a call that was left behind, for later owners in this process (O3). */
     readonly keep: (late: Late, owner: { readonly isHalted: boolean }) => void
     /** The calls with one of these effects that earlier owners have left behind in this process. */
     readonly earlier: (effects: ReadonlyArray<{ readonly order: number }>) => ReadonlyArray<Late>
@@ -67,7 +64,7 @@ export interface Storage<Live> {
   readonly append: (parts: ReadonlyArray<Part>, now: Instant) => void
   /** Waits until everything appended is stored. If the log fails, or belongs to another process, the program ends. */
   readonly flush: Effect.Effect<void, LogError>
-  /** Has somebody been waiting for the log since then? In monotonic milliseconds. */
+  /** Whether a flush has been pending since this time, in monotonic milliseconds. */
   readonly isAway: (since: number) => boolean
   /** The messages that people have sent to the program. */
   readonly mailbox: Mailbox
@@ -77,33 +74,31 @@ export interface Storage<Live> {
   readonly isEnding: boolean
   /** The next owner of the session begins whatever has not begun yet: attempts, effects and undos. */
   readonly isHandingOver: boolean
-  /** A run of the program will not begin in this process. `end` is called as soon as the program has ended here. */
+  /** Defers a run to the next owner. Calls `end` once the program has ended in this process. */
   readonly postpone: (end: () => void) => void
   /** Something has changed in a run while the session is handed over. */
   readonly changed: () => void
   /** Somebody has interrupted the program as a whole. */
   readonly isInterrupted: boolean
   readonly past: Past
-  /** The order in which whoever runs this run gets the results of its runs. */
+  /** The `Turns` of the program or handler that began this run. */
   readonly turnsOf: (live: Live) => Turns
-  /**
-   * The program does not ask again for its runs up to `next` whose places begin with `own`: it has their result. Returns their places.
-   */
+  /** Skips the replay of the runs before `next` whose places begin with `own`. Returns their places. */
   readonly leaveOut: (own: string, next: string) => ReadonlyArray<string>
-  /** The program asks again for the run at this place, whose result the log has. Waits until the result may come. */
+  /** Waits for the turn of a stored result, without replaying its run. */
   readonly again: (place: string) => Effect.Effect<void>
-  /** The program asks for something else than before. */
+  /** Ends a program that no longer matches its log. */
   readonly diverged: (run: string, why: string) => void
   /** A run of the program itself begins, or has closed. If it was suspended, its owner will not continue in this process. */
   readonly opened: (live: Live) => void
   readonly closed: (live: Live) => void
-  /** Only people are waited for in a run of the program. */
+  /** Called when a run of the program is idle. */
   readonly idle: () => void
 }
 
 const patience = Duration.seconds(30)
 
-/** The turn of a run, with the place of that. */
+/** A stored turn, with the place of its run. */
 export type PastTurn = Turn & { readonly run: string }
 
 interface Waiting {
@@ -112,7 +107,7 @@ interface Waiting {
 }
 
 export class Turns {
-  /** Results that have to come in this order, each with the number of runs that began before. */
+  /** The stored order of results, each with the number of runs that must begin first. */
   private next: Array<{ readonly place: string; readonly begun: number }>
   private begun = 0
   private came: Array<string> = []
@@ -123,7 +118,7 @@ export class Turns {
   private readonly clock: Clock.Clock
   private readonly onStuck: ((run: string) => void) | undefined
 
-  /** `onStuck` is told which run does not begin again. */
+  /** `onStuck` receives the place of the run that the replay is waiting for. */
   constructor(past: ReadonlyArray<PastTurn>, clock: Clock.Clock, onStuck?: (run: string) => void) {
     this.past = [...past]
     this.clock = clock
@@ -131,19 +126,19 @@ export class Turns {
     this.next = past.flatMap(({ after }, begun) => after.map((place) => ({ place, begun })))
   }
 
-  /** A run begins. Returns the places of the runs whose results have come since the last one began, unless their order no longer matters. */
+  /** Counts a new run. Returns the results delivered since the previous one, or `undefined` after `end`. */
   begins(): ReadonlyArray<string> | undefined {
     if (this.isOver) return undefined
     const { came } = this
     this.begun++
     this.came = []
     this.moved()
-    // its beginning is stored first
+    // not synchronously: the opening of the run must be appended first
     this.releaseSoon()
     return came
   }
 
-  /** Waits until this result may come. `came` is called when it does, even if whoever waits is interrupted at the same moment. */
+  /** Waits for the turn of a result. Calls `came` on delivery, even if the waiter is interrupted at that moment. */
   readonly take = (place: string, came?: () => void): Effect.Effect<void> =>
     Effect.callback((resume) => {
       const waiting: Waiting = {
@@ -162,13 +157,13 @@ export class Turns {
       })
     })
 
-  /** Nobody waits for this result any more. */
+  /** Gives up the turn of a result that nobody waits for. */
   skip(place: string): void {
     this.next = this.next.filter((one) => one.place !== place)
     this.releaseSoon()
   }
 
-  /** Its own runs before `next` do not begin again. Returns their places. */
+  /** Skips the runs before `next` that match `isOwn`. Returns their places. */
   leaveOut(isOwn: (run: string) => boolean, next: string): ReadonlyArray<string> {
     const from = this.begun
     let end = from
@@ -177,16 +172,16 @@ export class Turns {
     const own = between.filter(({ run }) => isOwn(run))
     const rest = between.filter(({ run }) => !isOwn(run))
     const left = new Set(own.map(({ run }) => run))
-    // how many of them began before the run at this index
+    // how many skipped runs precede each index
     let count = 0
     const before = between.map(({ run }) => (left.has(run) ? count++ : count))
-    // they count as begun, before the others
+    // skipped runs count as begun, ahead of the others
     this.begun += count
     if (rest.length > 0) this.past.splice(from, between.length, ...own, ...rest)
     const later = this.next.findIndex(({ begun }) => begun > end)
     const results = this.next.splice(0, later === -1 ? this.next.length : later)
     const others = results.flatMap(({ begun, place }) => {
-      // a result may stand here as a value, or as an interruption
+      // the suffix `=` marks an early value, and `!` an interruption
       if (left.has(place.replace(/[=!]$/, ""))) return []
       return [{ place, begun: begun <= from ? begun : begun + count - (before[begun - from] ?? count) }]
     })
@@ -195,7 +190,7 @@ export class Turns {
     return [...left]
   }
 
-  /** The owner of these runs was told to end. From now on nothing is held back, and only finalizers begin further runs. */
+  /** Stops ordering results, because the owner is ending. Only finalizers can begin runs after this. */
   end(): void {
     this.isOver = true
     this.release()
@@ -223,7 +218,7 @@ export class Turns {
     watch?.interruptUnsafe()
   }
 
-  /** Results that wait have to come soon. */
+  /** Runs a watchdog while results are waiting (R3). */
   private watchOver(): void {
     if (this.waiting.length === 0) return this.moved()
     if (this.watch !== undefined || this.onStuck === undefined) return
@@ -233,12 +228,12 @@ export class Turns {
     })
   }
 
-  /** The next run that the log has and that has not begun again. */
+  /** The next stored run that has not begun again. */
   get missing(): string | undefined {
     return this.isOver ? undefined : this.past[this.begun]?.run
   }
 
-  /** The next result that may come now. */
+  /** The waiting result whose turn has come (R1, R2). */
   private get free(): Waiting | undefined {
     const [first] = this.next
     if (this.isOver) return this.waiting[0]
@@ -247,9 +242,9 @@ export class Turns {
   }
 }
 
-/** Knows since when the log has been storing something. Time limits pause while that takes long. */
+/** Tracks the oldest pending flush, because time limits pause while the log stalls (T3). */
 export class Flushing {
-  /** Those who wait for the log, in order. */
+  /** Pending flushes, oldest first. */
   private readonly waiting = new Set<{ readonly since: number }>()
   private readonly now: () => number
 

@@ -1,10 +1,11 @@
 /**
- * Timers of an engine on one sleeping fiber. Nearly all of them become pointless before they elapse: every attempt has a timeout of 30
- * seconds. They are ignored when they elapse. Removing each at once would cost more, so they are removed together whenever the heap has doubled.
+ * `Timers` owns a heap of timers and the one fiber that sleeps for them. The engine runs their callbacks.
  *
- * Timers that pause count only time in which something can happen: not while the process is frozen, its event loop is blocked, or its log is
- * away. A process notices only afterwards that it was frozen. So these timers sleep in parts of at most a second, and a part that ends much too
- * late does not count.
+ * - **T1 In order.** Timers fire by due time, then in the order in which they were armed.
+ * - **T2 Never cancelled.** A callback must check that it still applies. Most timeouts become obsolete, and removing
+ *   them in bulk, whenever the heap has doubled, is cheaper than removing each one.
+ * - **T3 Stalls do not count.** With `isAway`, time pauses while the process is frozen, its event loop is blocked or
+ *   its log stalls. A freeze shows only afterwards, so we sleep in parts of at most a second, and discount a late part.
  */
 import type { Clock } from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -19,7 +20,7 @@ class Entry {
   readonly due: number
   readonly order: number
   readonly then: () => void
-  /** Once this is over, the timer is pointless. */
+  /** The timer is obsolete once this is over (T2). */
   readonly of: { readonly isOver: boolean } | undefined
 
   constructor(due: number, order: number, then: () => void, of: Entry["of"]) {
@@ -35,13 +36,12 @@ export class Timers {
   private order = 0
   private sleeper: Fiber.Fiber<void> | undefined
   private sleepsUntil = Infinity
-  /** Has the clock said that timers have elapsed? Nobody takes them before: what ends at the same time may still be about to. */
+  /** Set when the sleeper wakes. Taking timers earlier could overtake an answer of the same instant. */
   hasElapsed = false
-  /** The size of the heap at which pointless timers are removed. */
+  /** The heap size at which obsolete timers are removed (T2). */
   private fullAt = smallest
-  /** When the present sleep began. */
   private sleepsSince = 0
-  /** The time that did not count. Whole microseconds, as the clock has them: less could not be slept for. */
+  /** The discounted time (T3), in whole microseconds, because the clock cannot sleep for less. */
   private lost = 0
 
   private readonly clock: Clock
@@ -49,10 +49,7 @@ export class Timers {
   private readonly wake: () => void
   private readonly isAway: ((since: number) => boolean) | undefined
 
-  /**
-   * `wake` is called when timers have elapsed: {@link takeDue} then has them. With `isAway`, the timers pause. It says whether the log has been
-   * away since then.
-   */
+  /** `wake` signals that {@link takeDue} has work. `isAway` says whether the log has stalled since a given time. */
   constructor(
     clock: Clock,
     fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>,
@@ -80,7 +77,7 @@ export class Timers {
     this.sleep()
   }
 
-  /** Returns the callbacks of the timers that have elapsed, in the order of their times. */
+  /** Returns the callbacks of the timers that have elapsed, in the order of their times (T1). */
   takeDue(): ReadonlyArray<() => void> {
     this.hasElapsed = false
     const now = this.now()
@@ -90,7 +87,6 @@ export class Timers {
     return due
   }
 
-  /** Forgets all timers. */
   clear(): void {
     const { sleeper } = this
     this.heap.length = 0
@@ -110,7 +106,7 @@ export class Timers {
     this.sleepsUntil = next
     const millis = Math.max(0, next - now)
     const sleeper = this.fork(this.clock.sleep(Duration.millis(millis)))
-    // an earlier one was armed, or all were forgotten, while it fell asleep
+    // during the fork, an earlier timer was armed or all were cleared
     if (this.sleepsUntil !== next) {
       sleeper.interruptUnsafe()
       return
@@ -138,7 +134,7 @@ export class Timers {
     return isAway ? this.lose(now) : now
   }
 
-  /** The present part does not count: it is as late as when that began. */
+  /** Discounts the current part, by turning the time back to its start (T3). */
   private lose(now: number): number {
     this.lost += Math.round((now - this.sleepsSince) * 1_000)
     return this.sleepsSince
@@ -188,7 +184,7 @@ export class Timers {
 
 const smallest = 64
 
-/** Also how late a part may end if it is to count. In milliseconds. */
+/** The longest sleep, and how late it may end and still count, in milliseconds. */
 const longestPart = 1_000
 
 const rounded = (millis: number): number => Math.round(millis * 1_000) / 1_000

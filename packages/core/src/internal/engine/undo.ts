@@ -1,10 +1,11 @@
 /**
- * Undo: the effects of a discarded scope, one after the other, the last one first. Only its bound ends an undo; no stop reaches it.
+ * An `Undo` owns the effects that it has claimed, and the fiber that compensates them. Each step is an event of its
+ * run, so a new process continues with the effects that remain.
  *
- * An undo is a part of the run that it belongs to: each step is an event, so a new process continues with what has not been undone. Undos of
- * inner scopes that run already are waited for. An effect is undone by one undo only, whoever has seen it: the first one takes it.
- *
- * Nobody tries again after the limit. So the limit pauses while the undo cannot run: the process may be frozen, or the log away.
+ * - **U1 Reverse order.** An undo waits for running undos of nested scopes, then undoes its effects from last to first.
+ * - **U2 Claimed once.** An effect belongs to the first undo that claims it.
+ * - **U3 No stop reaches an undo.** Only its time limit, a handover or a halted program cuts it short. Nothing is
+ *   retried after the limit, so the limit pauses while the process is frozen or the log stalls (T3).
  */
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
@@ -33,7 +34,7 @@ class Undo implements Undoing {
   fiber: Fiber.Fiber<unknown, unknown> | undefined
   private readonly items: ReadonlyArray<Item>
   private readonly inner: ReadonlyArray<Undo>
-  /** It began after its run had closed, and no longer depends on the log. */
+  /** Whether the undo began after its run closed. If so, it continues even without the log. */
   private readonly isLate: boolean
   private current: Item | undefined
   private done = 0
@@ -73,7 +74,7 @@ class Undo implements Undoing {
       const undone = Effect.scoped(Effect.suspend(() => undo(value)))
       return Effect.uninterruptibleMask((restore) =>
         Effect.map(Effect.exit(restore(undone)), (exit) => {
-          // what the bound has interrupted has been told of
+          // `giveUp` has already reported this effect, or `leave` has left it to the next owner
           if (this.isOver) return
           this.current = undefined
           this.done++
@@ -99,7 +100,7 @@ class Undo implements Undoing {
     })
   }
 
-  /** Its time is up: what has not been undone will not be. An undo that does not end even then is left behind. */
+  /** Fails the remaining effects at the time limit (U3). An undo that ignores the interruption is left behind. */
   private giveUp(millis: number): void {
     if (this.isOver) return
     const { current } = this
@@ -120,14 +121,14 @@ class Undo implements Undoing {
     })
   }
 
-  /** The next owner of the session begins again with what is not undone yet. */
+  /** Leaves the remaining effects to the next owner of the session. */
   leave(): void {
     this.isOver = true
     this.live.undoings.delete(this)
     this.fiber?.interruptUnsafe()
   }
 
-  /** Tells the policies. Beside what was undone, a call may have done what cannot be. */
+  /** Reports the end to the policies. The undo fails if any effect remains, even one that has no `compensate`. */
   conclude(): void {
     if (this.isOver) return
     this.isOver = true
@@ -135,7 +136,7 @@ class Undo implements Undoing {
     Deferred.doneUnsafe(this.over, Effect.void)
     if (this.onOver !== undefined) return this.onOver()
     const { live } = this
-    // an undo of what was left behind concerns no policy
+    // a late undo affects no policy
     if (live.isOver || live.run.isClosed) return
     const isClean = undoneBy(live, this.scope).every(({ spec }) => live.actedOf(spec.index) === "no")
     live.push({ type: "undone", node: this.scope, result: isClean ? "success" : "failure" })
@@ -160,20 +161,19 @@ const tellLost = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void => {
     }
 }
 
-/** Undoes what the calls of a scope did. */
 export const undoScope = (live: LiveRun, scope: number): void => {
   const { compiled, calls } = live.run
   const below: Array<CallFacts> = []
   for (let i = scope; i < compiled.nodes[scope]!.end; i++) {
     const call = calls.get(i)
-    // what was left behind may still act: it is undone when it has ended
+    // a call that was left behind may still act, so `undoLate` waits for its end
     if (call !== undefined && !call.history.leftBehind) below.push(call)
   }
   tellLost(live, undoneBy(live, scope))
   begin(live, new Undo(live, scope, take(live, below)))
 }
 
-/** Undoes what a call did whose process died: everything, or the effects with these keys. */
+/** Undoes the effects of an orphan: all of them, or those with these keys. */
 export const undoOrphan = (live: LiveRun, call: CallFacts, onOver: () => void, keys?: ReadonlySet<string>): void => {
   begin(live, new Undo(live, call.spec.index, take(live, [call], keys), onOver))
 }
@@ -198,14 +198,14 @@ const begin = (live: LiveRun, undo: Undo): void => {
 
 const run = (live: LiveRun, undo: Undo, millis: number): void => {
   undo.fiber = Effect.runForkWith(live.context.services)(undo.program)
-  // only now: the undo waits for the log, and the limit does not count that
+  // after the fork, so that the undo's wait for the log does not count against the limit
   undo.limit(millis)
   undo.fiber.addObserver(() => {
     undo.conclude()
   })
 }
 
-/** Ends the undos of a run and of what runs inside it. Returns their fibers. */
+/** Interrupts the undos of a run and its descendants for a handover. Returns their fibers. */
 export const leaveUndos = ({ children, undoings }: LiveRun): ReadonlyArray<Fiber.Fiber<unknown, unknown>> => [
   ...[...undoings].flatMap((undo) => {
     if (undo.fiber === undefined) return []
@@ -215,7 +215,7 @@ export const leaveUndos = ({ children, undoings }: LiveRun): ReadonlyArray<Fiber
   ...children.flatMap(leaveUndos)
 ]
 
-/** The effects of these calls that can be undone, the last one first. */
+/** Claims the undoable effects of these calls (U2), last one first (U1). */
 const take = (
   { engine: { undos } }: LiveRun,
   calls: ReadonlyArray<CallFacts>,
@@ -278,7 +278,7 @@ export const undoLate = (live: LiveRun, call: CallFacts): void => {
   if (late.isDue) keepInQuarantine(live, call, late.fiber)
 }
 
-/** Until this fiber has ended. */
+/** Lists the undo of a call in the quarantine until `fiber` ends. */
 const keepInQuarantine = (
   live: LiveRun,
   call: CallFacts,

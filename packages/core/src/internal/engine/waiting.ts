@@ -1,12 +1,11 @@
 /**
- * Calls that wait: for people, and for child runs. And the time limits of runs and attempts.
+ * Handles calls that wait for people or child runs, and the time limits of runs and attempts.
  *
- * A call waits while it has open questions, or child runs in which only people think, and nothing else goes on inside of it. Then it gives its
- * permits back, and its timeouts stand still. When there is something to do again, it needs new permits; replies are held back until it has
- * them, and nothing happens in its child runs.
+ * A call waits while it has open questions or idle child runs, and no busy ones. It releases its permits, and its
+ * timeouts pause. Replies, and the events of its child runs, are then held until it has permits again.
  *
- * While a child run is busy, its caller keeps the permit of its own run, so `concurrency` limits how many callers are under way. It gives the
- * permits of the session back, so a tree of runs never waits for itself.
+ * While a child run is busy, its caller keeps the permit of its own run, so `concurrency` still limits the callers. It
+ * releases the permits of the session, so a tree of runs never waits for itself.
  *
  * - **I11 Waiting costs no permit.** An attempt receives each answer once it has permits again.
  */
@@ -15,13 +14,13 @@ import type { Due } from "../run/facts.ts"
 import { type Attempt, Timeouts } from "./attempt.ts"
 import type { Caller, LiveRun } from "./live.ts"
 
-/** One more question of this call: with the first one it waits. */
+/** Adds an open question, which may make the call wait. */
 export const opened = (live: LiveRun, node: number, id: string): void => {
   live.waitsOf(node).open.add(id)
   rest(live, node)
 }
 
-/** One question less; `then` comes when the call has permits again. */
+/** Removes an open question. Calls `then` once the call has its permits again (I11). */
 export const closed = (live: LiveRun, node: number, id: string, then: () => void): void => {
   const waits = live.waitsOf(node)
   waits.open.delete(id)
@@ -35,7 +34,7 @@ const runningAttempt = (live: LiveRun, node: number): Attempt | undefined => {
   return attempt?.isOver === false ? attempt : undefined
 }
 
-/** Has this call open child runs, or such that are in this state? */
+/** Whether the call has an open child run, in `state` if that is given. */
 export const hasChildren = (live: LiveRun, node: number, state?: LiveRun["inCaller"]): boolean => {
   const attempt = runningAttempt(live, node)
   if (attempt !== undefined)
@@ -46,7 +45,7 @@ export const hasChildren = (live: LiveRun, node: number, state?: LiveRun["inCall
 /** Is this call waiting for people, or for its permits after that? */
 export const isWaiting = (live: LiveRun, node: number): boolean => (live.waits.get(node)?.state ?? "no") !== "no"
 
-/** Waits, if nothing else is left to do for this call. */
+/** Makes the call wait if only questions and idle child runs remain. */
 const rest = (live: LiveRun, node: number): void => {
   const waits = live.waitsOf(node)
   if (waits.state !== "no" || waits.held.length > 0) return
@@ -72,7 +71,7 @@ const comeBack = (live: LiveRun, node: number): void => {
   live.push({ type: "answered", node })
 }
 
-/** The call has its permits again. */
+/** Continues a call that has its permits again. */
 export const resume = (live: LiveRun, node: number): void => {
   const waits = live.waits.get(node)
   const attempt = runningAttempt(live, node)
@@ -80,11 +79,11 @@ export const resume = (live: LiveRun, node: number): void => {
   resumeTimeouts(live, attempt)
   waits.state = "no"
   release(live, node)
-  // it has asked again on its way back
+  // the handler may have asked another question meanwhile
   if (!attempt.isOver) rest(live, node)
 }
 
-/** Whatever is held back for this call comes now: it has its permits, or has to stop and needs none. */
+/** Delivers everything that was held for a call, once it has its permits or must stop. */
 export const release = (live: LiveRun, node: number): void => {
   const waits = live.waits.get(node)
   if (waits === undefined) return
@@ -99,13 +98,13 @@ export const release = (live: LiveRun, node: number): void => {
 export const arm = (live: LiveRun, due: Due): void => {
   const { engine, run } = live
   const elapsed = () => {
-    // it may have been paused, or armed again
+    // the timer may have been paused or armed again (T2)
     if (run.due.get(due.node) === due && !live.isOver) live.push({ type: due.type, node: due.node })
   }
   engine.after(Math.max(0, due.at - engine.instant().age), elapsed)
 }
 
-/** Stops everything when the wall clock of its budget, or of one around it, has run out. */
+/** Stops the run when the wall clock limit of its budget, or of one above, has passed. */
 export const watchBudget = (live: LiveRun, account: Account): void => {
   const { engine } = live
   const elapsed = () => {
@@ -145,7 +144,7 @@ const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
   })
 }
 
-/** Starts the timeout of an attempt anew, and those of all callers. */
+/** Restarts the `timeout` of an attempt and of all its callers. */
 export const showLife = ({ caller, engine, run }: LiveRun, { spec, timeouts }: Attempt): void => {
   if (timeouts !== undefined) timeouts.silentAt = (timeouts.pausedAt ?? engine.running()) + run.timeoutOf(spec)
   if (caller !== undefined) showLife(caller.live, caller.own)
@@ -155,11 +154,11 @@ export const showLife = ({ caller, engine, run }: LiveRun, { spec, timeouts }: A
 
 /** A child run begins: while it is open, its caller needs no permit of the session (invariant A3). */
 export const childHasBegun = (live: LiveRun, { spec: { index } }: Attempt): void => {
-  // its handler may have been waiting for that permit, to continue with something else
+  // if the handler was queued for that permit, it can continue now
   if (live.member?.pause(index) === true) resume(live, index)
 }
 
-/** Only people think in this child run: its caller may wait. */
+/** Marks a child run as idle, which may make its caller wait. */
 export const childIsIdle = (child: LiveRun): void => {
   const { caller } = child
   if (caller === undefined || caller.own.isOver || child.inCaller === "idle") return
@@ -167,13 +166,13 @@ export const childIsIdle = (child: LiveRun): void => {
   rest(caller.live, caller.own.spec.index)
 }
 
-/** May something happen in this child run? If the handler around it waits, it has to get its permits back first. */
+/** Whether a child run may apply its events. A waiting caller must get its permits back first. */
 export const mayMove = (live: LiveRun, { live: parent, own }: Caller): boolean => {
   const { index } = own.spec
   const wasIdle = live.inCaller === "idle"
   if (own.isOver || live.stopping !== undefined || live.phase === "suspending") {
     live.inCaller = "busy"
-    // only this run stops: its handler waits for that, and no longer for people
+    // only the child run is stopping, so its caller now waits for the drain instead of a reply
     if (wasIdle && !own.isOver && parent.stoppingIn(own) === undefined) comeBack(parent, index)
     return true
   }
@@ -189,7 +188,7 @@ export const mayMove = (live: LiveRun, { live: parent, own }: Caller): boolean =
   return false
 }
 
-/** A child run has closed. `then` lets its handler continue, as soon as that has its permits. */
+/** Detaches a closed child run. Calls `then` once the caller has its permits again. */
 export const childHasClosed = (child: LiveRun, then: () => void): void => {
   const { live, own } = child.caller!
   const { spec } = own

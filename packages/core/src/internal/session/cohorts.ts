@@ -1,9 +1,9 @@
 /**
- * The one place of a session: a fan-out has it, or a `replan` that waits for a fan-out to drain.
+ * `Cohorts` owns the single slot of a session. A fan-out holds the slot, or a pending replan reserves it.
  *
- * - **P1 One at a time.** Whoever takes the place does so in one synchronous step, and gives it back when everything has drained.
- * - **P2 The last one counts.** Of several replans and cancels that wait for the same drain, only the last goes on.
- * - **P3 The first reason stays.** A fan-out is stopped once, also if it has not begun yet.
+ * - **P1 One at a time.** A fan-out takes the slot in one synchronous step, and releases it after its drain.
+ * - **P2 The last one counts.** Of several replans and cancels that wait for the same drain, only the last proceeds.
+ * - **P3 The first reason stays.** A fan-out is stopped once, even if it has not begun yet.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -11,12 +11,12 @@ import type { StopReason } from "../../Report.ts"
 import { Busy, type Reason, Stopping, Superseded } from "../../SessionError.ts"
 import type { LiveRun } from "../engine/live.ts"
 
-/** A fan-out that has the place. */
+/** The fan-out that holds the slot. */
 export interface Cohort {
   readonly over: Deferred.Deferred<void>
-  /** Absent while its plan is looked at. */
+  /** Absent while the plan is being checked. */
   live: LiveRun | undefined
-  /** Asked for before it had begun. */
+  /** Keeps a stop that is requested before the run begins. */
   stop: StopReason | undefined
 }
 
@@ -25,10 +25,10 @@ export class Cohorts {
   /** Grows with each `replan` and `cancel` (P2). */
   private turn = 0
   private lastTurn: "replan" | "cancel" = "replan"
-  /** The turn of a `replan` that waits for a drain: the place is kept for it. */
+  /** The turn of the pending replan. */
   private pending: number | undefined
 
-  /** Waits until nothing runs; looks again, since another may have begun meanwhile. */
+  /** Waits until the slot is free. Rechecks, because another fan-out may have begun meanwhile. */
   readonly drained: Effect.Effect<void> = Effect.suspend(() =>
     this.current === undefined ? Effect.void : Effect.andThen(Deferred.await(this.current.over), this.drained)
   )
@@ -38,13 +38,13 @@ export class Cohorts {
     const { current, pending } = this
     if (current === undefined && pending === undefined) return undefined
     const runId = runIdOf(current?.live?.context.epoch)
-    // also when it has drained already: the place is kept for a replan that waits
+    // a pending replan reserves the slot even after the drain
     return pending !== undefined || current?.live?.stopAsked !== undefined
       ? new Stopping({ runId })
       : new Busy({ runId })
   }
 
-  /** Keeps the place for a replan. Returns why it cannot go on after all, if another one came later, and how to give the place up. */
+  /** Reserves the slot for a replan. `refusal` says whether it was superseded (P2); `giveUp` ends the reservation. */
   replan(): { readonly refusal: () => Reason | undefined; readonly giveUp: () => void } {
     const turn = ++this.turn
     this.lastTurn = "replan"
@@ -63,7 +63,7 @@ export class Cohorts {
     this.pending = undefined
   }
 
-  /** Takes the place for as long as `running` runs (P1). */
+  /** Holds the slot until `running` ends (P1). */
   take<A, E>(running: (cohort: Cohort) => Effect.Effect<A, E>): Effect.Effect<A, E> {
     const cohort: Cohort = { over: Deferred.makeUnsafe<void>(), live: undefined, stop: undefined }
     this.current = cohort

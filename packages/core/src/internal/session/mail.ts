@@ -1,6 +1,10 @@
 /**
- * Replies that come through the log of a session. Whoever replies finds the question in the log, and puts the reply into the mailbox beside it.
- * The process that runs the session takes it from there, and gives it to whoever waits.
+ * Any process can reply to a stored question through the mailbox. `Replies` owns the replies that the session's owner
+ * has read from there, until it delivers them to the board. M1 and M2 in `log/mailbox.ts` cover messages.
+ *
+ * - **M3 The first reply wins.** The mailbox accepts one reply per question, so we post local replies there too.
+ * - **M4 No stale replies.** A reply must match both the id of its question and the time at which it was asked.
+ * - **M5 Stored before removed.** A reply leaves the mailbox only after the log is flushed.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -15,7 +19,7 @@ import type { Event, Note } from "../run/event.ts"
 import { runningIn } from "../log/mailbox.ts"
 import { whyClosed, withdrawn, withReply } from "../run/questions.ts"
 
-/** All questions that the ticks of a session ask, with what became of them. */
+/** All questions in these ticks, in their latest state. */
 export const questionsIn = (ticks: ReadonlyArray<Json>): ReadonlyArray<Question> =>
   questionsOf(ticks).map(({ question }) => question)
 
@@ -61,7 +65,6 @@ export const post = (
     )
   })
 
-/** The replies to a session that runs here. */
 export class Replies {
   private readonly log: Opened
   private readonly post: (mail: Mail) => Effect.Effect<boolean, LogError>
@@ -70,10 +73,9 @@ export class Replies {
   private readonly flush: Opened["flush"]
   /** Replies that wait until their questions are asked. */
   private mail: Map<string, Mail>
-  /** Replies that have been taken are removed from the mailbox before we look into it again. */
+  /** Pending removals, which must end before we read the mailbox again. */
   private readonly dropping = new Set<Fiber.Fiber<void, LogError>>()
 
-  /** `flush` waits until the log of the session has everything. */
   constructor(
     log: Opened,
     mail: ReadonlyArray<Mail>,
@@ -94,10 +96,10 @@ export class Replies {
     return this.mail.has(question)
   }
 
-  /** Somebody replies in this process. Another process may have replied through the log. */
+  /** Posts and delivers a local reply. Returns `false` if another reply came first (M3). */
   reply(question: Question, reply: Mail["reply"], isOver: () => boolean): Effect.Effect<boolean> {
     const mail = { question: question.id, askedAt: question.askedAt, reply }
-    // a log that fails ends the program
+    // if the post fails, deliver anyway: a broken log ends the program at the next flush
     return Effect.map(
       Effect.orElseSucceed(this.post(mail), () => true),
       (isFirst) => {
@@ -109,9 +111,9 @@ export class Replies {
     )
   }
 
-  /** Looks for replies, and for questions whose time is up. Returns whether something happens now. */
+  /** Delivers waiting replies and expires overdue questions. Returns whether anything changed. */
   readonly look: Effect.Effect<boolean> = Effect.suspend(() =>
-    // one after the other: a reply must not be given twice
+    // one reader at a time, so that no reply is delivered twice
     this.turn.withPermits(1)(this.lookNow)
   )
 
@@ -135,7 +137,7 @@ export class Replies {
     return board.listOpen().filter((question) => this.deliver(question) || board.expireNow(question.id, now)).length > 0
   }
 
-  /** Gives a question the reply that waits for it. Returns whether something happens now. */
+  /** Delivers the waiting reply to a question. Returns whether the question closed or its handler was woken. */
   deliver({ askedAt, id: question }: Question): boolean {
     const { board } = this
     const mail = this.mail.get(question)
@@ -144,10 +146,10 @@ export class Replies {
     const wake = isOver ? undefined : board.wakerOf(question)
     if (wake !== undefined) return wake()
     this.mail.delete(question)
-    // it may have been asked again since
+    // the question may have been asked again since (M4)
     if (!isOver && mail.askedAt === askedAt) Effect.runSync(Effect.ignore(board.reply(question, mail.reply)))
     const isUsed = !board.isOpen(question)
-    // first the log has to have the reply: a crash in between must not lose it
+    // flush first, so that a crash cannot lose the reply (M5)
     const dropping = Effect.runFork(Effect.andThen(this.flush, this.log.drop(mail, isUsed)))
     this.dropping.add(dropping)
     dropping.addObserver(() => this.dropping.delete(dropping))

@@ -1,5 +1,5 @@
 /**
- * Opens a session: finds its place in the program or the handler around it, and makes what its fan-outs share.
+ * Opens a session: finds its place in the enclosing program or handler, and creates the state that its fan-outs share.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -29,7 +29,7 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const parent = caller?.live.context ?? program?.session
     const engine = engineOf(fiber)
     const name = options.id ?? "session"
-    // where a log is kept, the same session has to be found again
+    // a stored session needs the same id on every replay
     const place = program?.places.session() ?? (engine.storage === undefined ? undefined : sessionPlaceOf(caller!))
     const id = place === undefined ? newId(name, fiber) : `${name}_${place}`
     const { budget, loop, permits, retryRatio, waiting } = settings

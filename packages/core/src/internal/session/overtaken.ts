@@ -43,7 +43,7 @@ export class Overtaken {
     const all = leftBehind.get(this.log) ?? new Map<Late, string>()
     leftBehind.set(this.log, all.set(late, this.session))
     late.fiber!.addObserver(() => {
-      // we remember an undo that the log lacks
+      // if the log could not record this undo, later owners must find it here
       if (!late.isDue || !owner.isHalted) all.delete(late)
     })
   }

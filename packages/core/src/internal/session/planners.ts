@@ -1,6 +1,9 @@
 /**
- * Limits for planners that never give up: `Loops` detects that a call fails again and again in the same way, and `paceOf` limits the further attempts
- * of each tool.
+ * Limits for planners that never give up. `Loops` owns the failure counts of a session, `paceOf` its retry tokens.
+ *
+ * - **K1 Same call, same error.** A count grows only while a tool fails in the same way with equal parameters. A
+ *   success or a different error resets it.
+ * - **K2 Replanning is retrying.** A failed call that is planned again costs a token, as a retry does.
  */
 import type { Shortage } from "../../Budget.ts"
 import { isCallError } from "../../CallError.ts"
@@ -51,7 +54,7 @@ export class Loops {
     return this.failures.get(keyOf(spec))?.times ?? 0
   }
 
-  /** Records a settled call. Calls that were stopped, never started, or were held back by a guard do not count. */
+  /** Records a settled call (K1). Calls that were stopped, never started, or held back by a guard do not count. */
   note({ attempts, conclusion, spec }: CallFacts): void {
     const { outcome } = conclusion!
     if (attempts === 0 || spec.node.inline) return
@@ -77,8 +80,8 @@ const start = 10
 const fullest = 100
 
 /**
- * Limits further attempts in proportion to calls, so that we do not hammer a broken dependency. Each tool has a bucket of tokens: a call adds a part
- * of a token, and a further attempt takes one. A call that has failed and is planned again counts as a further attempt.
+ * Limits retries in proportion to calls, so that we do not hammer a broken dependency. Each tool has a token bucket: a
+ * call adds `ratio` tokens, and a retry takes one (K2).
  */
 export const paceOf = (ratio: number, loops: Loops): Pace => {
   const tokens = new Map<string, number>()

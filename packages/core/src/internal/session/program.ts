@@ -1,8 +1,9 @@
 /**
- * A program that survives its process. It runs again from the top, and finds in its log what it had begun: each run by its number.
+ * `Program` owns the log and the open runs of a stored program while it runs in this process.
  *
- * `Program` owns the log while the program runs here: it stores the ticks of the engine, and knows which runs are open. It ends the program when only
- * people are waited for, when the log fails or belongs to somebody else, and when the program asks for something else than before.
+ * - **X1 A halt is final.** After a log failure, a takeover or a divergence, nothing more is appended.
+ * - **X2 Suspend only when idle.** Every open run except pauses must be idle, and we check the mailbox first.
+ * - **X3 A handover starts nothing.** Running work gets time to end, and the rest is left to the next owner.
  */
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -41,13 +42,12 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly log: Opened
   readonly engine: TheEngine
   private readonly end: (why: End) => void
-  /** The state that the runs of the program share. */
   readonly session: SharedContext
   readonly past: StoredPast
   private readonly turns = new Map<string, Turns>()
   /** The runs that the program itself has open. */
   private readonly open = new Set<LiveRun>()
-  /** Those that continue when the program runs again. */
+  /** The runs that resume when the program runs again. */
   private readonly suspended = new Set<LiveRun>()
   readonly mailbox: Mailbox
   readonly overtaken: Overtaken
@@ -61,7 +61,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   /** How many other stored programs run inside this one. */
   private inner = 0
   private later: Fiber.Fiber<void> | undefined
-  /** `halted`: besides, nothing may be added to the log. */
+  /** `halted`: ended, and nothing more may be appended (X1). */
   private phase: "running" | "ended" | "halted" = "running"
   isHandingOver = false
   private readonly postponed: Array<() => void> = []
@@ -86,13 +86,13 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       Effect.sync(() => {
         this.leave(why)
       })
-    // the log waits by the usual clock: a pause of the program is stored itself
+    // the log needs the plain clock, because the program's clock writes every sleep to the log
     const clock = fiber.getRef(Clock.Clock)
     const guarded = <A>(effect: Effect.Effect<A, LogError>) =>
       Effect.provideService(Effect.tapError(effect, halt), Clock.Clock, clock)
     this.overtaken = new Overtaken(stored, id)
     this.flush = log.flush === Effect.void ? Effect.void : this.flushing.watch(guarded(this.overtaken.watch(log.flush)))
-    // whoever needs a message does not go on without the log
+    // if the log fails, interrupt the fiber that is reading messages
     this.mailbox = new Mailbox(
       log,
       mail,
@@ -132,7 +132,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     return !this.isHandingOver && this.flushing.since <= since
   }
 
-  /** The program ends in this process. If it has a result, it gives the same one when it runs again, and the journal has nothing new. */
+  /** Called when the program ends in this process. A pure replay does not journal the close again. */
   finished(): void {
     this.later?.interruptUnsafe()
     if (!this.hasEnded && this.seq > this.log.ticks.length)
@@ -174,7 +174,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   turnsOf({ caller, ownerPlace }: Pick<LiveRun, "caller" | "ownerPlace">): Turns {
     const known = this.turns.get(ownerPlace)
     if (known !== undefined) return known
-    // a handler has its timeout, and may be changed
+    // no watchdog for a handler: it has a timeout, and its code is allowed to change
     const turns = new Turns(
       this.past.turnsOf(ownerPlace),
       this.engine.clock,
@@ -187,7 +187,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     return turns
   }
 
-  /** The program has ended. It had run more before. */
+  /** Reports a divergence if the program succeeded without replaying all its stored runs. */
   hasResult(): void {
     const missing = this.turns.get("")?.missing
     if (missing !== undefined) this.isMissing(missing)
@@ -201,11 +201,11 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.leave(new Diverged({ run, why }))
   }
 
-  /** Stores nothing more: the program continues from here when it runs again. In the log this looks as if its process had ended. */
+  /** Halts the program (X1). In the log this looks like a crash, so the next owner continues from here. */
   leave(why: string | End): void {
     const isEnd = typeof why !== "string"
     this.phase = "halted"
-    // an interruption may come late, and what passes the gate now would not be stored
+    // close the fences now: the interruption may come late, and a new effect would not be stored
     for (const live of this.open) live.requestStop({ source: "parent", reason: isEnd ? why.message : why })
     if (isEnd) this.end(why)
     this.turns.get("")?.end()
@@ -232,7 +232,6 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.onChange?.()
   }
 
-  /** Waits until this holds. */
   private until(holds: () => boolean): Effect.Effect<void> {
     return Effect.callback((resume) => {
       this.onChange = () => {
@@ -242,10 +241,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     })
   }
 
-  /**
-   * Leaves the session to its next owner. Nothing new begins. Attempts that run have so many milliseconds to end, and are stored if they do. The
-   * others end as if the process had died.
-   */
+  /** Leaves the session to its next owner (X3). Attempts that take longer than `millis` to end become orphans. */
   handOver(running: Fiber.Fiber<unknown, unknown>, millis: number): Effect.Effect<void> {
     this.isHandingOver = true
     const undos: Array<Fiber.Fiber<unknown, unknown>> = []
@@ -275,7 +271,6 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     )
   }
 
-  /** Another stored program runs inside this one. */
   innerBegins(): void {
     this.inner++
   }
@@ -296,7 +291,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.open.delete(live)
     this.changed()
     if (live.phase === "suspended") this.suspended.add(live)
-    // the others may only wait for people
+    // the remaining runs may all be idle
     if (this.open.size > 0) return this.idle()
     if (this.suspended.size === 0) return
     // a reply may wait for a question that its handler will ask later
@@ -308,12 +303,12 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.turns.get("")?.end()
   }
 
-  /** Somebody in this process has replied. Other calls may be busy, and need not wait for each other. */
+  /** Checks the mailbox now, so that a reply need not wait until all other calls are idle. */
   readonly lookForReplies = (): void => {
     if (!this.isEnding) Effect.runFork(this.replies.look)
   }
 
-  /** Only people are waited for in one of the runs. If that is so in all of them, we look for replies, and suspend the session without any. */
+  /** If all runs are idle, checks the mailbox. Without a reply, keeps polling or suspends the session (X2). */
   idle(): void {
     if (this.isLookingForMail || this.isHandingOver || !this.isIdle) return
     this.isLookingForMail = true
@@ -326,7 +321,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     })
   }
 
-  /** Somebody waits in this process. Other processes do not tell us that the answer is in the log, so we look every second. */
+  /** Polls the mailbox every second while a question is open, because other processes do not notify us. */
   private lookLater(): void {
     if (this.later !== undefined) return
     this.later = Effect.runFork(this.engine.clock.sleep(Duration.seconds(1)))
@@ -344,7 +339,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private get isIdle(): boolean {
     if (this.inner > 0) return false
     const open = [...this.open].filter((live) => !isPause(live.run.id))
-    // nobody has to wait for the end of a pause to be told that people are waited for
+    // a pause does not delay the suspension
     return (
       open.length + this.suspended.size > 0 &&
       open.every((live) => live.phase === "open" && !hasNews(live) && Decision.isIdle(live.run.core, 0))

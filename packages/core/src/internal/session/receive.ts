@@ -1,6 +1,6 @@
 /**
- * Between its fan-outs, a session learns of messages from people, and why no fan-out can start now. The log stores this at the place where the program
- * learned it, so the program gets the same when it runs again.
+ * Stores the inputs that a session receives between fan-outs: messages, refusals, and the results of `once`. A replay
+ * receives the same inputs at the same places.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -21,7 +21,8 @@ import { runAlone } from "./run.ts"
 import type { Message } from "./types.ts"
 
 /**
- * `placement` is the place after the latest fan-out or part. If the log has a later one (`isFollowed`), the program has taken no further messages in between.
+ * Takes the messages at `placement`, after the latest fan-out or part. If a later one is stored (`isFollowed`), only
+ * replays the messages that the program took before.
  */
 export const receive = (
   engine: Engine,
@@ -54,7 +55,7 @@ export const receive = (
 
 export const placeOfRefusal = (around: string, number: number): string => `${around}~refused${number}`
 
-/** Refuses a fan-out now, and each time that the program runs again. `undefined`: its process died before the log had the reason. */
+/** Stores or replays the refusal of a fan-out. Returns `undefined` if a crash lost it and it no longer applies. */
 export const refuseAgain = (
   engine: Engine,
   placement: Placement,
@@ -75,7 +76,7 @@ export const refuseAgain = (
     }
   )
 
-/** The result of the only call of a run, as the log has it. An attempt whose process died has ended, too, but without a result. */
+/** The stored success of a run with one call. Skips orphans, which end without a result. */
 export const resultAt = (past: Past, place: string): SavedEnd | undefined => {
   for (const { events } of past.of(place) ?? [])
     for (const json of events) {
@@ -85,7 +86,7 @@ export const resultAt = (past: Past, place: string): SavedEnd | undefined => {
   return undefined
 }
 
-/** Finds something out once. Afterwards, the log has it. */
+/** Runs `found` once and stores its result. A replay reads the result from the log. */
 export const keep = <A>(
   engine: Engine,
   placement: Placement,
@@ -98,13 +99,13 @@ export const keep = <A>(
   const known =
     storage === undefined || placement.caller !== undefined ? undefined : resultAt(storage.past, placement.place)
   if (known !== undefined)
-    // a chat has thousands of these, and to run them again would take a hundred times as long
+    // a chat has thousands of these runs, and replaying them in full would take a hundred times as long
     return Effect.uninterruptible(
       Effect.map(storage!.again(placement.place), () => (restoreEnd(known, tool) as { readonly value: A }).value)
     )
   const free = { account: undefined, admission: new Admission(undefined, Infinity), pace: undefined }
   const aside = { ...placement, ...free, runId: placement.place, journal: unread, onSettled: undefined }
-  // if the log had this as stopped, the program would never get further
+  // if this run were stored as stopped, no replay could get past it
   return Effect.uninterruptible(Effect.orDie(runAlone(tool, { engine, placement: aside }))) as Effect.Effect<A>
 }
 
@@ -134,7 +135,7 @@ export const stoppable = <A, E>(
 
 // ---- parts of a program
 
-/** The session of the part: places of its fan-outs begin with `own`. */
+/** The session that runs a part. The places of its fan-outs begin with `own`. */
 export interface Around {
   readonly engine: Engine
   readonly own: string
@@ -146,7 +147,7 @@ export interface Around {
 
 const results = new WeakMap<object, Schema.ConstraintCodec<any, any>>()
 
-/** Compiling a schema takes longer than reading a short value, so each has one schema of its results. */
+/** Cached, because compiling a schema takes longer than decoding a short value. */
 const resultOf = <A>(
   success: Schema.ConstraintCodec<A, any>
 ): Schema.ConstraintCodec<{ readonly epoch: number; readonly value: A }, any> => {
@@ -180,6 +181,6 @@ export const once = <A, E, R>(
   return result(Effect.never)
 }
 
-/** Does the log have the result of the part at this place? */
+/** Whether the result of the part at `place` is stored. */
 export const hasEnded = (storage: Pick<Storage<never>, "past">, place: string): boolean =>
   resultAt(storage.past, place) !== undefined

@@ -1,6 +1,6 @@
 /**
- * Runs a program that survives its process. It runs again from the top each time. What it asks for is in its log: its fan-outs, and as runs with one
- * call its steps and its pauses.
+ * Runs a program that survives its process. The program starts from the top each time, and finds its earlier fan-outs
+ * in the log. Steps and pauses are stored too, as runs with one call.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -62,7 +62,7 @@ const runNow = <A, E, R>(
         entry.onReply = host.lookForReplies
         const caller = callerOf(fiber)
         const parent = fiber.getRef(CurrentProgram)
-        // a handler around it has another log, or none
+        // detach from an enclosing handler, which has another log or none
         const own = Context.add(fiber.context as Context.Context<R>, Current, undefined)
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
         parent?.innerBegins()
@@ -77,7 +77,7 @@ const runNow = <A, E, R>(
           resume(end === undefined ? exit : Effect.andThen(host.overtaken.ended, Effect.fail(end)))
         })
         return Effect.suspend(() => {
-          // whoever continues later asks for this program again
+          // the enclosing handler or program will run this one again when it resumes
           if (caller?.signal.reason === suspension || parent?.hasEnded === true)
             host.leave("the program around this one continues later")
           else if (onInterrupt() === "handOver") return host.handOver(running, drain)
@@ -118,7 +118,7 @@ export const step = <A, E, R>(
     })
     return Effect.catch(runAlone(tool), ({ reason }) => {
       const [failed] = reason.calls
-      // the error of the effect itself is one of the program; anything else is a defect
+      // the effect's own error goes to the program; anything else is a defect
       if (failed === undefined || isCallError(failed.error)) return Effect.die(failed?.error ?? reason)
       return Effect.fail(failed.error as E)
     }) as Effect.Effect<A, E, R>
@@ -143,7 +143,7 @@ const withPauses = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, 
     return Effect.provideService(program, Clock.Clock, stored)
   })
 
-/** A program inside another one has a log of its own. */
+/** A nested program has its own log, so it must not store its pauses through the clock of its parent. */
 const withUsualClock = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     const parent = fiber.getRef(CurrentProgram)
@@ -155,7 +155,7 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
     const program = fiber.getRef(CurrentProgram)
     if (program === undefined) return sleep
     const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => sleep })
-    // a pause is no fan-out of the program
+    // do not trace a pause as a fan-out
     return Effect.withTracerEnabled(
       Effect.asVoid(Effect.orDie(runAlone(tool, { engine: program.engine, placement: program.places.pause() }))),
       false

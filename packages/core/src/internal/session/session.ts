@@ -1,6 +1,10 @@
 /**
- * A session runs the fan-outs of one planner, one after the other. It owns their budget, permits and quarantine, and what it remembers of them. Which
- * fan-out may run is for `Cohorts` to say.
+ * A session runs the fan-outs of one planner, one at a time (`cohorts.ts`). `State` owns their epoch, budget, permits,
+ * quarantine and reports.
+ *
+ * - **E1 Check before stopping.** A replan stops the running fan-out only after the new plan has passed `check`.
+ * - **E2 Quarantine blocks.** No new fan-out starts while left-behind work may still act, unless `despite` names it.
+ * - **E3 Refusals replay.** A stored session logs `NotDrained` and `BudgetExceeded`, so a replay takes the same path.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -151,7 +155,7 @@ export class State {
     return { plan: isRefused ? null : begun.shown, giveUp }
   }
 
-  /** Does the log have this fan-out? */
+  /** Whether the fan-out of this epoch is stored. */
   private isPast(epoch: number): boolean {
     return this.engine.storage?.past.of(this.placement(epoch).place) !== undefined
   }
@@ -161,7 +165,7 @@ export class State {
     return span === undefined ? launched : Effect.updateContext(launched, (services) => span.within(services))
   }
 
-  /** Refused while the place is taken. */
+  /** Fails while the slot is taken, whereas `replan` stops the fan-out that holds it. */
   private fanout(plan: Plan.Any, options: FanoutOptions, stopped?: StopReason): Launched {
     return Effect.uninterruptibleMask((restore) =>
       Effect.withFiber((fiber) =>
@@ -173,7 +177,7 @@ export class State {
   private replan(plan: Plan.Any, options: FanoutOptions & { readonly reason?: string }): Launched {
     const { despite = [], reason = "replaced by a new plan" } = options
     return Effect.uninterruptibleMask((restore) =>
-      // a plan that cannot run stops nothing
+      // a plan that cannot run stops nothing (E1)
       Effect.flatMap(this.check(plan, options), () => {
         if (this.isSuspended) return Effect.interrupt
         const cohort = this.cohorts.current
@@ -203,7 +207,7 @@ export class State {
     })
   }
 
-  /** A handler that ends for a suspension leaves its fan-outs to whoever continues them. */
+  /** Whether the enclosing handler is being suspended. Its fan-outs resume later, so we must not stop them. */
   private get isSuspended(): boolean {
     return this.shared.caller?.signal.reason === suspension
   }
@@ -226,7 +230,7 @@ export class State {
     })
   }
 
-  /** Takes the place, unless `refusal` says why not, in one piece of synchronous code; then prepares, and runs. Not interruptible else. */
+  /** Checks `refusal` and takes the slot in one step (P1), then runs the plan. Only the run is interruptible. */
   private launch(
     plan: Plan.Any,
     options: FanoutOptions,
@@ -246,7 +250,7 @@ export class State {
             if (stopped !== undefined) stop(cohort, stopped)
             const launched = Effect.suspend(() => this.run(cohort, live, interruptible, mayAct))
             const { mailbox } = this
-            // if the log has a later fan-out, this one has ended
+            // if a later fan-out is stored, this one has ended
             if (mailbox === undefined || stopFor === undefined || this.isPast(this.epoch + 2)) return launched
             return stoppable(mailbox, stopFor, (reason) => stop(cohort, { source: "user", reason }), launched)
           })
@@ -255,7 +259,7 @@ export class State {
     })
   }
 
-  /** Refuses a fan-out if something that was left behind may still act, or if the time is up. */
+  /** Refuses a fan-out if left-behind work may still act (E2), or if the session is out of time or fan-outs. */
   private unlessRefused<A, E>(
     leftBehind: ReadonlyArray<LeftBehind>,
     next: () => Effect.Effect<A, E>
@@ -266,7 +270,7 @@ export class State {
     const placement = this.placement(this.epoch)
     const place = placeOfRefusal(placement.place, this.refusals + 1)
     const wasRefused = engine.storage?.past.of(place) !== undefined
-    // if the log has the next fan-out, it was not refused
+    // if the next fan-out is stored, it was not refused (E3)
     if (!wasRefused && (reason === undefined || this.isPast(this.epoch + 1))) return next()
     if (engine.storage === undefined) return refuse(reason!)
     this.refusals++
@@ -283,7 +287,7 @@ export class State {
   ): Launched {
     const calls = this.loops.find(live.run.compiled)
     if (calls.length > 0) {
-      // it will not run after all: what it has reserved goes back
+      // the plan will not run, so release its reservations
       live.member?.close()
       return refuse(new Refused.LoopDetected({ calls }))
     }

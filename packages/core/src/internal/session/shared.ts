@@ -1,5 +1,5 @@
 /**
- * Shared by a planner's session and a stored program: events in the journal, a quarantine, and who may start something.
+ * Helpers that sessions and stored programs share: journal events, quarantines, and checks on the calling fiber.
  */
 import type { Clock } from "effect/Clock"
 import type * as Fiber from "effect/Fiber"
@@ -15,7 +15,6 @@ export type SessionEvent = Draft extends infer D
     : never
   : never
 
-/** Writes what happens to the session itself into its journal. */
 export const writeEvent = (
   { id, journal }: Pick<SharedContext, "id" | "journal">,
   clock: Clock,
@@ -26,7 +25,7 @@ export const writeEvent = (
   try {
     journal.write({ toolscope: 1, session: id, run: id, epoch, seq: 0, time, ...event })
   } catch {
-    // a journal that refuses is found out when an attempt is to start
+    // a broken journal is detected before the next attempt starts
   }
 }
 
@@ -37,7 +36,7 @@ export const isInside = (fiber: Fiber.Fiber<unknown, unknown>, quarantine: Quara
   return caller !== undefined
 }
 
-/** Nobody can start anything who is a part of what would have to end first, or whose log would not have it. */
+/** Refuses the session's own handlers, which would wait for themselves, and programs that use another log. */
 export const refusalFor = (
   fiber: Fiber.Fiber<unknown, unknown>,
   engine: Engine,
@@ -48,7 +47,7 @@ export const refusalFor = (
   return isInside(fiber, quarantine) ? new InsideHandler() : undefined
 }
 
-/** The quarantines that have members, by the log or the session around them, and by id. */
+/** The non-empty quarantines, by their log or parent quarantine, then by session id. */
 const occupied = new WeakMap<object, Map<string, Quarantine>>()
 
 /**

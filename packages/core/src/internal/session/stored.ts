@@ -1,7 +1,6 @@
 /**
- * Reads runs and the journal from the log of a session alone, without its program and its tools: whoever lists sessions has neither.
- *
- * The log has the plan as data, with the contracts. We replay the events over tools that do nothing.
+ * Reads runs and the journal from the log alone, because code that lists sessions has neither program nor tools. The
+ * log stores each plan with its contracts, so we can replay its events with stub tools.
  */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -40,11 +39,11 @@ interface Replayed {
   /** The reservations of attempts that have not ended, by call. */
   readonly reserved: Map<number, Amounts>
   state: StoredRun["state"]
-  /** Made when the run closes: what ends later does not change it. */
+  /** Built when the run closes, so late ends do not change it. */
   report: Report.Report | undefined
 }
 
-/** The fan-outs of the program, in the order in which they began. Those inside handlers are a part of their callers. */
+/** The fan-outs of the program in the order in which they began, without child runs and pauses. */
 export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredRun> =>
   replayAll("", ticks, unread).flatMap(({ plan, report, run: { opening }, startedAt, state }) =>
     opening.top !== opening.place || isPause(opening.id)
@@ -58,10 +57,10 @@ export const journalIn = (session: string, ticks: ReadonlyArray<Schema.Json>): R
   return journal.events
 }
 
-/** The clock of the wall and that of the session may differ by so many milliseconds without a new process. */
+/** If the wall clock gains more milliseconds than this on the age of the session, we assume a restart. */
 const jitter = 50
 
-/** Replays the ticks in order. Each run writes into the journal what it writes while it is live. */
+/** Replays the ticks in order, and rebuilds the journal records of each run. */
 const replayAll = (
   session: string,
   ticks: ReadonlyArray<Schema.Json>,
@@ -107,7 +106,7 @@ const replayAll = (
     recorder.closed(report.drained, report.drainMillis, () => report)
   }
 
-  /** Those of the runs inside it, too. They are listed once. */
+  /** Only an outermost run lists questions, including those of its child runs. */
   const questionsIn = ({ opening: { place, top } }: Run) =>
     questions.flatMap(({ question, run }) =>
       top === place && runs.get(run)?.run.opening.top === top ? [question] : []
@@ -151,7 +150,7 @@ const charge = ({ account, reserved }: Replayed, event: Event): void => {
   account.settle({}, event.charged ?? {})
 }
 
-/** The attempt that a run is inside of. The place of the run begins with that of its caller (invariant I14). */
+/** The attempt that began a child run. The place of the run begins with that of its caller (invariant I14). */
 const callerOf = (
   place: string,
   runs: ReadonlyMap<string, Replayed>
@@ -169,13 +168,12 @@ const callerOf = (
   return undefined
 }
 
-/** The past of a program that runs here, as earlier processes have stored it. */
 export class StoredPast implements Past {
   private readonly runs: ReadonlyMap<string, ReadonlyArray<PastPart>>
   private readonly byCaller = new ByCaller()
-  /** In which order the program, and each handler, had begun its runs and got their results. */
+  /** The stored turns of the program and of each handler, by its place. */
   private readonly turns = new Map<string, Array<PastTurn>>()
-  /** The runs that the log has, by the run of the program that they belong to. */
+  /** The places of all stored runs, by their outermost run. */
   private byTop: Readonly<Record<string, ReadonlyArray<string>>> | undefined
 
   readonly tools: ReadonlyMap<string, Tool.Any>
@@ -214,20 +212,20 @@ export class StoredPast implements Past {
     return this.byTop[top] ?? []
   }
 
-  /** The place of the outermost run around this one. */
+  /** The place of this run's outermost run. */
   topOf(place: string): string {
     return decodeOpening(this.of(place)![0]!.opened!).opening.top
   }
 }
 
-/** A run as the log has it. `undefined` if only its program can read it. */
+/** Replays a stored run. Returns `undefined` if that needs the code of its program. */
 const replayed = (parts: ReadonlyArray<PastPart>): Run | undefined => {
   const run = restore(decodeOpening(parts[0]!.opened!))
   if (run !== undefined) for (const part of parts) replayPart(run, part)
   return run
 }
 
-/** A run of the log before its first event, over tools that do nothing. `undefined` if only its program can read it. */
+/** Rebuilds a stored run before its first event. Returns `undefined` if that needs the code of its program. */
 const restore = ({ contracts, names, opening, shown }: Opened): Run | undefined => {
   const around = pathAround(opening)
   const node = nodeOf(shown, around, contracts, names)
@@ -242,8 +240,8 @@ const nodeOf = (
 ): Node | undefined => (hasOwnAgree(plan) ? undefined : readStored(plan, around, toolsOf(contracts, names)))
 
 /**
- * The plan of a fan-out that the log has, over tools that do nothing. `undefined` if only its program can run it, and if the program goes on as before:
- * its next `plan` is the same, or one that fails again.
+ * Rebuilds the plan of a stored fan-out with stub tools. Returns `undefined` if that needs the code of its program, or
+ * if the program has not diverged: `plan` is the same, or will be refused as a loop again.
  */
 export const begunIn = (
   { opened }: PastPart,
@@ -259,7 +257,6 @@ export const begunIn = (
   return node && compiled && isSamePlan(compiled, before) ? { node, shown } : undefined
 }
 
-/** The report of a run as it is now. */
 const reportIn = ({ account, run }: Replayed, questions: Report.Report["questions"]): Report.Report => {
   const isOpen = !run.isClosed
   return reportOf(run, {
@@ -273,7 +270,7 @@ const reportIn = ({ account, run }: Replayed, questions: Report.Report["question
   })
 }
 
-/** Does a quorum compare values with a function? Only its program knows what that would say. */
+/** Whether a quorum compares values with a function, which the log cannot store. */
 const hasOwnAgree = (json: Schema.Json): boolean =>
   typeof json === "object" &&
   json !== null &&

@@ -107,14 +107,14 @@ export interface FanoutOptions extends Settings, Pick<RunOptions, "timeout" | "a
 }
 
 /**
- * A fan-out that the log has, and that the program no longer runs.
+ * A stored fan-out that the program no longer runs.
  *
  * @since 0.1.0
  */
 export interface Begun {
   /** In the plan format. `null` if the session refused the fan-out. */
   readonly plan: Schema.Json
-  /** Stops what has not ended, and withdraws its questions. Starts nothing. The result is that of the fan-out. */
+  /** Stops the unfinished calls and withdraws their questions. Starts nothing. Returns the fan-out's result. */
   readonly giveUp: (reason: string) => Effect.Effect<unknown, FanoutError<unknown> | PlanError | SessionError>
 }
 
@@ -163,8 +163,8 @@ export interface Session extends Questions {
     options?: FanoutOptions & { readonly reason?: string }
   ) => Effect.Effect<A, FanoutError<E> | PlanError | SessionError, R>
   /**
-   * Asks what runs to stop, and waits until it has drained (not inside of a handler, which is a part of it). The
-   * session stays open.
+   * Stops the running fan-out, and waits until it has drained. A handler of the session does not wait, because it would
+   * wait for itself. The session stays open.
    */
   readonly cancel: (reason?: string) => Effect.Effect<void>
   /**
@@ -178,22 +178,22 @@ export interface Session extends Questions {
    */
   readonly receive: Effect.Effect<ReadonlyArray<Message>>
   /**
-   * The messages that no session has taken yet. They differ from run to run, so they must not decide which fan-outs the program runs, except after
-   * everything that its log has.
+   * The messages that no session has taken yet. They are not replayed, so do not choose fan-outs by them until the
+   * program has replayed its whole log.
    */
   readonly waiting: Effect.Effect<ReadonlyArray<Message>>
   /**
-   * Runs a part of a program, such as the answer to one message. When the program runs again after the part has ended, it gets its result from the log:
-   * the fan-outs of this session in the part do not run again, so the program may have other plans and tools by then. Let only this session run fan-outs
-   * in the part, one part at a time.
+   * Runs a part of a program, such as the answer to one message, and stores its result. A replay returns that result
+   * and skips the fan-outs of the part, so their plans and tools may change afterwards. Run one part at a time, and let
+   * only this session run fan-outs in it.
    */
   readonly once: <A, E, R>(
     part: Effect.Effect<A, E, R>,
     options: { readonly success: Schema.ConstraintCodec<A, any> }
   ) => Effect.Effect<A, E, R>
   /**
-   * When a program runs again, its log may have another fan-out at this place than `plan`, because the program has changed. Returns that fan-out, so
-   * that the program can give it up instead of failing with `Diverged`. Without `plan`, returns whatever fan-out comes next in the log.
+   * Returns the next stored fan-out if it differs from `plan`, so that a changed program can give it up instead of
+   * failing with `Diverged`. Without `plan`, returns whichever fan-out is stored next.
    */
   readonly begun: (plan?: Plan.Any) => Begun | undefined
   /** Streams each call as it settles, from now on, so that a planner can react before the fan-out ends. */
@@ -203,7 +203,7 @@ export interface Session extends Questions {
 }
 
 /**
- * One fan-out, as the log has it.
+ * A fan-out that was read from the log.
  *
  * @since 0.1.0
  */

@@ -1,6 +1,6 @@
 /**
- * A plan, first as the tree that its author or a document has made, then compiled: arrays of nodes and calls, which the decision core and the engine
- * read. Their names lead from a run to its calls, and on to the runs inside them.
+ * The two forms of a plan: the tree that its author builds, and the compiled arrays that the decision core and the
+ * engine read. Also names runs, effects and child runs.
  */
 import type * as Duration from "effect/Duration"
 import type { Equivalence } from "effect/Equivalence"
@@ -31,7 +31,7 @@ export interface Group {
   readonly children: ReadonlyArray<Node>
   /** The keys of a record, parallel to `children`. An array has none: it numbers its children. The result has the same shape. */
   readonly ids: ReadonlyArray<string> | undefined
-  /** The fault of the object that holds the children. */
+  /** Why the collection of children is invalid, if it is. */
   readonly wrong?: string
 }
 
@@ -56,7 +56,6 @@ export type Node =
 export const childrenOf = (node: Node): ReadonlyArray<Node> =>
   "children" in node ? node.children : "node" in node ? [node.node] : []
 
-/** The id of a child of a group. */
 export const idOf = ({ ids }: Group, child: number): string => (ids === undefined ? String(child) : ids[child]!)
 
 /** The path of a child. Wrappers add nothing to it. */
@@ -80,7 +79,6 @@ export const keyBelow = {
 export const tokensOf = (node: Node, child: number): string =>
   `/${keyBelow[node.policy]}${"children" in node ? `/${child}` : ""}`
 
-/** A node of a plan, and its place. */
 export interface Place {
   /** JSON Pointer into the plan, as in `NodeReport.node`. */
   readonly node: string
@@ -139,7 +137,7 @@ export interface Compiled {
   readonly typical: ReadonlyArray<CallSpec>
 }
 
-/** The surroundings that the children of a node share. */
+/** The context that the children of a node share. */
 export interface Level {
   /** The index of the node, or -1 above the root. */
   readonly parent: number
@@ -147,7 +145,7 @@ export interface Level {
   readonly pointer: string
   /** The ids that lead to the node; `""` at the root. */
   readonly path: string
-  /** Whether no advisory stands above the children. */
+  /** Whether the children have no advisory ancestor. */
   readonly isEssential: boolean
 }
 
@@ -295,7 +293,7 @@ export const namesOf = ({ calls }: Compiled): Readonly<Record<string, string>> =
 export interface Identity {
   /** The place of the run in its session: the path of its caller, the attempt and a number. No other run of the log has the same. */
   readonly place: string
-  /** As reports and journals have it: its place, unless the caller named it. Several runs may be given the same. */
+  /** The id in reports and journals. The caller may choose it, so it need not be unique. */
   readonly id: string
   /** Idempotency keys begin with this. It is the same in every attempt of the caller. */
   readonly keys: string
@@ -305,17 +303,17 @@ export interface Identity {
 
 /** The settings of a run, beside its plan. */
 export interface Opening extends Identity {
-  /** The place of the outermost run: its own, or that of the run around all that are around it. */
+  /** The place of the outermost run, which may be this one. */
   readonly top: string
   readonly concurrency: number
   /** The timeout of an attempt, where neither the call nor its tool says otherwise; milliseconds. */
   readonly timeout: number
-  /** How long stopped attempts, and undos, were given when it was opened; milliseconds. Only its journal says so. */
+  /** The drain and undo limits when the run opened, in milliseconds. Used only to rebuild the journal. */
   readonly drain: number
   readonly undo: number
   /** The finite limits of its own budget. Only reports that are read from the log use them. */
   readonly budget?: ReadonlyArray<readonly [name: string, limit: number]>
-  /** Calls that a person has to approve, each with what the person is asked. */
+  /** The prompt for each call that needs an approval. */
   readonly approvals: ReadonlyMap<number, string>
   /** Does every attempt need a grant of the session, because its permits or budgets are limited? */
   readonly isShared: boolean
@@ -327,11 +325,11 @@ export const keyOf = ({ keys }: Identity, { id, idempotencyKey }: CallSpec, ordi
   return ordinal === 0 ? idempotencyKey : `${idempotencyKey}#${ordinal}`
 }
 
-/** Places of runs and sessions inside this call begin with this. */
+/** The prefix of the places of a call's child runs and sessions. */
 export const placeInside = ({ place }: Pick<Identity, "place">, { id }: Pick<CallSpec, "id">): string =>
   `${place}${id === "/" ? "" : id}@`
 
-/** Finds what is inside a call, at any depth, without searching the whole session. */
+/** Indexes ids by every enclosing call, so that a lookup need not search the whole session. */
 export class ByCaller {
   private readonly ids = new Map<string, Set<string>>()
 
@@ -348,7 +346,7 @@ export class ByCaller {
   }
 }
 
-/** The path of the call whose handler runs it: `""` for a run of a program or session, or of a plan without ids. */
+/** The path of the call that began a child run. `""` for a run of a program or session, or if that path is `/`. */
 export const pathAround = ({ place, top }: Opening): string => {
   const [rest, path = ""] = place
     .slice(top.length)

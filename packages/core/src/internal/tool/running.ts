@@ -1,6 +1,6 @@
 /**
- * The requests that a running handler makes of its engine: to let an effect pass the gate, and to ask a person. Tools and public modules know
- * the engine only by this interface. Guards use it too: they hold a handler back until it may reach its tool.
+ * The only interface through which tools and public modules reach the engine, to pass the gate or ask a person. Guards
+ * use it too: they hold a handler back until it may reach its tool.
  */
 import * as Cause from "effect/Cause"
 import type * as Duration from "effect/Duration"
@@ -51,21 +51,21 @@ export interface QuestionOptions<S extends AnySchema> {
   readonly mayHaveActed?: boolean
 }
 
-/** Lets an effect pass the gate, given its idempotency key. */
+/** The effect that runs at the gate, given its idempotency key. */
 export type Forward = (key: string) => Effect.Effect<unknown, unknown>
 
-/** An attempt, as the parts of its handler see it that belong to us. */
+/** The view of an attempt that our own code has inside a handler. */
 export interface Running extends Attempt {
   readonly signal: { readonly reason: StopReason | undefined; readonly abort: AbortSignal }
-  /** How many guards in front of the tool hold it back: while there is one, nothing has happened. */
+  /** How many guards are holding the attempt back. While any is, the tool has done nothing. */
   guards: number
-  /** Whether it may go on now, or has been stopped. */
+  /** Whether the fence is still open. */
   readonly mayPass: () => boolean
   readonly commit: (forward: Forward, options: CommitOptions<any, any, any>) => Effect.Effect<any, any>
   readonly ask: (options: QuestionOptions<any>) => Effect.Effect<Result.Result<unknown, Denied>>
 }
 
-/** Not by class: the tool and the run may come from two copies of this package. */
+/** Avoids `instanceof`, because the tool and the run may come from two copies of this package. */
 const isRunning = (attempt: Attempt): attempt is Running => "mayPass" in attempt
 
 /** The attempt that a fiber runs for. */
@@ -74,7 +74,7 @@ export const runningOf = (fiber: Fiber.Fiber<unknown, unknown>): Running | undef
   return attempt !== undefined && isRunning(attempt) ? attempt : undefined
 }
 
-/** The attempt of the present fiber. */
+/** Like `runningOf` for the current fiber, but dies outside a handler. */
 export const running: Effect.Effect<Running> = Effect.withFiber((fiber) => {
   const attempt = runningOf(fiber)
   if (attempt !== undefined) return Effect.succeed(attempt)

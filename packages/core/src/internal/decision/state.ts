@@ -23,7 +23,7 @@ const byDeadline = 1
 export const byGrace = 2
 const byStop = 3
 
-/** Phases of a call, beside its verdict. At first it is inactive: 0. */
+/** The phases of a call, independent of its verdict. The initial phase, 0, is inactive. */
 export const phaseQueued = 1
 export const phaseRunning = 2
 export const phaseStopping = 3
@@ -41,7 +41,7 @@ export const phaseLeaving = 9
 export const clean = 0
 export const undoable = 1
 export const stuck = 2
-/** Higher values mean that the call is being undone: the index of the undoing scope plus `beingUndone`. */
+/** This value plus the index of a scope means that the scope is undoing the call. */
 export const beingUndone = 3
 
 /** Small states share a buffer, because allocating one takes longer than running a call. */
@@ -54,7 +54,7 @@ const allocate = (length: number): Int32Array => {
   return new Int32Array(spare.buffer, spare.used - 4 * length, length)
 }
 
-/** All numbers that belong to nodes, in one piece: a copy of it is a copy of them all. */
+/** Holds all per-node arrays in one buffer, so that they can be copied at once. */
 class Memory {
   readonly memory: Int32Array
   private readonly nodes: number
@@ -115,7 +115,7 @@ export class State extends Memory {
    * `deadline`: it is paused.
    */
   readonly other = this.perNode()
-  /** `all`: 1 once the graces of its advisories run. */
+  /** `all`: 1 once the grace periods of its advisories have started. */
   readonly graces = this.perNode()
   /** `firstSuccess` with `stagger`: how many children were activated after the first. */
   readonly successors = this.perNode()
@@ -267,8 +267,8 @@ const markChanged = (state: State, node: number): void => {
 }
 
 /**
- * Changes a count in all scopes that contain a node, the inner ones first (D3). If fewer calls run or are being undone
- * there, a `firstSuccess` above must decide again. If fewer can be undone, their undo has only started.
+ * Updates a count in every scope that contains a node, innermost first (D3). When an attempt or an undo ends, a
+ * `firstSuccess` above must decide again. A drop in `undoableBelow` only means that an undo has started.
  */
 const countBelow = (state: State, counts: Int32Array, node: number, by: number): void => {
   const isNews = by < 0 && counts !== state.undoableBelow
@@ -454,8 +454,8 @@ export const endCall = (state: State, commands: Commands, call: number, cause: n
 }
 
 /**
- * Applies a deadline that has elapsed: undecided calls below it fail, and inactive nodes are skipped. Marks the other
- * nodes dirty, so that they decide by their own rules.
+ * Applies a deadline that has elapsed: undecided calls below it fail, and inactive nodes are skipped. Their parents
+ * then decide by their own rules.
  */
 export const applyDeadline = (state: State, commands: Commands, deadline: number): void => {
   const { nodes } = state.program

@@ -197,7 +197,7 @@ export const of = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): 
 export type Mask = (json: unknown) => unknown
 
 /** `codec`: encodes to JSON. Returns nothing if that contains no secrets. */
-export const maskOf = (codec: AST.AST): Mask | undefined => {
+const maskOf = (codec: AST.AST): Mask | undefined => {
   if (!hasSecrets(codec)) return undefined
   const masks = new Map<AST.AST, Mask>()
   const maskFor = (ast: AST.AST): Mask => {

@@ -67,7 +67,7 @@ export class Board implements Answers {
   /** Returns whether a reply is already in the mailbox. If so, the question is not announced. */
   onReady: ((question: Question) => boolean) | undefined
   /** Routes a reply through the mailbox, where other processes reply too. Returns whether it was the first. */
-  onReply: ((question: Question, reply: Mail["reply"]) => Effect.Effect<boolean>) | undefined
+  onReply: ((question: Question, reply: Mail["reply"]) => Effect.Effect<boolean, QuestionError>) | undefined
   /** Called when a question is announced, and when it closes for any reason. */
   onAsked: ((question: Question) => void) | undefined
   onClosed: ((id: string) => void) | undefined

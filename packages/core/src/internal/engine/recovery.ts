@@ -215,11 +215,23 @@ const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
   const probe = contract.effect === "none" ? undefined : contract.probe
   if (probe === undefined || keys.length === 0) return conclude(live, call, doubtful, actsAtStart ? ["unknown"] : [])
   live.orphans.add(call.spec.index)
-  const asked = Effect.forEach(keys, (key) => asks(probe, { key, params, value: Option.none() }))
-  Effect.runForkWith(live.context.services)(asked).addObserver((exit) => {
+  const { bounds, context, engine } = live
+  const answers = keys.map((): ProbeAnswer => "unknown")
+  const probing = { isOver: false }
+  const asked = Effect.forEach(keys, (key, i) =>
+    Effect.map(asks(probe, { key, params, value: Option.none() }), (answer) => (answers[i] = answer))
+  )
+  const fiber = Effect.runForkWith(context.services)(asked)
+  const over = () => {
+    if (probing.isOver) return
+    probing.isOver = true
+    fiber.interruptUnsafe()
     live.orphans.delete(call.spec.index)
-    conclude(live, call, doubtful, exit._tag === "Success" ? exit.value : keys.map(() => "unknown" as const))
-  })
+    conclude(live, call, doubtful, answers)
+  }
+  // the whole run waits for this probe, even a stop (invariant I10)
+  engine.limit(probing, engine.running() + bounds.drain, over)
+  fiber.addObserver(over)
 }
 
 const conclude = (
@@ -234,9 +246,10 @@ const conclude = (
   const actsAtStart = Contract.actsAtStart(contract)
   if (!actsAtStart)
     doubtful.forEach(({ order }, i) => {
-      const answer = answers[i] ?? "unknown"
+      const answer = answers[i]
+      const probed = answer === undefined ? {} : { probed: answer }
       const state = answer === "yes" ? "committed" : answer === "no" ? "absent" : "unknown"
-      live.note({ type: "effect", node, attempt: call.attempts, order, state, probed: answer, why: "probe" })
+      live.note({ type: "effect", node, attempt: call.attempts, order, state, ...probed, why: "probe" })
     })
   const [answer] = answers
   const mayHaveActed = actsAtStart && answer !== "no"

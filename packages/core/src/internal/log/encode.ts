@@ -245,7 +245,7 @@ const thrown = (value: Json): unknown => {
   return name === undefined || message === undefined ? value : Object.assign(new Error(message), value)
 }
 
-export const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
+const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
   if (end._tag === "success")
     return {
       end: "success",

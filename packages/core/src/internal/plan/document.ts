@@ -60,7 +60,7 @@ const kinds = <N extends Schema.Constraint, C extends Schema.Constraint>(node: N
 const shallow = kinds(Schema.Unknown, Schema.Array(Schema.Unknown))
 
 /** The kinds of nodes. The key of the same name identifies each. */
-export const kindNames = Object.keys(shallow) as ReadonlyArray<keyof typeof shallow>
+const kindNames = Object.keys(shallow) as ReadonlyArray<keyof typeof shallow>
 
 const options = { errors: "all", onExcessProperty: "error" } as const
 
@@ -68,7 +68,7 @@ const options = { errors: "all", onExcessProperty: "error" } as const
 export type Level = { readonly [K in keyof typeof shallow]: (typeof shallow)[K]["Type"] }
 
 /** Reads one level of a node. */
-export const readers = Object.fromEntries(
+const readers = Object.fromEntries(
   kindNames.map((kind) => [kind, Schema.decodeUnknownResult(shallow[kind] as Schema.Codec<unknown>, options)])
 ) as unknown as { readonly [K in keyof Level]: (json: unknown) => Result.Result<Level[K], SchemaError> }
 
@@ -83,7 +83,7 @@ const top = <N extends Schema.Constraint, B extends Schema.Constraint>(node: N, 
   })
 
 /** Leaves the budget to the account, which checks it. */
-export const readTop = Schema.decodeUnknownResult(top(Schema.Unknown, Schema.Unknown), options)
+const readTop = Schema.decodeUnknownResult(top(Schema.Unknown, Schema.Unknown), options)
 
 const NodeRef: Schema.Codec<unknown> = Schema.suspend(() => NodeSchema)
 const ChildRef: Schema.Codec<unknown> = Schema.suspend(() => ChildSchema)

@@ -59,7 +59,7 @@ export const childrenOf = (node: Node): ReadonlyArray<Node> =>
 export const idOf = ({ ids }: Group, child: number): string => (ids === undefined ? String(child) : ids[child]!)
 
 /** The path of a child. Wrappers add nothing to it. */
-export const pathOf = (node: Node, path: string, child: number): string =>
+const pathOf = (node: Node, path: string, child: number): string =>
   "children" in node ? `${path}/${idOf(node, child)}` : path
 
 /** The key of a plan document that holds the children of a node. */

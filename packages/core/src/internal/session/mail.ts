@@ -12,7 +12,7 @@ import type { Json } from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import type { Question } from "../../Question.ts"
-import { AlreadyAnswered, QuestionError, type Reason, UnknownQuestion } from "../../QuestionError.ts"
+import { AlreadyAnswered, QuestionError, type Reason, UnknownQuestion, Withdrawn } from "../../QuestionError.ts"
 import type { Board } from "../engine/board.ts"
 import type { Tick } from "../log/encode.ts"
 import type { Event, Note } from "../run/event.ts"
@@ -97,11 +97,13 @@ export class Replies {
   }
 
   /** Posts and delivers a local reply. Returns `false` if another reply came first (M3). */
-  reply(question: Question, reply: Mail["reply"], isOver: () => boolean): Effect.Effect<boolean> {
+  reply(question: Question, reply: Mail["reply"], isOver: () => boolean): Effect.Effect<boolean, QuestionError> {
     const mail = { question: question.id, askedAt: question.askedAt, reply }
-    // if the post fails, deliver anyway: a broken log ends the program at the next flush
     return Effect.map(
-      Effect.orElseSucceed(this.post(mail), () => true),
+      Effect.mapError(
+        this.post(mail),
+        ({ message: why }) => new QuestionError({ reason: new Withdrawn({ id: question.id, why }) })
+      ),
       (isFirst) => {
         if (!isFirst || isOver()) return isFirst
         this.mail.set(question.id, mail)

@@ -118,7 +118,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.places = new Places(this.session)
     const { board } = this.session
     const now = () => this.engine.clock.currentTimeMillisUnsafe()
-    this.replies = new Replies(log, mail, (mail) => stored.post(id, mail), board, now, this.flush)
+    this.replies = new Replies(log, mail, (mail) => guarded(stored.post(id, mail)), board, now, this.flush)
     for (const { question, run } of questionsOf(log.ticks)) board.remember(question, this.past.topOf(run), run)
     board.onReply = (question, reply) => this.replies.reply(question, reply, () => this.hasEnded)
     board.onReady = (question) => {

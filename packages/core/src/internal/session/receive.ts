@@ -77,7 +77,7 @@ export const refuseAgain = (
   )
 
 /** The stored success of a run with one call. Skips orphans, which end without a result. */
-export const resultAt = (past: Past, place: string): SavedEnd | undefined => {
+const resultAt = (past: Past, place: string): SavedEnd | undefined => {
   for (const { events } of past.of(place) ?? [])
     for (const json of events) {
       const event = json as unknown as Event
@@ -176,7 +176,8 @@ export const once = <A, E, R>(
     const past = account === undefined ? [] : storage.past.placesOf(top).flatMap((run) => storage.past.of(run)!)
     if (account === undefined || past.length === 0) continue
     chargeAgain(account, past)
-    for (const each of account.chain) each.addTime(past.at(-1)!.age - past[0]!.age)
+    const parts = storage.past.of(top)!
+    for (const each of account.chain) each.addTime(parts.at(-1)!.age - parts[0]!.age)
   }
   return result(Effect.never)
 }

@@ -69,7 +69,7 @@ export interface Running extends Attempt {
 const isRunning = (attempt: Attempt): attempt is Running => "mayPass" in attempt
 
 /** The attempt that a fiber runs for. */
-export const runningOf = (fiber: Fiber.Fiber<unknown, unknown>): Running | undefined => {
+const runningOf = (fiber: Fiber.Fiber<unknown, unknown>): Running | undefined => {
   const attempt = fiber.getRef(Current)
   return attempt !== undefined && isRunning(attempt) ? attempt : undefined
 }

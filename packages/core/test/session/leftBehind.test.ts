@@ -91,3 +91,25 @@ for (const discarded of ["before", "after"] as const)
       })
     )
   })
+
+describe("an undo that an earlier owner in this process may run", () => {
+  it.effect("is run by the next owner if the earlier one learns late that it was replaced", () =>
+    Effect.gen(function* () {
+      const ledger: Array<string> = []
+      const write = (entry: string) => Effect.sync(() => ledger.push(entry))
+      const contract = Contract.compensable({ compensate: () => write("released") })
+      const books = Plan.effect(Effect.uninterruptible(Effect.delay(write("booked"), "20 seconds")), contract)
+      const program = Effect.exit(Fanout.run(Plan.atomic(Plan.deadline(books, 500)), { drain: 500 }))
+      const store = Log.memory()
+      const slow = (opened: Log.Opened) => ({ ...opened, flush: Effect.delay(opened.flush, 100) })
+      const log: Log.Log = { ...store, open: (id) => Effect.map(store.open(id), slow) }
+      yield* Effect.forkChild(Session.run(program, { id: "s", log }))
+      // the run has closed, and its owner waits for the log
+      yield* TestClock.adjust(1_050)
+      const second = yield* Effect.forkChild(Session.run(program, { id: "s", log }), { startImmediately: true })
+      yield* TestClock.adjust("1 minute")
+      yield* Fiber.join(second)
+      assert.deepStrictEqual(ledger, ["booked", "released"])
+    })
+  )
+})

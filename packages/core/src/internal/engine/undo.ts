@@ -244,22 +244,28 @@ export const undoLate = (live: LiveRun, call: CallFacts): void => {
   const { core } = live.run
   const { index } = call.spec
   const earlier = storage?.overtaken.earlier(call.effects.filter(({ order }) => order < engine.firstOrder)) ?? []
-  for (const { isDue, orders } of earlier) if (isDue) for (const order of orders) undos.delete(order)
+  const leaveToEarlier = () => {
+    for (const { isDue, orders } of earlier) if (isDue) for (const order of orders) undos.delete(order)
+  }
+  leaveToEarlier()
   const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
   if (orders.length === 0) return
   const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
-  const late: Late = { orders, isDue: isDiscarded && storage?.isHandingOver !== true }
+  const mustUndo = isDiscarded && storage?.isHandingOver !== true
+  // later owners rely on `isDue`, so we set it only once the log has confirmed this owner
+  const late: Late = { orders, isDue: false }
   const own = [...live.leftBehind].filter((one) => one instanceof Attempt && one.spec.index === index)
   const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
   const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
   // at once if possible, so that a caller does not count on these undos
-  const items = late.isDue && running.length === 0 ? take(live, [call]) : undefined
+  const items = mustUndo && running.length === 0 ? take(live, [call]) : undefined
   const stored = Effect.ignore(storage?.flush ?? Effect.void)
   late.fiber = Effect.runForkWith(context.services)(
     Effect.gen(function* () {
       yield* stored
-      if (storage?.isHalted === true) late.isDue = false
+      late.isDue = mustUndo && storage?.isHalted !== true
       yield* Fiber.awaitAll(running)
+      leaveToEarlier()
       if (late.isDue) {
         const undo = new Undo(live, index, items ?? take(live, [call]))
         // the timers of the engine end with its last run
@@ -275,7 +281,7 @@ export const undoLate = (live: LiveRun, call: CallFacts): void => {
   )
   storage?.overtaken.keep(late, storage)
   // nothing may begin that the undo would disturb
-  if (late.isDue) keepInQuarantine(live, call, late.fiber)
+  if (mustUndo) keepInQuarantine(live, call, late.fiber)
 }
 
 /** Lists the undo of a call in the quarantine until `fiber` ends. */

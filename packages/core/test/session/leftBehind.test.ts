@@ -112,4 +112,14 @@ describe("an undo that an earlier owner in this process may run", () => {
       assert.deepStrictEqual(ledger, ["booked", "released"])
     })
   )
+
+  it.effect("does not count for a new session with the id of a deleted one", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      // each `ledgerOf` starts with an empty store
+      const sameLog = (store: Log.Log) => Object.assign(log, store)
+      yield* ledgerOf("before", sameLog)
+      assert.deepStrictEqual(yield* ledgerOf("after", sameLog), ["booked", "released"])
+    })
+  )
 })

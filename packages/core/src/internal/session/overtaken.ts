@@ -29,10 +29,13 @@ export class Overtaken {
   private readonly session: string
   private readonly inherited: ReadonlyArray<Late>
 
-  constructor(log: Log, session: string) {
+  constructor(log: Log, session: string, isNew: boolean) {
     this.log = log
     this.session = session
-    this.inherited = [...(leftBehind.get(log) ?? [])].flatMap(([late, id]) => (id === session ? [late] : []))
+    const known = [...(leftBehind.get(log) ?? [])].flatMap(([late, id]) => (id === session ? [late] : []))
+    // a new session may have the id of a deleted one
+    if (isNew) for (const late of known.splice(0)) leftBehind.get(log)!.delete(late)
+    this.inherited = known
   }
 
   earlier(effects: ReadonlyArray<{ readonly order: number }>): ReadonlyArray<Late> {

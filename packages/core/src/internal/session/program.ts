@@ -90,7 +90,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     const clock = fiber.getRef(Clock.Clock)
     const guarded = <A>(effect: Effect.Effect<A, LogError>) =>
       Effect.provideService(Effect.tapError(effect, halt), Clock.Clock, clock)
-    this.overtaken = new Overtaken(stored, id)
+    this.overtaken = new Overtaken(stored, id, ticks.length === 0)
     this.flush = log.flush === Effect.void ? Effect.void : this.flushing.watch(guarded(this.overtaken.watch(log.flush)))
     // if the log fails, interrupt the fiber that is reading messages
     this.mailbox = new Mailbox(

@@ -26,7 +26,7 @@ import {
 import type { Answers } from "../../Questions.ts"
 import { encodedBy, noMask, type Codec } from "../data/codec.ts"
 import { sanitize } from "../data/json.ts"
-import { ByCaller, placeInside } from "../plan/node.ts"
+import { ByCaller, type CallSpec, type Identity, placeInside } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
 import { whyClosed } from "../run/questions.ts"
 
@@ -189,15 +189,16 @@ export class Board implements Answers {
     return this.list(of).filter(({ state }) => state === "open")
   }
 
-  /** The ids of the open questions of a call and of its child runs. Takes its `placeInside`. */
-  openOf(place: string): ReadonlyArray<string> {
-    return this.byCaller.get(place).filter((id) => this.entries.get(id)!.question().state === "open")
+  /** The ids of the open questions of a call and of its child runs. */
+  openOf(run: Identity, call: CallSpec): ReadonlyArray<string> {
+    return this.byCaller.get(run, call).filter((id) => this.entries.get(id)!.question().state === "open")
   }
 
-  /** Withdraws the open questions of the suspended runs below `place`. Returns their ids. */
-  withdrawInside(place: string, reason: string): ReadonlyArray<string> {
+  /** Withdraws the open questions of suspended runs inside a call. Returns their ids. */
+  withdrawInside(parent: Identity, call: CallSpec, reason: string): ReadonlyArray<string> {
+    const place = placeInside(parent, call)
     const ids: Array<string> = []
-    for (const id of this.openOf(place)) {
+    for (const id of this.openOf(parent, call)) {
       const { hasLeft, of, question, run } = this.entries.get(id)!
       if (!run.startsWith(place) || !hasLeft()) continue
       this.remember({ ...question(), state: "withdrawn", reason }, of, run)

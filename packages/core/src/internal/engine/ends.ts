@@ -10,7 +10,7 @@ import type { Amounts, Shortage } from "../../Budget.ts"
 import type { CallError } from "../../CallError.ts"
 import * as Decision from "../../Decision.ts"
 import { ceiling, counted } from "../admission/account.ts"
-import { type CallSpec, keyOf, placeInside } from "../plan/node.ts"
+import { type CallSpec, keyOf } from "../plan/node.ts"
 import { type AttemptEnd, mayHaveActed, timedOut } from "../run/ending.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
 import { actedOf, asSeen, type CallFacts, withImplicit } from "../run/facts.ts"
@@ -119,8 +119,7 @@ export const withdrawOpen = (live: LiveRun, node: number, reason: string): void 
   const { spec } = run.calls.get(node)!
   for (const { id } of run.questionsOf(node))
     if (run.questions.get(id)!.state === "open") withdraw(live, node, id, reason)
-  for (const id of context.board.withdrawInside(placeInside(run.opening, spec), reason))
-    withdraw(live, node, id, reason)
+  for (const id of context.board.withdrawInside(run.opening, spec, reason)) withdraw(live, node, id, reason)
 }
 
 export const withdraw = (live: LiveRun, node: number, question: string, reason: string): void => {

@@ -22,7 +22,6 @@ import { FanoutError, type Reason, Suspended } from "../../FanoutError.ts"
 import type { Report } from "../../Report.ts"
 import type { Admission, Member, Refusal } from "../admission/admission.ts"
 import { encodePart, type Part } from "../log/encode.ts"
-import { placeInside } from "../plan/node.ts"
 import { agreeErrorOf, reasonOf, reportOf } from "../report/summary.ts"
 import type { Instant } from "../run/event.ts"
 import type { Commands } from "../run/facts.ts"
@@ -321,7 +320,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   if (isSuspended) {
     for (const call of run.calls.values()) {
       if (call.conclusion !== undefined) continue
-      const questions = context.board.openOf(placeInside(run.opening, call.spec))
+      const questions = context.board.openOf(run.opening, call.spec)
       recorder.writeNow({ type: "call.suspended", call: call.spec.id, questions })
     }
   }

@@ -35,7 +35,7 @@ export const restoreUndos = (
   const { past } = engine.storage!
   const inside = history.adopted.filter(hasActed)
   if (inside.length === 0) return
-  const runs = past.inside(placeInside(live.run.opening, spec))
+  const runs = past.inside(live.run.opening, spec)
   const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
   // a child run undoes what it left behind after it has reported to its caller
   const newest = history.leftBehind ? runs.flatMap(({ calls }) => calls.values().flatMap((call) => call.effects)) : []
@@ -75,7 +75,7 @@ const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<r
 export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   const { past } = live.engine.storage!
   const inside = placeInside(live.run.opening, call.spec)
-  const runs = past.inside(inside)
+  const runs = past.inside(live.run.opening, call.spec)
   const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
   const effects: Array<EffectFact> = []
   const callers = new Map([[inside, { running: call.tries, mustGo: false }]])

@@ -87,7 +87,7 @@ const chargeInside = (
   const { account } = context
   if (account === undefined) return
   const inside = placeInside(run.opening, spec)
-  for (const place of engine.storage!.past.placesInside(inside)) {
+  for (const place of engine.storage!.past.placesInside(run.opening, spec)) {
     const number = Number.parseInt(place.slice(inside.length))
     if (which(number === attempts - history.orphans)) chargeAgain(account, engine.storage!.past.of(place)!)
   }
@@ -175,7 +175,7 @@ const revive = (live: LiveRun): void => {
     else if (
       phase !== "waiting" ||
       questions.length === 0 ||
-      engine.storage!.past.placesInside(placeInside(run.opening, call.spec)).length > 0
+      engine.storage!.past.placesInside(run.opening, call.spec).length > 0
     )
       adoptOrphan(live, call)
     else {

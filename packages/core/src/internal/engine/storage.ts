@@ -14,7 +14,7 @@ import type * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
 import type { LogError } from "../../Log.ts"
 import type { Part, PastPart, Turn } from "../log/encode.ts"
-import type { CallSpec } from "../plan/node.ts"
+import type { CallSpec, Identity } from "../plan/node.ts"
 import type { Run } from "../run/run.ts"
 import type { Instant } from "../run/event.ts"
 import type * as Tool from "../../Tool.ts"
@@ -24,12 +24,12 @@ import type { Mailbox } from "../log/mailbox.ts"
 export interface Past {
   /** The parts of the run at this place. */
   readonly of: (place: string) => ReadonlyArray<PastPart> | undefined
-  /** The places of the runs inside a call, given its `placeInside`. */
-  readonly placesInside: (place: string) => ReadonlyArray<string>
-  /** The tools that were given to `Session.run`, by name. */
+  /** The places of the runs inside a call. */
+  readonly placesInside: (run: Identity, call: CallSpec) => ReadonlyArray<string>
+  /** The tools that may have been called there, by name, as far as the program names them. */
   readonly tools: ReadonlyMap<string, Tool.Any>
-  /** Replays the runs inside a call, with stub tools. */
-  readonly inside: (place: string) => ReadonlyArray<Run>
+  /** These runs as the log has them, over tools that do nothing. */
+  readonly inside: (run: Identity, call: CallSpec) => ReadonlyArray<Run>
   /** The places of a run of the program, and of everything inside it. */
   readonly placesOf: (top: string) => ReadonlyArray<string>
 }

@@ -331,22 +331,34 @@ export const placeInside = ({ place }: Pick<Identity, "place">, { id }: Pick<Cal
 
 /** Indexes ids by every enclosing call, so that a lookup need not search the whole session. */
 export class ByCaller {
-  private readonly ids = new Map<string, Set<string>>()
+  /** By {@link placeInside}: each id with the rest of its place. */
+  private readonly ids = new Map<string, Map<string, string>>()
 
   add(place: string, id: string): void {
     for (let end = place.indexOf("@"); end !== -1; end = place.indexOf("@", end + 1)) {
       const inside = place.slice(0, end + 1)
-      this.ids.set(inside, (this.ids.get(inside) ?? new Set<string>()).add(id))
+      this.ids.set(inside, (this.ids.get(inside) ?? new Map<string, string>()).set(id, place.slice(end + 1)))
     }
   }
 
-  /** Takes a {@link placeInside}. Returns the ids in the order in which they were added. */
-  get(inside: string): ReadonlyArray<string> {
-    return [...(this.ids.get(inside) ?? [])]
+  /** Returns the ids in the order in which they were added. */
+  get(run: Identity, call: CallSpec): ReadonlyArray<string> {
+    return [...(this.ids.get(placeInside(run, call)) ?? [])].flatMap(([id, rest]) => (isInside(call, rest) ? [id] : []))
   }
 }
 
-/** The path of the call that began a child run. `""` for a run of a program or session, or if that path is `/`. */
+/**
+ * Tells the inside of the call `ann` from its sibling `ann@example.com` by what follows the "@". Inside, that is the number of an attempt, and then
+ * a session or the path of the call again.
+ */
+const isInside = ({ id }: CallSpec, rest: string): boolean => {
+  const path = /^\d+(?:~\d+)?(.*)/s.exec(rest)?.[1]
+  if (path === undefined) return rest === ""
+  const own = id === "/" ? "" : id
+  return path === "" || /^~s\d/.test(path) || path.startsWith(`${own}/`) || path.startsWith(`${own}@`)
+}
+
+/** The path of the call whose handler runs it: `""` for a run of a program or session, or of a plan without ids. */
 export const pathAround = ({ place, top }: Opening): string => {
   const [rest, path = ""] = place
     .slice(top.length)

@@ -22,7 +22,7 @@ import { replayPart } from "../engine/recovery.ts"
 import type { Past, PastTurn } from "../engine/storage.ts"
 import { Faults } from "../plan/limits.ts"
 import { decodeOpening, isSamePlan, type Opened, partsByRun, type PastPart, type Tick } from "../log/encode.ts"
-import { ByCaller, type Compiled, type Node, pathAround } from "../plan/node.ts"
+import { ByCaller, type CallSpec, type Compiled, type Identity, type Node, pathAround } from "../plan/node.ts"
 import { type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
 import type { Event } from "../run/event.ts"
@@ -195,12 +195,12 @@ export class StoredPast implements Past {
     return this.runs.get(place)
   }
 
-  placesInside(place: string): ReadonlyArray<string> {
-    return this.byCaller.get(place)
+  placesInside(run: Identity, call: CallSpec): ReadonlyArray<string> {
+    return this.byCaller.get(run, call)
   }
 
-  inside(place: string): ReadonlyArray<Run> {
-    return this.placesInside(place).flatMap((at) => replayed(this.of(at)!) ?? [])
+  inside(run: Identity, call: CallSpec): ReadonlyArray<Run> {
+    return this.placesInside(run, call).flatMap((at) => replayed(this.of(at)!) ?? [])
   }
 
   turnsOf(ownerPlace: string): ReadonlyArray<PastTurn> {

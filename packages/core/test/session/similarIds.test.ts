@@ -2,7 +2,7 @@
  * Places use "@" to separate a call from its child runs. An id may contain that character too, and must not look like a part of its sibling.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Journal, Log, Plan, Question, Session, Tool } from "@toolscope/core"
+import { Attempt, Contract, Fanout, Journal, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
@@ -42,3 +42,39 @@ for (const sibling of ["ann@example.com", "ann@163.com", "ann@1", "ann@"])
       })
     )
   })
+
+describe("an effect of a child run whose process has ended is undone under its own key", () => {
+  type Any = Plan.Plan<unknown, unknown>
+  const inHandler = (plan: Any): Any => Plan.effect(Fanout.run(plan), Contract.readOnly)
+  const inSession = (plan: Any): Any =>
+    Plan.effect(Effect.scoped(Effect.flatMap(Session.make(), ({ fanout }) => fanout(plan))), Contract.readOnly)
+  const cases: { readonly [where: string]: (books: Any) => Any } = {
+    "below a plain id": (books) => Plan.all({ ann: inHandler(books) }),
+    "below an address": (books) => Plan.all({ "ann@163.com": inHandler(books) }),
+    "below a version": (books) => Plan.all({ "react@18": inHandler(inHandler(books)) }),
+    "in a session of a handler": (books) => Plan.all({ agent: inSession(Plan.all({ ann: inHandler(books) })) })
+  }
+  for (const [where, planOf] of Object.entries(cases))
+    it.effect(where, () =>
+      Effect.gen(function* () {
+        const booked: Array<string> = []
+        const undone: Array<string> = []
+        const contract = Contract.compensable({ compensate: ({ key }) => Effect.sync(() => undone.push(key)) })
+        const handler = Effect.fnUntraced(function* () {
+          booked.push((yield* Attempt.Current)!.idempotencyKey)
+          return yield* Effect.never
+        })
+        const Book = Tool.make("book", { contract, handler })
+        // the outermost handler must not run again
+        const once = Contract.compensable({ compensate: () => Effect.void })
+        const program = Fanout.run(Plan.effect(Fanout.run(planOf(Plan.call(Book))), once))
+        const run = Session.run(program, { id: "s", log: Log.memory(), tools: [Book] })
+        for (const _owner of ["first", "second"]) {
+          yield* Effect.forkChild(run)
+          yield* TestClock.adjust("1 second")
+        }
+        assert.lengthOf(booked, 1)
+        assert.deepStrictEqual(undone, booked)
+      })
+    )
+})

@@ -360,9 +360,8 @@ const isInside = ({ id }: CallSpec, rest: string): boolean => {
 
 /** The path of the call whose handler runs it: `""` for a run of a program or session, or of a plan without ids. */
 export const pathAround = ({ place, top }: Opening): string => {
-  const [rest, path = ""] = place
-    .slice(top.length)
-    .split(/@\d+(?:~\d+)?/)
-    .reverse()
-  return rest === "" ? path : ""
+  // one match for each caller, by the rule of `isInside`
+  const callers = place.slice(top.length).matchAll(/(.*?)@\d+(?:(~s\d[^/@]*)|(?:~\d+)?(?=$|\1[/@]))/gsy)
+  const [, path = "", session] = [...callers].at(-1) ?? []
+  return session === undefined ? path : ""
 }

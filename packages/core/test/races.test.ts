@@ -709,6 +709,42 @@ const found: { readonly [guarantee: string]: Scenario } = {
     interruption: { by: "interrupt", at: { millis: 35 } },
     questions: { when: "suspend", seed: 216924 },
     schedule: { order: "plain", seed: 0 }
+  },
+  "an effect that never had an undo stays committed when a resumed run discards it": {
+    tools: {
+      reads: { contract: "readOnly" },
+      t0: {
+        contract: {
+          effect: "additive",
+          repeat: "keyed",
+          failure: "nothing",
+          interruption: "anywhere",
+          compensate: "custom"
+        }
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        firstSuccess: [
+          {
+            id: "a",
+            quorum: 2,
+            of: [
+              { id: "a", call: "reads", params: { then: "ask" } },
+              {
+                id: "b",
+                call: "steadfast",
+                params: { does: "session", plan: { toolscope: 1, plan: { call: "t0", params: { then: "answer" } } } }
+              }
+            ],
+            agree: true
+          }
+        ]
+      }
+    },
+    questions: { when: "suspend", seed: 8 },
+    schedule: { order: "plain", seed: 0 }
   }
 }
 

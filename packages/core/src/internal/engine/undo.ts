@@ -12,6 +12,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
+import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
 import { messageOf } from "../data/json.ts"
@@ -153,12 +154,15 @@ export const lostUndo =
 /** Reports the effects of earlier processes for which this process has no undo. */
 const tellLost = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void => {
   const { engine } = live
-  for (const { attempts: attempt, effects, spec } of calls)
-    for (const { order, state } of effects) {
+  for (const { attempts: attempt, effects, history, spec } of calls) {
+    // a handler without a gate cannot have given an undo
+    const hadNoUndo = Contract.actsAtStart(spec.contract) && !Contract.canUndo(spec.contract)
+    for (const { order, state } of hadNoUndo ? history.adopted : effects) {
       const isOpen = state === "committed" || state === "unknown"
       if (!isOpen || order >= engine.firstOrder || engine.undos.has(order)) continue
       live.note({ type: "effect", node: spec.index, attempt, order, state: "compensationFailed", error: lostUndo })
     }
+  }
 }
 
 export const undoScope = (live: LiveRun, scope: number): void => {

@@ -16,7 +16,16 @@ import {
   type Fault
 } from "./material.ts"
 
+const callerIn = (journal: Array<any>) => journal.findLast(({ type }) => type === "fanout.closed").report.calls[0]
+
 export const faults: ReadonlyArray<Fault> = [
+  [
+    "G11",
+    "doubts",
+    "a commit that a later child run puts in doubt",
+    ({ journal }) => void (callerIn(journal).effects[0].state = "unknown")
+  ],
+  ["G11", "refuses", "a commit that a later child run erases", ({ journal }) => void (callerIn(journal).effects = [])],
   ["G3", "succeeds", "a call that never settled", drop(settled("/retried"))],
   ["G3", "succeeds", "a call that settled twice", duplicate(settled("/retried"))],
   ["G3", "succeeds", "a call that is missing in the report", (m) => void report(m).calls.splice(2, 1)],

@@ -1,7 +1,7 @@
 /**
  * Honest sessions. Other files change their journals so that they break laws.
  */
-import { Contract, Journal, Plan, Quarantine, Session, SessionError } from "@toolscope/core"
+import { Contract, Fanout, Journal, Plan, Quarantine, Session, SessionError } from "@toolscope/core"
 import * as Ledger from "@toolscope/testing/Ledger"
 import * as Zoo from "@toolscope/testing/Zoo"
 import * as Effect from "effect/Effect"
@@ -119,4 +119,23 @@ const hurries = () => {
   return observe({}, (session) => Effect.exit(session.fanout(Plan.deadline(Plan.all({ caller }), 10))))
 }
 
-export const sessionBases = { hurries, replans, spends, runsOut }
+/** The child runs of two attempts act under one key: the first one commits, and the second one ends in another way. */
+const repeats = (second: Zoo.Script) => () => {
+  const tool = Zoo.tool(
+    "keyed",
+    Contract.make({ effect: "additive", commit: "marked", repeat: "keyed", failure: "nothing" })
+  )
+  const scripts: Array<Zoo.Script> = [{ then: "gate", next: { then: "fail" } }, second]
+  const handler = Effect.suspend(() => Fanout.run(Plan.call(tool, scripts.shift()!)))
+  return observe({}, (session) =>
+    Effect.exit(
+      session.fanout(
+        Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" }), { retry: 1 })
+      )
+    )
+  )
+}
+const doubts = repeats({ then: "gate", does: { then: "die" } })
+const refuses = repeats({ then: "gate", does: { then: "refuse" } })
+
+export const sessionBases = { doubts, refuses, hurries, replans, spends, runsOut }

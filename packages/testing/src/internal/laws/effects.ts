@@ -4,7 +4,7 @@
 import type { Contract } from "@toolscope/core"
 import { type Record, world } from "../../Ledger.ts"
 import { outcomeSoFar } from "./decisions.ts"
-import { atGate, stateAfter } from "./fates.ts"
+import { atGate, type EffectEvent, stateAfter } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import { acts, type AttemptTrace, began, type CallJson, type CallTrace, type Event, marks, type Run } from "./run.ts"
 
@@ -307,6 +307,13 @@ const ordinalOf = (key: string): number => Number(/#(\d+)$/.exec(key)?.[1] ?? 0)
 const isOf = (key: string, first: string | undefined): boolean =>
   key === first || key.replace(/#\d+$/, "") === first?.replace(/#0$/, "")
 
+/** The child run of a retry does not know earlier child runs. Its refusal does not erase their effect, and its doubt does not weaken their commit. */
+const changesNothing = ({ run, type }: EffectEvent, earlier: ReadonlyArray<EffectEvent>): boolean => {
+  const others = earlier.filter((event) => event.run !== run)
+  if (type === "effect.refused") return stateAfter(others.filter((event) => event.type !== type)) !== "absent"
+  return type === "effect.unknown" && stateAfter(others.filter((event) => event.type !== type)) === "committed"
+}
+
 /** The states of all effects when the call settled, according to the journal. The report must agree. */
 export const expectedEffects = (
   run: Run,
@@ -316,7 +323,7 @@ export const expectedEffects = (
   const until = settled === undefined ? Infinity : run.whole.place(settled)
   return [...call.effects, ...call.inner].flatMap(({ events, key }) => {
     const before = events.filter((event) => run.whole.place(event) < until)
-    const state = stateAfter(before)
+    const state = stateAfter(before.filter((event, i) => !changesNothing(event, before.slice(0, i))))
     if (state === "absent") return []
     const failed = before.findLast((event) => event.type === "effect.compensationFailed")
     return [{ key, state, error: failed?.type === "effect.compensationFailed" ? failed.error : undefined }]

@@ -123,7 +123,7 @@ ${facts(kept.simulation.result.planners)}`
       ? ""
       : `
 
-These scenarios break a law. The page on laws explains the [known violations](laws.md#known-violations).
+These scenarios break a law.
 
 ${table(
   ["seed", "laws"],

@@ -170,8 +170,9 @@ describe("a restart", () => {
       const contract = Contract.make({ effect: "mutating", compensate: () => Effect.void })
       const acts = Plan.settled(Plan.effect(Effect.die("who knows"), contract))
       const plan = Plan.atomic(Plan.all({ a: reads(Effect.andThen(ask, Effect.fail("no"))), acts }))
-      const paused = yield* within(500, suspend(plan))
-      const resumed = Effect.exit(resume(plan, paused, { answers: { "r/a?0": 1 } }))
+      const resumed = Effect.flatMap(within(500, suspend(plan)), (paused) =>
+        Effect.exit(resume(plan, paused, { answers: { "r/a?0": 1 } }))
+      )
       const { events } = yield* journaled(resumed)
       assert.deepStrictEqual(
         events.flatMap(({ type }) => (type.startsWith("effect.") ? [type] : [])),

@@ -87,7 +87,9 @@ for (const discarded of ["before", "after"] as const)
     it.effect("is undone again after its end if the session has moved", () =>
       Effect.gen(function* () {
         const ledger = yield* ledgerOf(discarded, (log) => ({ ...log }))
-        assert.deepStrictEqual(ledger.slice(0, 3), ["released", "booked", "released"])
+        // an owner that had stored the discard runs its own undo, and also repeats the one that came too early
+        const own = discarded === "before" ? ["released"] : []
+        assert.deepStrictEqual(ledger, ["released", "booked", "released", ...own])
       })
     )
   })

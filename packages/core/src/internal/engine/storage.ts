@@ -26,9 +26,9 @@ export interface Past {
   readonly of: (place: string) => ReadonlyArray<PastPart> | undefined
   /** The places of the runs inside a call. */
   readonly placesInside: (run: Identity, call: CallSpec) => ReadonlyArray<string>
-  /** The tools that may have been called there, by name, as far as the program names them. */
+  /** The tools that were given to `Session.run`, by name. */
   readonly tools: ReadonlyMap<string, Tool.Any>
-  /** These runs as the log has them, over tools that do nothing. */
+  /** Replays the runs inside a call, with stub tools. */
   readonly inside: (run: Identity, call: CallSpec) => ReadonlyArray<Run>
   /** The places of a run of the program, and of everything inside it. */
   readonly placesOf: (top: string) => ReadonlyArray<string>

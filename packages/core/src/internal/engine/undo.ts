@@ -284,8 +284,11 @@ export const undoLate = (live: LiveRun, call: CallFacts): void => {
     })
   )
   storage?.overtaken.keep(late, storage)
+  if (!mustUndo) return
   // nothing may begin that the undo would disturb
-  if (mustUndo) keepInQuarantine(live, call, late.fiber)
+  keepInQuarantine(live, call, late.fiber)
+  for (let { caller } = live; caller !== undefined; caller = caller.live.caller)
+    caller.live.lateUndos.push({ node: caller.own.spec.index, fiber: late.fiber })
 }
 
 /** Lists the undo of a call in the quarantine until `fiber` ends. */

@@ -358,7 +358,7 @@ const isInside = ({ id }: CallSpec, rest: string): boolean => {
   return path === "" || /^~s\d/.test(path) || path.startsWith(`${own}/`) || path.startsWith(`${own}@`)
 }
 
-/** The path of the call whose handler runs it: `""` for a run of a program or session, or of a plan without ids. */
+/** The path of the call that began a child run. `""` for a run of a program or session, or if that path is `/`. */
 export const pathAround = ({ place, top }: Opening): string => {
   // one match for each caller, by the rule of `isInside`
   const callers = place.slice(top.length).matchAll(/(.*?)@\d+(?:(~s\d[^/@]*)|(?:~\d+)?(?=$|\1[/@]))/gsy)

@@ -280,10 +280,16 @@ const by = (decidedBy: ReadonlyArray<string> | string): string =>
   typeof decidedBy === "string" ? decidedBy : decidedBy.length === 0 ? "nothing" : decidedBy.join(", ")
 
 /** A call that has ended has its verdict. While its effects may still be undone, it does not settle, and is reported as Suspended. */
-export const outcomeSoFar = (run: Run, { attempts, events, node }: CallTrace): CallJson["outcome"] => {
+export const outcomeSoFar = (run: Run, { attempts, events, node, report }: CallTrace): CallJson["outcome"] => {
   const last = attempts.findLast(({ started }) => started.length > 0)
   const over = last?.ended[0]
-  if (over === undefined || over.result === "stopped" || scopesOf(run, node).length === 0) return "Suspended"
+  const mayBeUndone =
+    report?.effects.length !== 0 &&
+    scopesOf(run, node).some(
+      ({ lostBy, node: scope }) =>
+        lostBy !== undefined || scope.policy === "atomic" || run.index.decided(scope.parent!) === undefined
+    )
+  if (over === undefined || over.result === "stopped" || !mayBeUndone) return "Suspended"
   const waits = events
     .slice(events.indexOf(over))
     .some((event) => event.type === "call.suspended" && event.questions.length > 0)

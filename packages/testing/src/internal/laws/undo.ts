@@ -115,6 +115,17 @@ const checkLost = (
   }
 }
 
+/** The least time that a run gets to drain and to undo. A child run shares the `drain` of its caller between the two, less a margin. */
+const leastLimits = (whole: Run["whole"], id: string): { readonly drain: number; readonly undo: number } => {
+  const opened = whole.events.find((event) => event.type === "fanout.opened" && event.run === id)
+  if (opened?.type !== "fanout.opened") return { drain: 0, undo: 0 }
+  const { drain, undo } = opened.limits
+  const { inside } = whole.insideRun(id)
+  const rest = inside === undefined ? Infinity : leastLimits(whole, inside.run).drain
+  const share = Math.min(1, (rest - Math.min(250, rest / 4)) / Math.max(1, drain + undo))
+  return { drain: share * drain, undo: share * undo }
+}
+
 /** A child run ends before the time limit of a caller that was stopped. Its undo then gets less time, and the error says how much, rounded. */
 const shortenedLimit = ({ id, whole }: Run, event: Event): number | undefined => {
   const error = event.type === "effect.compensationFailed" ? event.error : ""
@@ -125,7 +136,7 @@ const shortenedLimit = ({ id, whole }: Run, event: Event): number | undefined =>
     .some(
       (stop) => stop.type === "stop.requested" && whole.isInside(id, whole.idOf(stop.run), stop.call, stop.attempt ?? 0)
     )
-  return isStopped ? Number(millis) - 0.5 : undefined
+  return isStopped ? Math.max(Number(millis), leastLimits(whole, id).undo) - 0.5 : undefined
 }
 
 const wasResumed = (run: Run, since: Event, until: Event): boolean =>

@@ -1,7 +1,9 @@
 /**
- * `npm run simulate -- [--seeds N] [--questions N] [--sessions N] [--from S] [--depth D] [--width W] [--replay JSON] [--json]` runs fan-outs
+ * `npm run simulate -- [--seeds N] [--questions N] [--sessions N] [--from S] [--depth D] [--width W] [--replay JSON] [--json | --bail]` runs fan-outs
  * from seeds, then some whose tools ask people, then sessions (by default one of each per three seeds), and checks every law. The exit code is 1
  * after a violation, which is printed with the command that replays it, and 2 for invalid arguments.
+ *
+ * `--bail` stops at the first violation, and neither shrinks its scenario nor prints totals.
  */
 import type { PlanError } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -12,7 +14,7 @@ import * as Laws from "../Laws.ts"
 import * as Simulation from "../Simulation.ts"
 
 const usage =
-  "usage: simulate [--seeds N] [--questions N] [--sessions N] [--from S] [--depth D] [--width W] [--replay JSON] [--json]"
+  "usage: simulate [--seeds N] [--questions N] [--sessions N] [--from S] [--depth D] [--width W] [--replay JSON] [--json | --bail]"
 const show = (violations: ReadonlyArray<Laws.Violation>): string => violations.map(Laws.show).join("\n\n")
 
 const number = (text: string | undefined, otherwise: number, least: number): number => {
@@ -98,6 +100,39 @@ const explore = async (
   return violations === 0 ? 0 : 1
 }
 
+/** Runs the same scenarios as `explore`, until the first violation. */
+const bail = async (
+  options: Simulation.Options & { from: number },
+  seeds: number,
+  asking: number,
+  sessions: number
+): Promise<number> => {
+  type Run = (seed: number) => Effect.Effect<Simulation.Run | Simulation.SessionRun, PlanError.PlanError>
+  const kinds: ReadonlyArray<readonly [string, number, Run]> = [
+    ["seed", seeds, (seed) => Effect.flatMap(Simulation.scenarioOf(seed, options), Simulation.run)],
+    [
+      "seed with questions",
+      asking,
+      (seed) => Effect.flatMap(Simulation.scenarioOf(seed, { questions: true }), Simulation.run)
+    ],
+    ["session", sessions, (seed) => Effect.flatMap(Simulation.sessionOf(seed), Simulation.runSession)]
+  ]
+  // the kinds take turns, so a fault that only sessions reveal shows early too
+  for (let i = 0; i < Math.max(seeds, asking, sessions); i++) {
+    for (const [kind, total, run] of kinds) {
+      if (i >= total) continue
+      const { scenario, violations } = await Effect.runPromise(run(options.from + i))
+      const [first] = violations
+      if (first === undefined) continue
+      console.log(`violation: ${first.law} ${first.name} (${kind} ${options.from + i})`)
+      console.log(`${show(violations)}\n${Simulation.replayLine(scenario)}`)
+      return 1
+    }
+  }
+  console.log("every law holds")
+  return 0
+}
+
 const main = async (args: ReadonlyArray<string>): Promise<number> => {
   const text = { type: "string" } as const
   try {
@@ -111,6 +146,7 @@ const main = async (args: ReadonlyArray<string>): Promise<number> => {
         depth: text,
         width: text,
         replay: text,
+        bail: { type: "boolean" },
         json: { type: "boolean" }
       }
     })
@@ -124,7 +160,9 @@ const main = async (args: ReadonlyArray<string>): Promise<number> => {
     const seeds = number(values.seeds, 1000, 0)
     const third = Math.ceil(seeds / 3)
     const asking = number(values.questions, third, 0)
-    return await explore(options, seeds, asking, number(values.sessions, third, 0), json)
+    const sessions = number(values.sessions, third, 0)
+    if (values.bail === true) return await bail(options, seeds, asking, sessions)
+    return await explore(options, seeds, asking, sessions, json)
   } catch (error) {
     console.error(`${error instanceof Error ? error.message : String(error)}\n${usage}`)
     return 2

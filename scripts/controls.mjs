@@ -1,154 +1,209 @@
-// `npm run controls [-- --json] [--only TEXT] [--jobs N] [--resume] [--first]` checks that our tests would notice a broken engine.
+// `npm run controls [-- --all] [--json] [--only TEXT] [--jobs N] [--resume]` checks that our tests would notice a broken engine.
 //
-// Plants each fault of packages/testing/mutants/controls.json in a copy of the repository, one at a time, and runs every instrument. Writes the
-// matrix to packages/testing/mutants/controls.md and controls.matrix.json. Exits with 1 if no instrument catches a fault, and with 2 if an
-// instrument rejects the unchanged engine. `--resume` continues an interrupted run; a result stays valid while the file of its fault is
-// unchanged. `--first` moves on as soon as one instrument has caught the fault, which is much faster, and writes no matrix.
-import { spawn } from "node:child_process"
-import { readFileSync, writeFileSync } from "node:fs"
+// Plants each fault of packages/testing/mutants/controls.json in a copy of the repository, one at a time. The simulation runs against every
+// fault, and the explorer against those in the decision core. If neither catches the fault, tests run until one does, starting with the file
+// that caught it last time. `--all` runs every instrument against every fault, which takes hours. Every check must first pass without a fault.
+//
+// Writes controls.md and controls.matrix.json next to the faults, unless `--only` selects some. Exits with 1 if no check catches a fault, and
+// with 2 if a fault no longer fits the source or a check rejects the unchanged engine. `--resume` skips the faults that the last run caught, as
+// long as the sources are unchanged.
+import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { join } from "node:path"
+import { parseArgs } from "node:util"
+import ts from "typescript"
+import { runChecks } from "../packages/testing/mutants/checks.mjs"
 import { makeCopy, root } from "../packages/testing/mutants/copy.mjs"
 import { fingerprint, openRecord } from "../packages/testing/mutants/record.mjs"
 
-const args = process.argv.slice(2)
-const option = (name) => (args.includes(name) ? args[args.indexOf(name) + 1] : undefined)
-const only = option("--only")
-const isQuick = args.includes("--first")
-const jobs = Number(option("--jobs") ?? Math.min(2, availableParallelism()))
+const flag = { type: "boolean", default: false }
+const { values: options } = parseArgs({
+  options: { all: flag, json: flag, resume: flag, only: { type: "string" }, jobs: { type: "string" } }
+})
+const folder = join(root, "packages/testing/mutants")
+const matrix = join(folder, "controls.matrix.json")
 
 const tell = (text) => process.stderr.write(`${text}\n`)
-
-const source = (file, ...more) => ["--conditions=@toolscope/source", file, ...more]
-const vitest = (...more) => [
-  "node_modules/vitest/vitest.mjs",
-  "run",
-  "--config",
-  "vitest.workspace.ts",
-  "--bail",
-  "1",
-  ...more
-]
-
-/** Each instrument is a program that exits with 0 if it finds no fault. */
-const instruments = [
-  ["explorer", source("packages/testing/src/bin/kill.ts", "--limit", "60")],
-  ["decision tests", vitest("--project", "core", "test/decision")],
-  ["core tests", vitest("--project", "core", "--project", "core:*", "--exclude", "test/decision/**")],
-  ["log tests", vitest("--project", "durable")],
-  ["laws over the zoo", vitest("--project", "testing", "--project", "testing:*", "laws", "zoo")],
-  ["simulation", source("packages/testing/src/bin/simulate.ts", "--seeds", "300")],
-  ["sweep", vitest("--project", "testing", "--project", "testing:proof", "test/sweep", "sweep.fanout")]
-]
-
-/** Longer than any instrument needs. A run that exceeds it has caught the fault, because the fault made it hang. */
-const patience = 900_000
-
-const passes = (cwd, command) =>
-  new Promise((resolve) => {
-    const child = spawn(process.execPath, command, { cwd, stdio: "ignore", detached: process.platform !== "win32" })
-    const timer = setTimeout(() => {
-      // an instrument may have child processes
-      if (process.platform === "win32") child.kill("SIGKILL")
-      else process.kill(-child.pid, "SIGKILL")
-    }, patience)
-    child.on("close", (code) => {
-      clearTimeout(timer)
-      resolve(code === 0)
-    })
-  })
-
-const examine = async (cwd) => {
-  const out = {}
-  for (const [name, command] of instruments) out[name] = await passes(cwd, command)
-  return out
+const refuse = (text) => {
+  tell(text)
+  process.exit(2)
 }
 
-/** Finds an instrument that catches the fault. Fast ones run first. */
-const examineQuickly = async (cwd) => {
-  const out = Object.fromEntries(instruments.map(([name]) => [name, true]))
-  const quickFirst = [
-    "decision tests",
-    "simulation",
-    "sweep",
-    "laws over the zoo",
-    "core tests",
-    "log tests",
-    "explorer"
-  ]
-  for (const name of quickFirst) {
-    out[name] = await passes(cwd, new Map(instruments).get(name))
-    if (!out[name]) return out
+const tests = (name, pattern) =>
+  globSync(`packages/${name}/test/**/*.test.ts`, { cwd: root })
+    .map((file) => file.replaceAll("\\", "/"))
+    .filter((file) => pattern.test(file))
+
+const programs = [
+  { name: "explorer", program: ["packages/testing/src/bin/kill.ts"], covers: /\/decision\b/i },
+  { name: "simulation", program: ["packages/testing/src/bin/simulate.ts", "--seeds", "300", "--bail"], covers: /./ }
+]
+const suites = [
+  { name: "core tests", files: tests("core", /\/test\/(?!decision\/)/) },
+  { name: "log tests", files: tests("durable", /\/test\/(?!live\/|proof\/)/) },
+  { name: "decision tests", files: tests("core", /\/test\/decision\//) },
+  { name: "laws over the zoo", files: tests("testing", /laws|zoo/) },
+  { name: "sweep", files: tests("testing", /\/sweep/) }
+]
+const names = [...programs, ...suites].map(({ name }) => name)
+
+const soundRuns = new Map()
+
+/** Runs checks on the unchanged engine, once for all faults. */
+const runSound = async (path, checks) => {
+  const key = (checks.program ?? checks.files).join(" ")
+  if (!soundRuns.has(key)) soundRuns.set(key, runChecks(path, checks, 1_800_000))
+  const result = await soundRuns.get(key)
+  if (result.outcome === "missed") return result
+  refuse(`${result.output.slice(-2000)}\n${result.file ?? key} fails without a fault. Fix that first.`)
+}
+
+const plant = (source, { find, replace }) => source.replace(find, () => replace)
+
+/** Runs checks on the broken engine. `silence` is the longest that they printed nothing on the unchanged engine. */
+const runBroken = async (path, fault, checks, { silence }) => {
+  const file = join(path, fault.file)
+  const original = readFileSync(file, "utf8")
+  writeFileSync(file, plant(original, fault))
+  const result = await runChecks(path, checks, 20_000 + 4 * silence)
+  writeFileSync(file, original)
+  return result
+}
+
+const runBoth = async (path, fault, checks) => runBroken(path, fault, checks, await runSound(path, checks))
+
+/** Yields batches of test files, fast ones first. A batch has passed on the unchanged engine. */
+async function* batches(path, files) {
+  for (const group of [files.filter((file) => !isCostly(file)), files.filter(isCostly)]) {
+    if (group.length === 0) continue
+    const { millis, silence } = await runSound(path, { files: group })
+    const { fast = [], slow = [] } = Object.groupBy(group, (file) => (millis.get(file) < 2000 ? "fast" : "slow"))
+    yield { files: fast, silence: 2000 }
+    yield { files: slow, silence }
   }
-  return out
+}
+
+const isCostly = (file) => /\/test\/(live|proof)\//.test(file)
+
+/** Looks for a test that catches the fault. After a file hangs or crashes, the search continues with the remaining files. */
+const search = async (path, fault, files) => {
+  let outcome = "missed"
+  for await (const batch of batches(path, files)) {
+    for (let left = batch.files; left.length > 0;) {
+      const found = await runBroken(path, fault, { files: left }, batch)
+      // a failure counts only if it happens again when its file runs alone
+      const result = found.outcome === "caught" ? await runBoth(path, fault, { files: [found.file] }) : found
+      if (result.outcome === "caught") return result
+      if (result.outcome !== "missed") outcome = result.outcome
+      if (found.started.length === 0) break
+      left = left.filter((file) => !found.started.includes(file))
+    }
+  }
+  return { outcome }
+}
+
+/** Returns the result of each instrument that ran. `last` holds the results of the previous run. */
+const examine = async (path, fault, last) => {
+  const results = {}
+  const note = (name, { check, file, outcome }) => (results[name] = { outcome, file, check })
+  const isDone = () => !options.all && isCaught(results)
+  for (const { covers, name, program } of programs) {
+    if (options.all || covers.test(fault.file)) note(name, await runBoth(path, fault, { program }))
+  }
+  for (const { files, name } of suites) {
+    if (isDone() || !files.includes(last[name]?.file)) continue
+    const result = await runBoth(path, fault, { files: [last[name].file] })
+    if (result.outcome === "caught") note(name, result)
+  }
+  for (const { files, name } of suites) {
+    if (!isDone() && results[name] === undefined) note(name, await search(path, fault, files))
+  }
+  return results
+}
+
+const isCaught = (results) => Object.values(results).some(({ outcome }) => outcome === "caught")
+
+/** Lists the syntax errors and undeclared names of one file. Any test would catch those, whatever the fault is meant to be. */
+const typos = (source) => {
+  const settings = { noResolve: true, noLib: true, types: [] }
+  const file = ts.createSourceFile("fault.ts", source, ts.ScriptTarget.Latest)
+  const host = { ...ts.createCompilerHost(settings), getSourceFile: () => file }
+  const program = ts.createProgram([file.fileName], settings, host)
+  const text = ({ messageText }) => ts.flattenDiagnosticMessageText(messageText, " ")
+  const undeclared = program
+    .getSemanticDiagnostics(file)
+    .flatMap((error) => /^Cannot find name '(\w+)'/.exec(text(error))?.[1] ?? [])
+    .filter((name) => !(name in globalThis))
+  return [...program.getSyntacticDiagnostics(file).map(text), ...undeclared.map((name) => `${name} is not declared`)]
+}
+
+/** Explains why a fault no longer fits the source. Empty if it fits. */
+const misfits = (fault) => {
+  if (!existsSync(join(root, fault.file))) return [`${fault.file} does not exist`]
+  const source = readFileSync(join(root, fault.file), "utf8")
+  const matches = source.split(fault.find).length - 1
+  if (matches !== 1) return [`the text must occur once, but occurs ${matches} times`]
+  const before = typos(source)
+  return typos(plant(source, fault)).filter((typo) => !before.includes(typo))
+}
+
+const legend = `_Caught_: a check failed that passes without the fault. _Missed_: every check passed. _Hung_ and _crashed_: the instrument ran out of time, or
+ended without naming a check; neither counts as caught. _Not run_: another instrument caught the fault. \`npm run controls -- --all\` fills every cell.`
+
+const report = (rows) => {
+  const outcomeOf = ({ results }, name) => results[name]?.outcome ?? "not run"
+  const count = (name, outcome) => rows.filter((row) => outcomeOf(row, name) === outcome).length
+  const sum = (name) => {
+    const ran = rows.length - count(name, "not run")
+    return ran === 0 ? "not run" : `${count(name, "caught")} of ${ran}`
+  }
+  const caught = rows.filter(({ results }) => isCaught(results)).length
+  const table = [
+    ["fault", ...names],
+    ["---", ...names.map(() => "---")],
+    ...rows.map((row) => [row.fault, ...names.map((name) => outcomeOf(row, name).replace("caught", "**caught**"))]),
+    [`**${caught} of ${rows.length} caught**`, ...names.map(sum)]
+  ]
+    .map((cells) => `| ${cells.join(" | ")} |`)
+    .join("\n")
+  const json = JSON.stringify({ faults: rows }, null, 2)
+  if (options.only === undefined) {
+    const intro = "Written by `npm run controls`. Each fault is one broken line of the engine, planted alone."
+    writeFileSync(join(folder, "controls.md"), `# Negative controls\n\n${intro}\n\n${table}\n\n${legend}\n`)
+    writeFileSync(matrix, `${json}\n`)
+  }
+  console.log(options.json ? json : table)
+  return caught === rows.length ? 0 : 1
 }
 
 const main = async () => {
-  const all = JSON.parse(readFileSync(join(root, "packages/testing/mutants/controls.json"), "utf8"))
-  const faults = only === undefined ? all : all.filter(({ fault }) => fault.includes(only))
-  const copies = Array.from({ length: jobs }, () => makeCopy("controls"))
-  try {
-    const at = (file) => readFileSync(join(copies[0].path, file), "utf8")
-    const stale = faults.filter(({ file, find }) => at(file).split(find).length !== 2)
-    if (stale.length > 0) {
-      tell(`These faults do not match the current source exactly once: ${stale.map(({ fault }) => fault).join("; ")}`)
-      return 2
+  const jobs = Number(options.jobs ?? Math.min(2, availableParallelism()))
+  if (!Number.isInteger(jobs) || jobs < 1) refuse(`--jobs must be a whole number from 1, got ${options.jobs}`)
+  const all = JSON.parse(readFileSync(join(folder, "controls.json"), "utf8"))
+  const faults = all.filter(({ fault }) => fault.includes(options.only ?? ""))
+  if (faults.length === 0) refuse(`No fault has "${options.only}" in its name.`)
+  const stale = faults.flatMap((fault) => misfits(fault).map((why) => `- ${fault.fault}: ${why}`))
+  if (stale.length > 0) refuse(`These faults no longer fit the source. Update controls.json.\n${stale.join("\n")}`)
+  const previous = existsSync(matrix) ? JSON.parse(readFileSync(matrix, "utf8")).faults : []
+  const record = openRecord(options.only === undefined ? "controls" : "controls-only", options.resume)
+  const sources = fingerprint("packages/{core,durable,testing}/src/**/*.ts")
+  const rows = []
+  const pending = faults.entries()
+  const work = async ({ path }) => {
+    for (const [index, fault] of pending) {
+      const key = JSON.stringify([sources, options.all, fault])
+      const last = previous.find((row) => row.fault === fault.fault)?.results ?? {}
+      const results = record.get(key) ?? (await examine(path, fault, last))
+      if (isCaught(results)) record.set(key, results)
+      rows[index] = { fault: fault.fault, file: fault.file, results }
+      const outcomes = Object.entries(results).map(([name, { file, outcome }]) => `${file ?? name} ${outcome}`)
+      tell(
+        `${index + 1}/${faults.length} ${fault.fault}: ${isCaught(results) ? "" : "NOT CAUGHT: "}${outcomes.join(", ")}`
+      )
     }
-    tell(`${faults.length} faults, ${instruments.length} instruments; first the engine without a fault …`)
-    const sound = await examine(copies[0].path)
-    const broken = instruments.map(([name]) => name).filter((name) => !sound[name])
-    if (broken.length > 0) {
-      tell(`These instruments reject the engine without a fault: ${broken.join(", ")}. Fix that first.`)
-      return 2
-    }
-    const record = openRecord(isQuick ? "controls-first" : "controls", args.includes("--resume"))
-    let next = 0
-    const rows = []
-    const work = async ({ path }) => {
-      while (next < faults.length) {
-        const index = next++
-        const { fault, file, find, replace } = faults[index]
-        const key = [fingerprint(file), find, replace].join(" ")
-        let passed = record.get(key)
-        if (passed === undefined) {
-          const original = readFileSync(join(path, file), "utf8")
-          const broken = original.replace(find, () => replace)
-          writeFileSync(join(path, file), broken)
-          passed = await (isQuick ? examineQuickly : examine)(path)
-          writeFileSync(join(path, file), original)
-          record.set(key, passed)
-        }
-        const caught = instruments.map(([name]) => name).filter((name) => !passed[name])
-        rows[index] = { fault, file, caught }
-        tell(`${fault}: ${caught.join(", ") || "CAUGHT BY NONE"}`)
-      }
-    }
-    await Promise.all(copies.map(work))
-    return report(rows)
-  } finally {
-    for (const copy of copies) copy.remove()
   }
-}
-
-const report = (rows) => {
-  const names = instruments.map(([name]) => name)
-  const head = ["fault", ...names]
-  const body = rows.map(({ caught, fault }) => [fault, ...names.map((name) => (caught.includes(name) ? "caught" : ""))])
-  const sums = [
-    "**caught**",
-    ...names.map((name) => `${rows.filter(({ caught }) => caught.includes(name)).length} of ${rows.length}`)
-  ]
-  const line = (cells) => `| ${cells.join(" | ")} |`
-  const table = [line(head), line(head.map(() => "---")), ...[...body, sums].map(line)].join("\n")
-  if (only === undefined && !isQuick) {
-    const intro =
-      "Written by `npm run controls`. Each fault is one broken line of the engine. Every instrument runs against each fault alone."
-    writeFileSync(join(root, "packages/testing/mutants/controls.md"), `# Negative controls\n\n${intro}\n\n${table}\n`)
-    const data = { instruments: names, faults: rows }
-    writeFileSync(join(root, "packages/testing/mutants/controls.matrix.json"), `${JSON.stringify(data, null, 2)}\n`)
-  }
-  console.log(args.includes("--json") ? JSON.stringify({ instruments: names, faults: rows }, null, 2) : table)
-  return rows.every(({ caught }) => caught.length > 0) ? 0 : 1
+  await Promise.all(Array.from({ length: jobs }, () => makeCopy("controls")).map(work))
+  return report(rows)
 }
 
 process.exitCode = await main()

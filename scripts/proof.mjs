@@ -58,6 +58,8 @@ if (failures !== undefined)
   }))
 // survivors.md already lists the mutants that matter
 delete kept.mutants?.result.results
+// controls.matrix.json holds these results
+delete kept.controls?.result
 writeFileSync("docs/proof.json", `${JSON.stringify(kept, null, 2)}\n`)
 
 const count = (n) => (n < 1e9 ? n.toLocaleString("en") : n.toExponential(1))
@@ -73,7 +75,7 @@ if (kept.explorer) {
 The explorer visits every state that the decision core can reach: for all plans of a given size, with every order of results, timers and stops. _Everything_ adds simultaneous events, retries, timeouts, effects and their
 undo. _Schedules_ are the orders of events that these states cover.
 
-\`npm run explore\` (more than an hour. \`npm run test:all\` explores a part of this, as \`--quick\` does)
+\`npm run explore\` (${Math.ceil(rows.reduce((sum, { seconds }) => sum + seconds, 0) / 60)} minutes of CPU time, shared by all cores; an interrupted run continues. \`npm run test:all\` explores a part of this, as \`--quick\` does)
 
 ${table(
   ["plans", "programs", "states", "transitions", "schedules", "violations", "commit"],
@@ -178,7 +180,7 @@ ${table(
 if (kept.controls) {
   sections.push(`## Negative controls
 
-Each row breaks the engine in one place. The columns say which tests notice. This table is older than the present engine.
+Each row breaks the engine in one place. The columns say which tests notice. [controls.matrix.json](../packages/testing/mutants/controls.matrix.json) names the checks that failed.
 
 \`npm run controls\`${ofCommit(kept.controls)}
 

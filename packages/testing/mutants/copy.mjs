@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url"
 
 export const root = fileURLToPath(new URL("../../../", import.meta.url))
 
-const left = new Set(["node_modules", "dist", ".git", ".cache", "coverage", "reports"])
+const left = new Set(["node_modules", "dist", ".git", ".cache", ".vitest-cache", "coverage", "reports"])
 
 /** Copies the repository. Returns the path of the copy and a function that removes it. */
 export const makeCopy = (name) => {

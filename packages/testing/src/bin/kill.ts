@@ -18,7 +18,7 @@ const watch = (seconds: number): void => {
 }
 
 const die = (message: string): never => {
-  console.error(message)
+  console.error(`violation: ${message}`)
   process.exit(1)
 }
 

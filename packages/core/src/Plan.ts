@@ -18,7 +18,7 @@ import { dual } from "effect/Function"
 import type * as Option from "effect/Option"
 import { Class, type Pipeable } from "effect/Pipeable"
 import type { Contract } from "./Contract.ts"
-import { type Group, type Node, outline, type Place } from "./internal/plan/node.ts"
+import { type CallNode, type Group, type Node, outline, type Place } from "./internal/plan/node.ts"
 import type { Outcome } from "./Outcome.ts"
 import * as Tool from "./Tool.ts"
 
@@ -101,16 +101,42 @@ type Members<C> = C extends ReadonlyArray<infer P> ? P : C[keyof C]
 type SomeValues<C> =
   C extends ReadonlyArray<infer P> ? ReadonlyArray<Value<P>> : { readonly [K in keyof C]?: Value<C[K]> }
 
-class Inner extends Class {
+class Base extends Class {
+  get [TypeId](): undefined {
+    return undefined
+  }
+}
+
+class Inner extends Base {
   readonly node: Node
 
   constructor(node: Node) {
     super()
     this.node = node
   }
+}
 
-  get [TypeId](): undefined {
-    return undefined
+/** A call is its own node, and stores only what varies, because a plan may have 100,000 of them. */
+class ToolCall extends Base implements CallNode {
+  readonly tool: Tool.Any
+  readonly params: unknown
+  readonly options: CallNode["options"]
+
+  constructor(tool: Tool.Any, params: unknown, options: CallNode["options"]) {
+    super()
+    this.tool = tool
+    this.params = params
+    this.options = options
+  }
+
+  get policy(): "call" {
+    return "call"
+  }
+  get encoded(): boolean {
+    return false
+  }
+  get inline(): boolean {
+    return false
   }
 }
 
@@ -120,7 +146,7 @@ const fromNode = (node: Node): any => new Inner(node)
 export const unsafeFromNode: <A, E, R, O>(node: Node) => Plan<A, E, R, O> = fromNode
 
 /** @internal */
-export const toNode = (plan: Any | AnyAdvisory): Node => (plan as unknown as Inner).node
+export const toNode = (plan: Any | AnyAdvisory): Node => (plan as Partial<Inner>).node ?? (plan as unknown as ToolCall)
 
 /**
  * @since 0.1.0
@@ -202,14 +228,7 @@ export const call = <Name extends string, I, A, E, R>(
     ? [params?: NoInfer<I>, options?: CallOptions<E>]
     : [params: NoInfer<I>, options?: CallOptions<E>]
 ): Plan<A, E, R, Outcome<A, E>> =>
-  fromNode({
-    policy: "call",
-    tool: tool,
-    params: given[0] ?? {},
-    encoded: false,
-    inline: false,
-    options: given[1] === undefined ? noOptions : { ...given[1] }
-  })
+  new ToolCall(tool, given[0] ?? {}, given[1] === undefined ? noOptions : { ...given[1] }) as never
 
 /** Shared, because plans may have many calls. */
 const noOptions = {}

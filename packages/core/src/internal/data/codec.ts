@@ -181,13 +181,18 @@ export const isEffectSchema = (schema: object): schema is Schema.ConstraintCodec
 
 const cache = new WeakMap<object, Codec>()
 
+/** Most calls use the same tool as the call before. */
+let last: { readonly schema: object; readonly codec: Codec } | undefined
+
 /** Returns the codec of a schema, which is made once. */
 export const of = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): Codec => {
+  if (last?.schema === schema) return last.codec
   let codec = cache.get(schema)
   if (codec === undefined) {
     codec = isEffectSchema(schema) ? fromEffectSchema(schema) : fromStandardSchema(schema)
     cache.set(schema, codec)
   }
+  last = { schema, codec }
   return codec
 }
 

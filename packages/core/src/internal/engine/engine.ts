@@ -328,7 +328,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   live.member?.close()
   live.answering?.close()
   engine.closed()
-  const leftBehind = run.calls.values().filter(({ history }) => history.leftBehind)
+  const leftBehind = [...run.leftBehind].sort((a, b) => a.spec.index - b.spec.index)
   live.result = resultOf(live, isSuspended)
   // build the report now, because late ends still change the state of the run
   if (leftBehind.length > 0 || !live.hasDrained) live.result.report()

@@ -44,7 +44,6 @@ type Draft = { -readonly [K in keyof CompiledNode]: CompiledNode[K] } & { childr
 export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | undefined => {
   const before = faults.all.length
   const nodes: Array<CompiledNode> = []
-  const calls: Array<Call> = []
   const typical: Array<Call> = []
   const outside = { overlap: undefined, agreeing: undefined, undoing: undefined, isEssential: true }
   const levels: Array<Open> = [
@@ -62,9 +61,9 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
       continue
     }
     const index = nodes.length
-    above?.children.push(index)
+    if (above !== undefined) above.children[position] = index
     if (node.policy === "call") {
-      const last = calls.at(-1)
+      const last = typical.at(-1)
       // if the call before had a fault, this one may have it too
       const isAlike = last?.terms.level === level && isLike(last.node, node) && faults.all.length === before
       const call = new Call(node, index, isAlike ? last.terms : { level, ...noTerms }, position)
@@ -74,7 +73,6 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
         typical.push(call)
       }
       nodes.push(call)
-      calls.push(call)
       continue
     }
     const pointer = pointerIn(level, position)
@@ -85,7 +83,7 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
       path: path || "/",
       policy: node.policy === "faulty" ? "settled" : (node.policy satisfies Policy),
       parent,
-      children: [],
+      children: new Array(childrenOf(node).length),
       end: index + 1,
       need: 0,
       agree: false,
@@ -146,9 +144,7 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
       undoing: draft.undoSurplus || node.policy === "atomic" ? pointer : undoing
     })
   }
-  return faults.all.length > before
-    ? undefined
-    : { nodes, typical, calls: new ByCall(nodes.length, calls, ({ index }) => index) }
+  return faults.all.length > before ? undefined : { nodes, typical, calls: new ByCall(nodes, (call) => call) }
 }
 
 const noTerms = { timeout: undefined, totalTimeout: undefined, resource: undefined, cost: {} }

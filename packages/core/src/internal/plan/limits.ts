@@ -264,10 +264,16 @@ export const duplicateTool = (name: string): string =>
 export const toMillis = (input: unknown): number | undefined => {
   if (input === "infinity") return Infinity
   if (typeof input === "number") return input >= 0 ? input : undefined
+  if (input === lastRead.text) return lastRead.millis
   const duration = Duration.fromInput(input as Duration.Input)
   if (Option.isNone(duration) || Duration.isNegative(duration.value)) return undefined
-  return Duration.toMillis(duration.value)
+  const millis = Duration.toMillis(duration.value)
+  if (typeof input === "string") lastRead = { text: input, millis }
+  return millis
 }
+
+/** Plans repeat their durations, and parsing one is slow. */
+let lastRead = { text: "0 millis", millis: 0 }
 
 /** The message for an input that {@link toMillis} refuses. */
 export const notADuration = (input: unknown): string => {

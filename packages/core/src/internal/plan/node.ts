@@ -255,13 +255,10 @@ export class Call implements CompiledNode {
  */
 export class ByCall<T> {
   private readonly byIndex: Array<T | undefined>
-  private readonly list: ReadonlyArray<T>
+  private list: ReadonlyArray<T> | undefined
 
-  /** `list` is in plan order. */
-  constructor(nodes: number, list: ReadonlyArray<T>, indexOf: (value: T) => number) {
-    this.list = list
-    this.byIndex = new Array(nodes)
-    for (let i = 0; i < list.length; i++) this.byIndex[indexOf(list[i]!)] = list[i]
+  constructor(nodes: Compiled["nodes"], make: (call: CallSpec) => T) {
+    this.byIndex = nodes.map((node) => (node instanceof Call ? make(node) : undefined))
   }
 
   get(index: number): T | undefined {
@@ -270,7 +267,7 @@ export class ByCall<T> {
 
   /** In plan order. */
   values(): ReadonlyArray<T> {
-    return this.list
+    return (this.list ??= this.byIndex.filter((value) => value !== undefined))
   }
 }
 

@@ -56,13 +56,13 @@ const isNotReached = (u: unknown): u is CallError => isCallError(u) && u.reason.
 const answered = (tool: Tool.Any, answer: unknown): AttemptEnd => {
   const { decode, encode, isOneWay, mask } = codec.of(tool.success)
   try {
-    const value = tool.answers === "encoded" ? decode(answer) : Result.succeed(answer)
-    if (Result.isFailure(value)) return malformed(value.failure)
+    const decoded = tool.answers === "encoded" ? decode(answer) : undefined
+    if (decoded?._tag === "Failure") return malformed(decoded.failure)
+    const value = decoded === undefined ? answer : decoded.success
     // a Standard Schema need not accept its own output again
-    const oneWay = tool.answers === "encoded" && isOneWay
-    const json = oneWay ? value : encode(value.success)
+    const json = decoded !== undefined && isOneWay ? decoded : encode(value)
     if (Result.isFailure(json)) return malformed(json.failure)
-    const end = { _tag: "success", value: value.success, json: json.success } as const
+    const end = { _tag: "success", value, json: json.success } as const
     const shown = mask(end.json)
     return shown === end.json ? end : { ...end, shown }
   } catch (defect) {

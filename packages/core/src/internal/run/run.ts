@@ -40,6 +40,8 @@ export class Run {
   now: Instant = { time: 0, age: 0 }
   /** Calls that are over, and settle once their leftovers are undone. */
   withLeftovers: ReadonlyArray<CallFacts> = []
+  /** The calls that have left something behind. */
+  readonly leftBehind = new Set<CallFacts>()
   private readonly reasons = new Map<number, StopReason>()
   /** Calls that are over and whose effects may still be undone. */
   private readonly provisional = new Set<number>()
@@ -53,8 +55,7 @@ export class Run {
     this.opening = opening
     this.compiled = compiled
     this.core = Decision.make({ nodes: compiled.nodes, concurrency: opening.concurrency, agrees: this.agrees })
-    const facts = compiled.calls.values().map((spec) => new CallFacts(spec))
-    this.calls = new ByCall(compiled.nodes.length, facts, ({ spec }) => spec.index)
+    this.calls = new ByCall(compiled.nodes, (spec) => new CallFacts(spec))
   }
 
   get id(): string {
@@ -129,6 +130,7 @@ export class Run {
       }
     }
     call.note(note)
+    if (call.history.leftBehind) this.leftBehind.add(call)
     this.trace?.note(note, call)
     const maySettle = note.type === "withdrawn" || this.withLeftovers.includes(call)
     if (!maySettle || this.over.length === 0) return []
@@ -284,6 +286,7 @@ export class Run {
   private recordOver(event: Over): void {
     const call = this.calls.get(event.node)!
     call.endAttempt(event)
+    if (event.type === "leftBehind") this.leftBehind.add(call)
     this.trace?.over(event, call, event.attempt)
     if (event.result !== "retry") {
       this.over.push(call)

@@ -262,7 +262,7 @@ const reportIn = ({ account, run }: Replayed, questions: Report.Report["question
   return reportOf(run, {
     reason: isOpen ? new Suspended({ calls: [], questions }) : reasonOf(run, () => account.timeIsUp(run.now.age)),
     isSuspended: isOpen,
-    drained: ![...run.calls.values()].some(({ history }) => history.leftBehind),
+    drained: run.leftBehind.size === 0,
     drainMillis: run.decidedAt === undefined ? 0 : Math.round(run.now.age - run.decidedAt),
     budget: account.usage(run.now.age),
     questions,

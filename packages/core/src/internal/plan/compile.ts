@@ -11,9 +11,9 @@ import * as codec from "../data/codec.ts"
 import * as json from "../data/json.ts"
 import { duplicateTool, type Faults, mustBe, wrongAmounts } from "./limits.ts"
 import {
-  ByCall,
   Call,
   type CallNode,
+  callsAmong,
   childrenOf,
   type Compiled,
   type CompiledNode,
@@ -144,7 +144,7 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
       undoing: draft.undoSurplus || node.policy === "atomic" ? pointer : undoing
     })
   }
-  return faults.all.length > before ? undefined : { nodes, typical, calls: new ByCall(nodes, (call) => call) }
+  return faults.all.length > before ? undefined : { nodes, typical, calls: callsAmong(nodes) }
 }
 
 const noTerms = { timeout: undefined, totalTimeout: undefined, resource: undefined, cost: {} }

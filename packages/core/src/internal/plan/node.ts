@@ -132,7 +132,10 @@ export interface CompiledNode extends ProgramNode {
 
 export interface Compiled {
   readonly nodes: ReadonlyArray<CompiledNode>
-  readonly calls: ByCall<CallSpec>
+  readonly calls: {
+    readonly get: (index: number) => CallSpec | undefined
+    readonly values: () => ReadonlyArray<CallSpec>
+  }
   /** The first call of each series of siblings with the same tool and the same terms. */
   readonly typical: ReadonlyArray<CallSpec>
 }
@@ -250,24 +253,12 @@ export class Call implements CompiledNode {
   }
 }
 
-/**
- * One value for each call of a plan, by the index of its node. Plans have many calls: this reads faster than a `Map`, and allocates nothing.
- */
-export class ByCall<T> {
-  private readonly byIndex: Array<T | undefined>
-  private list: ReadonlyArray<T> | undefined
-
-  constructor(nodes: Compiled["nodes"], make: (call: CallSpec) => T) {
-    this.byIndex = nodes.map((node) => (node instanceof Call ? make(node) : undefined))
-  }
-
-  get(index: number): T | undefined {
-    return this.byIndex[index]
-  }
-
-  /** In plan order. */
-  values(): ReadonlyArray<T> {
-    return (this.list ??= this.byIndex.filter((value) => value !== undefined))
+/** The calls among the nodes of a plan. */
+export const callsAmong = (nodes: Compiled["nodes"]): Compiled["calls"] => {
+  let list: ReadonlyArray<CallSpec> | undefined
+  return {
+    get: (index) => (nodes[index]?.policy === "call" ? (nodes[index] as Call) : undefined),
+    values: () => (list ??= nodes.filter((node) => node instanceof Call))
   }
 }
 

@@ -187,9 +187,8 @@ export class Recorder implements Trace, Builder {
 
   // ---- calls and attempts
 
-  queued(call: CallFacts): void {
-    // a call that was answered waits for a permit to continue
-    this.writeUsual(usual.queued, call.spec.index, call.attempts + (call.isRunning ? 0 : 1))
+  queued(node: number, attempt: number): void {
+    this.writeUsual(usual.queued, node, attempt)
   }
 
   started(call: CallFacts, reserved: Amounts | undefined): void {

@@ -8,7 +8,7 @@ import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
 import type { StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
-import type { CallSpec } from "../plan/node.ts"
+import type { CallSpec, Compiled } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { EffectFact, EffectState, Event, Instant, Note, Over, Reply } from "./event.ts"
 
@@ -267,6 +267,65 @@ export class CallFacts {
   }
 }
 
+/**
+ * The facts of all calls of a run, by node. A call gets an object when somebody asks for it, and a plain success is
+ * packed into four slots again. Otherwise the garbage collector would copy two more objects for each call of a large plan.
+ */
+export class Calls {
+  private readonly specs: Compiled["calls"]
+  private readonly unpacked: Array<CallFacts | undefined>
+  private readonly packed: Array<unknown>
+
+  constructor({ calls, nodes }: Compiled) {
+    this.specs = calls
+    this.unpacked = new Array(nodes.length)
+    this.packed = new Array(4 * nodes.length)
+  }
+
+  get(index: number): CallFacts | undefined {
+    return (this.unpacked[index] ??= this.unpack(index))
+  }
+
+  /** In plan order. */
+  values(): ReadonlyArray<CallFacts> {
+    return this.specs.values().map(({ index }) => this.get(index)!)
+  }
+
+  /** The number of the attempt that waits for a permit. A call that was answered continues its attempt. */
+  queuedAttempt(index: number): number {
+    const call = this.unpacked[index]
+    return call === undefined ? 1 : call.attempts + (call.isRunning ? 0 : 1)
+  }
+
+  /** The value of a call that has succeeded. */
+  valueAt(index: number): unknown {
+    const end = this.unpacked[index]?.end
+    return end?._tag === "success" ? end.value : this.packed[4 * index]
+  }
+
+  /** Packs a settled call, unless there is more to know about it than its answer and its times. */
+  pack({ end, history, settledAt, spec: { index }, startedAt, stop }: CallFacts): void {
+    if (end?._tag !== "success" || end.shown !== undefined || stop !== undefined || history !== nothing) return
+    this.unpacked[index] = undefined
+    this.packed[4 * index] = end.value
+    this.packed[4 * index + 1] = end.json
+    this.packed[4 * index + 2] = startedAt
+    this.packed[4 * index + 3] = settledAt
+  }
+
+  private unpack(index: number): CallFacts | undefined {
+    const spec = this.specs.get(index)
+    const call = spec && new CallFacts(spec)
+    if (call === undefined || this.packed[4 * index + 3] === undefined) return call
+    const [value, json, startedAt, settledAt] = this.packed.slice(4 * index, 4 * index + 4)
+    call.attempts = 1
+    call.end = { _tag: "success", value, json }
+    call.startedAt = startedAt as Instant
+    call.settle(settledAt as Instant)
+    return call
+  }
+}
+
 /** Keeps a committed effect committed when its repetition ends in doubt (F2). */
 const strongest = ({ before }: KnownEffect, state: KnownEffect["state"]): KnownEffect["state"] =>
   before === "committed" && state === "unknown" ? before : state
@@ -361,7 +420,7 @@ export class Commands {
 
 /** Observes the changes of a run, in order. `Recorder` implements this. */
 export interface Trace {
-  readonly queued: (call: CallFacts) => void
+  readonly queued: (node: number, attempt: number) => void
   readonly started: (call: CallFacts, reserved: Amounts | undefined) => void
   readonly over: (event: Over, call: CallFacts, attempt: number) => void
   readonly abandoned: (reason: StopReason) => void

@@ -15,16 +15,16 @@ import * as Decision from "../../Decision.ts"
 import type { Question } from "../../Question.ts"
 import type { StopReason } from "../../Format.ts"
 import type { Encoded } from "../data/codec.ts"
-import { ByCall, type CallSpec, type Compiled, type CompiledNode, type Opening } from "../plan/node.ts"
+import type { CallSpec, Compiled, CompiledNode, Opening } from "../plan/node.ts"
 import { stopReason } from "./ending.ts"
 import type { Event, Instant, Note, Over, Reply } from "./event.ts"
-import { CallFacts, Commands, type Due, type Trace } from "./facts.ts"
+import { type CallFacts, Calls, Commands, type Due, type Trace } from "./facts.ts"
 import { ordinalOf, withdrawn, withReply } from "./questions.ts"
 export class Run {
   readonly opening: Opening
   readonly compiled: Compiled
   readonly core: Decision.State
-  readonly calls: ByCall<CallFacts>
+  readonly calls: Calls
   readonly due = new Map<number, Due>()
   readonly questions = new Map<string, Question>()
   /** Absent unless the journal has a reader. */
@@ -55,7 +55,7 @@ export class Run {
     this.opening = opening
     this.compiled = compiled
     this.core = Decision.make({ nodes: compiled.nodes, concurrency: opening.concurrency, agrees: this.agrees })
-    this.calls = new ByCall(compiled.nodes, (spec) => new CallFacts(spec))
+    this.calls = new Calls(compiled)
   }
 
   get id(): string {
@@ -172,7 +172,7 @@ export class Run {
       this.arm("deadline", node, this.compiled.nodes[node]!.millis)
     },
     queued: (index) => {
-      this.trace?.queued(this.calls.get(index)!)
+      this.trace?.queued(index, this.calls.queuedAttempt(index))
     },
     arm: (type, node) => {
       this.arm(type, node, this.compiled.nodes[node]!.millis)
@@ -361,6 +361,7 @@ export class Run {
     call.settle(this.now)
     this.trace?.settled(call)
     this.commands.settled.push(call)
+    this.calls.pack(call)
   }
 }
 
@@ -378,7 +379,7 @@ const isDecisive = (event: Event): event is Decisive => !isAnswer(event)
 /** The value of a subtree that has succeeded. */
 export const valueOf = ({ calls, compiled, core }: Run, root: number): unknown =>
   compose(compiled, core, root, {
-    value: (call) => answerOf(calls, call)?.value,
+    value: (call) => calls.valueAt(call),
     outcome: (call) => calls.get(call)!.conclusion?.outcome,
     some: Option.some,
     none: Option.none()
@@ -393,18 +394,13 @@ export const jsonOf = (
 ): unknown =>
   compose(compiled, core, root, {
     value: (call) => {
-      const answer = answerOf(calls, call)
-      return answer && read(answer)
+      const { end } = calls.get(call)!
+      return end?._tag === "success" ? read(end) : undefined
     },
     outcome: (call) => outcome(calls.get(call)!),
     some: (value) => value,
     none: null
   })
-
-const answerOf = (calls: Run["calls"], call: number) => {
-  const { end } = calls.get(call)!
-  return end?._tag === "success" ? end : undefined
-}
 
 /** Do two succeeded children of a quorum agree? Throws if its `Equivalence` does. */
 const agree = (run: Run, quorum: number, a: number, b: number): boolean => {

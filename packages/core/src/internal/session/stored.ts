@@ -162,7 +162,8 @@ const callerOf = (
     const caller = runs.get(path.slice(0, at))
     if (caller === undefined) continue
     const call = path.slice(at) || "/"
-    const attempt = caller.run.calls.values().find(({ spec }) => spec.id === call)?.attempts
+    const spec = caller.run.compiled.calls.values().find(({ id }) => id === call)
+    const attempt = spec && caller.run.calls.get(spec.index)!.attempts
     if (attempt !== undefined) return { runId: caller.run.id, call, attempt, account: caller.account }
   }
   return undefined

@@ -120,7 +120,7 @@ const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
       try {
         const result = run(u)
         return Result.isSuccess(result)
-          ? (result as Result.Result<unknown, never>)
+          ? (result as Result.Result<unknown>)
           : Result.fail(ofFailure(format(result.failure)))
       } catch (defect) {
         return unusable(defect)

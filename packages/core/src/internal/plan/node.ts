@@ -257,7 +257,10 @@ export class Call implements CompiledNode {
 export const callsAmong = (nodes: Compiled["nodes"]): Compiled["calls"] => {
   let list: ReadonlyArray<CallSpec> | undefined
   return {
-    get: (index) => (nodes[index]?.policy === "call" ? (nodes[index] as Call) : undefined),
+    get: (index) => {
+      const node = nodes[index]
+      return node instanceof Call ? node : undefined
+    },
     values: () => (list ??= nodes.filter((node) => node instanceof Call))
   }
 }

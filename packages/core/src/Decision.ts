@@ -106,8 +106,8 @@ export const make = (program: Program): State => new State(program)
 export type Snapshot = ReturnType<typeof countsOf> & { readonly memory: Int32Array }
 
 const countsOf = (state: State) => {
-  const { asking, hasStuck, instant, isAbandoned, live, paused, queueHead, queueSize, undoable, undoing } = state
-  return { asking, hasStuck, instant, isAbandoned, live, paused, queueHead, queueSize, undoable, undoing }
+  const { asking, hasStuck, instant, isAbandoned, live, queueHead, queueSize, undoable, undoing } = state
+  return { asking, hasStuck, instant, isAbandoned, live, queueHead, queueSize, undoable, undoing }
 }
 
 /**
@@ -146,6 +146,7 @@ export const open = (state: State, commands: Commands, starts = true): void => {
  */
 export const step = (state: State, events: Array<Event>, commands: Commands): void => {
   state.instant++
+  const wasAsking = state.asking > 0
   sortEvents(events)
   let i = 0
   while (i < events.length && isEnd(events[i]!)) {
@@ -160,7 +161,7 @@ export const step = (state: State, events: Array<Event>, commands: Commands): vo
   if (i < events.length) stopAll(state, commands, events.at(-1)!.type === "abandoned")
   beginUndos(state, commands)
   admit(state, commands)
-  pauseDeadlines(state, commands)
+  if (state.hasDeadline && (wasAsking || state.asking > 0)) pauseDeadlines(state, commands, events)
 }
 
 // ---- events
@@ -442,17 +443,18 @@ export const isIdle = (state: State, root: number): boolean => {
 
 const isPaused = (state: State, deadline: number): boolean => state.other[deadline] === 1
 
-/** Pauses the deadlines of idle subtrees, and continues the others. */
-const pauseDeadlines = (state: State, commands: Commands): void => {
-  if (state.asking === 0 && state.paused === 0) return
-  for (const deadline of state.deadlines) {
-    const isDone = state.status[deadline] !== active
-    const pause = !isDone && isIdle(state, deadline)
+/** Pauses the deadlines of idle subtrees, and continues the others. Only an event inside a subtree can change whether it is idle. */
+const pauseDeadlines = (state: State, commands: Commands, events: ReadonlyArray<Event>): void => {
+  const { nodes } = state.program
+  const above = new Set<number>()
+  for (const { node } of events) for (let i = node; i !== -1 && !above.has(i); i = nodes[i]!.parent) above.add(i)
+  const deadlines = [...above].filter((i) => nodes[i]!.policy === "deadline" && state.status[i] === active)
+  for (const deadline of deadlines.sort((a, b) => a - b)) {
+    const pause = isIdle(state, deadline)
     if (pause === isPaused(state, deadline)) continue
     state.other[deadline] = pause ? 1 : 0
-    state.paused += pause ? 1 : -1
     if (pause) commands.pause(deadline)
-    else if (!isDone) commands.proceed(deadline)
+    else commands.proceed(deadline)
   }
 }
 

@@ -84,31 +84,30 @@ const countFirst = (state: State, node: number, need: number, eligible: (child: 
   }
 }
 
-/**
- * Groups each new success, in plan order, with the first earlier one that it agrees with. Returns the largest group.
- */
+/** Groups the new successes in plan order. Returns the largest group, or the first of several. */
 const largestAgreement = (state: State, node: number): { readonly first: number; readonly size: number } => {
-  const { agrees, nodes } = state.program
-  const { children } = nodes[node]!
+  for (const child of state.ungrouped.get(node)?.sort((a, b) => a - b) ?? []) join(state, node, child)
+  state.ungrouped.delete(node)
   let best = { first: -1, size: 0 }
-  for (const child of children) {
-    if (state.status[child] !== succeeded || state.agreesWith[child] !== -1) continue
-    let first = child
-    for (const other of children) {
-      if (state.agreesWith[other] === other && agrees(node, other, child)) {
-        first = other
-        break
-      }
-    }
-    state.agreesWith[child] = first
-  }
-  for (const first of children) {
-    if (state.agreesWith[first] !== first) continue
-    let size = 0
-    for (const child of children) if (state.agreesWith[child] === first) size++
-    if (size > best.size) best = { first, size }
-  }
+  for (let first = state.successors[node]!; first !== 0; first = state.nextGroup[first]!)
+    if (state.groupSize[first]! > best.size) best = { first, size: state.groupSize[first]! }
   return best
+}
+
+/** Adds a success to the first group that it agrees with, or starts a new group. */
+const join = (state: State, quorum: number, child: number): void => {
+  const { groupSize, nextGroup, successors } = state
+  let first = successors[quorum]!
+  let before = 0
+  for (; first !== 0 && !state.program.agrees(quorum, first, child); first = nextGroup[first]!)
+    if (first < child) before = first
+  if (first === 0) {
+    const [links, at] = before === 0 ? [successors, quorum] : [nextGroup, before]
+    nextGroup[child] = links[at]!
+    links[at] = first = child
+  }
+  state.agreesWith[child] = first
+  groupSize[first] = groupSize[first]! + 1
 }
 
 /**

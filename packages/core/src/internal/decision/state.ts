@@ -62,7 +62,7 @@ class Memory {
 
   constructor(nodes: number) {
     this.nodes = nodes
-    this.memory = allocate(19 * nodes)
+    this.memory = allocate(21 * nodes)
   }
 
   protected perNode(): Int32Array {
@@ -117,7 +117,7 @@ export class State extends Memory {
   readonly other = this.perNode()
   /** `all`: 1 once the grace periods of its advisories have started. */
   readonly graces = this.perNode()
-  /** `firstSuccess` with `stagger`: how many children were activated after the first. */
+  /** `firstSuccess` with `stagger`: how many children were activated after the first. `quorum` with `agree`: its first group, or 0. */
   readonly successors = this.perNode()
   /** Per call: its effects. */
   readonly effect = this.perNode()
@@ -131,6 +131,11 @@ export class State extends Memory {
   readonly stuckBelow = this.perNode()
   /** Child of a `quorum` with `agree`: the first child it agrees with, or -1. */
   readonly agreesWith = this.perNode().fill(-1)
+  /** A group of children that agree is named after its first child. Per group: its size, and the next group in plan order or 0. */
+  readonly groupSize = this.perNode()
+  readonly nextGroup = this.perNode()
+  /** Per `quorum` with `agree`: the children that have succeeded in this instant, and are in no group yet. */
+  readonly ungrouped = new Map<number, Array<number>>()
   /** Calls that wait for a permit, first come first served: a ring of node indexes. */
   readonly queue = this.perNode()
   queueHead = 0
@@ -154,8 +159,6 @@ export class State extends Memory {
   hasStuck = false
   /** Attempts that have not ended and hold no permit, because they have asked a person. */
   asking = 0
-  /** Deadlines that are paused. */
-  paused = 0
   /** Whether the owner is gone: nobody will get the result. */
   isAbandoned = false
 
@@ -167,8 +170,7 @@ export class State extends Memory {
   readonly scope: Int32Array
   /** All scopes, outer ones first. Fixed. */
   readonly scopes: ReadonlyArray<number>
-  /** All nodes with a deadline. Fixed. */
-  readonly deadlines: ReadonlyArray<number>
+  readonly hasDeadline: boolean = false
   /** `all`: how many children are essential. Fixed. */
   readonly essential: Int32Array
 
@@ -179,18 +181,16 @@ export class State extends Memory {
     this.scope = new Int32Array(n)
     this.essential = new Int32Array(n)
     const scopes: Array<number> = []
-    const deadlines: Array<number> = []
     for (let i = 0; i < n; i++) {
       const { parent, policy } = program.nodes[i]!
       const above = parent === -1 ? undefined : program.nodes[parent]!
       const isScope = policy === "atomic" || above?.policy === "firstSuccess" || above?.undoSurplus === true
       this.scope[i] = isScope ? i : parent === -1 ? -1 : this.scope[parent]!
       if (isScope) scopes.push(i)
-      if (policy === "deadline") deadlines.push(i)
+      if (policy === "deadline") this.hasDeadline = true
       if (parent !== -1 && policy !== "advisory") this.essential[parent] = this.essential[parent]! + 1
     }
     this.scopes = scopes
-    this.deadlines = deadlines
   }
 }
 
@@ -407,10 +407,16 @@ const tellParent = (state: State, node: number): void => {
     state.other[parent] = state.other[parent]! + 1
   } else if (state.status[node] === succeeded) {
     state.good[parent] = state.good[parent]! + 1
+    if (nodes[parent]!.agree) addUngrouped(state, parent, node)
   } else {
     state.bad[parent] = state.bad[parent]! + 1
   }
   markDirty(state, parent)
+}
+
+const addUngrouped = ({ ungrouped }: State, quorum: number, child: number): void => {
+  if (!ungrouped.has(quorum)) ungrouped.set(quorum, [])
+  ungrouped.get(quorum)!.push(child)
 }
 
 /** Ends everything undecided below `node`: skips inactive nodes, and stops the others. */

@@ -5,7 +5,10 @@
 import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
+import * as References from "effect/References"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import * as Semaphore from "effect/Semaphore"
 import { parseArgs } from "node:util"
 
 const { values: flags } = parseArgs({
@@ -37,6 +40,8 @@ const book = callOf("book", wait, Contract.compensable({ compensate }))
 const commit = callOf("commit", Commit.run(wait, { compensate }), Contract.compensable({ compensate: "atCommit" }))
 const lock = callOf("lock", wait, Contract.make({ effect: "mutating", resource: () => `file ${resources++}` }))
 const ask = callOf("ask", Question.ask({ prompt: "Continue?", schema: Schema.Boolean }))
+const retried = Plan.effect(Effect.flip(wait), Contract.readOnly, { retry: Schedule.recurs(1) })
+const stubborn = callOf("stubborn", Effect.uninterruptible(Effect.never))
 const parent = callOf("parent", Fanout.run(read))
 
 type Run = Effect.Effect<unknown, unknown>
@@ -54,6 +59,21 @@ const answered = (fanout: Run) =>
     Questions.answering(({ id }, { answer }) => Effect.andThen(wait, answer(id, true)))
   )
 
+const oneByOne = (fanout: Run) => {
+  const person = Semaphore.makeUnsafe(1)
+  return Effect.provide(
+    fanout,
+    Questions.answering(({ id }, { answer }) => person.withPermit(Effect.andThen(Effect.sleep(0), answer(id, true))))
+  )
+}
+const quietly = (fanout: Run) => Effect.provideService(fanout, References.MinimumLogLevel, "None")
+const repeated = (n: number, step: Run): Run => Effect.forEach(times(n, step), (step) => step)
+
+const storedAndRead = (program: Run): Run => {
+  const log = Log.memory()
+  return Effect.andThen(Session.run(program, { id: "session", log }), Session.runs(log, "session"))
+}
+
 const storedAndReplayed = (program: Run): Run => {
   const once = Effect.catchIf(
     Session.run(program, { id: "session", log: Log.memory() }),
@@ -67,9 +87,14 @@ const features: { readonly [name: string]: (n: number) => Run } = {
   all: (n) => all(n, read),
   advisory: (n) => run(Plan.all(times(n, Plan.advisory(read)))),
   quorum: (n) => run(Plan.quorum(n, times(n, read))),
+  "a quorum that must agree": (n) => run(Plan.quorum(n, times(n, read), { agree: true })),
   fallbacks: (n) => run(Plan.firstSuccess([...times(n, fail), read], { stagger: "infinity" })),
   "races that undo their losers": (n) => all(n / 2, Plan.firstSuccess([book, book])),
   deadlines: (n) => all(n, Plan.deadline(read, "1 hour")),
+  retries: (n) => all(n, Plan.settled(retried)),
+  timeouts: (n) => all(n, Plan.settled(hang), { concurrency: n, timeout: 1 }),
+  "calls that are left behind": (n) =>
+    quietly(run(Plan.settled(Plan.all([...times(n, stubborn), fail])), { concurrency: n + 1, drain: 1 })),
   "one stop for all calls": (n) => run(undone(times(n, hang)), { concurrency: n + 1, drain: "1 hour" }),
   "the gate": (n) => all(n, commit),
   "one atomic that is undone": (n) => run(undone(times(n, book))),
@@ -80,10 +105,17 @@ const features: { readonly [name: string]: (n: number) => Run } = {
   resources: (n) => all(n, lock, { concurrency: n }),
   approvals: (n) => answered(all(n, read, { approval: "always" })),
   questions: (n) => answered(all(n, ask)),
+  "deadlines that pause for questions": (n) => answered(all(n, Plan.deadline(ask, "1 hour"))),
+  "questions that are answered one by one": (n) => oneByOne(all(n, ask)),
   "child runs": (n) => all(n, parent),
   "one child run that is undone": (n) => run(undone([callOf("agent", all(n, book))]), { concurrency: 1 }),
   "log and replay": (n) => storedAndReplayed(all(n, book)),
-  "suspension and replay": (n) => storedAndReplayed(all(n, ask))
+  "suspension and replay": (n) => storedAndReplayed(all(n, ask)),
+  "steps and replay": (n) => storedAndReplayed(repeated(n, Session.step("step", wait, { success: Schema.Number }))),
+  "fan-outs of a session": (n) =>
+    Effect.scoped(Effect.flatMap(Session.make(), (session) => repeated(n, session.fanout(read)))),
+  "child runs, read from the log": (n) => storedAndRead(all(n, parent)),
+  "questions, read from the log": (n) => storedAndRead(answered(repeated(n, run(ask))))
 }
 
 /** Microseconds per call. */

@@ -61,6 +61,12 @@ interface Entry extends Asker {
 export class Board implements Answers {
   private readonly entries = new Map<string, Entry>()
   private readonly byCaller = new ByCaller()
+  /** The same entries, by the place of their outermost run. */
+  private readonly byTop = new Map<string, Map<string, Entry>>()
+  /** The position of each id, in the order in which they were first asked. */
+  private readonly positions = new Map<string, number>()
+  /** The ids that may still be open. `listOpen` removes the others, so that a long session does not search them again. */
+  private readonly maybeOpen = new Set<string>()
   private readonly hub = new Hub<Question>()
   /** Answers that wait until their handlers ask again (Q3). */
   private readonly unread = new Map<string, Set<(why?: string) => void>>()
@@ -103,7 +109,10 @@ export class Board implements Answers {
   }
 
   private put({ call, id }: Question, entry: Entry): void {
+    if (!this.entries.has(id)) this.positions.set(id, this.entries.size)
     this.entries.set(id, entry)
+    this.maybeOpen.add(id)
+    this.byTop.set(entry.of, (this.byTop.get(entry.of) ?? new Map<string, Entry>()).set(id, entry))
     this.byCaller.add(placeInside({ place: entry.run }, { id: call }), id)
   }
 
@@ -171,8 +180,8 @@ export class Board implements Answers {
 
   /** Stops accepting replies for a run and its child runs (Q1). Their questions stay open. */
   suspend(of: string): void {
-    for (const entry of this.entries.values())
-      if (entry.of === of && entry.question().state === "open") {
+    for (const entry of this.byTop.get(of)?.values() ?? [])
+      if (entry.question().state === "open") {
         entry.isSuspended = true
         this.read(entry.question().id)
       }
@@ -180,13 +189,17 @@ export class Board implements Answers {
 
   /** Lists questions in the order asked. `of` selects one outermost run, with its child runs. */
   list(of?: string): ReadonlyArray<Question> {
-    return [...this.entries.values()].flatMap((entry) =>
-      of === undefined || entry.of === of ? [{ ...entry.question() }] : []
-    )
+    const entries = of === undefined ? this.entries : this.byTop.get(of)
+    return Array.from(entries?.values() ?? [], (entry) => ({ ...entry.question() }))
   }
 
   listOpen(of?: string): ReadonlyArray<Question> {
-    return this.list(of).filter(({ state }) => state === "open")
+    const { entries, maybeOpen, positions } = this
+    if (of !== undefined) return this.list(of).filter(({ state }) => state === "open")
+    for (const id of maybeOpen) if (entries.get(id)!.question().state !== "open") maybeOpen.delete(id)
+    return [...maybeOpen]
+      .sort((a, b) => positions.get(a)! - positions.get(b)!)
+      .map((id) => ({ ...entries.get(id)!.question() }))
   }
 
   /** The ids of the open questions of a call and of its child runs. */

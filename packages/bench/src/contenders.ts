@@ -71,8 +71,8 @@ export const contender = (name: Name, kind: Kind | "never"): Run => {
     case "forEach":
     case "forEach, 8 at a time": {
       // the code that one would write by hand to learn how every call ended, with the same codecs as the core
-      const decode = Schema.decodeUnknownEffect(Schema.toCodecJson(Item), { errors: "all" })
-      const encode = Schema.encodeUnknownEffect(Schema.toCodecJson(Answer), { errors: "all" })
+      const decode = Schema.decodeUnknownEffect(Schema.toCodecJson(Item))
+      const encode = Schema.encodeUnknownEffect(Schema.toCodecJson(Answer))
       const one = (item: Item) =>
         Effect.exit(Effect.timeout(Effect.flatMap(Effect.flatMap(decode(item), handler), encode), timeout))
       const concurrency = name.endsWith(eight) ? 8 : "unbounded"

@@ -28,7 +28,8 @@ const measureSize = (children: ReadonlyMap<Name, ChildProcess>, calls: number): 
   // enough runs to measure the time of a sample
   const runs = Math.ceil((flags.quick ? 2_000 : 20_000) / calls)
   const tasks = [...children].map(([name, child]) => ({ name, sample: () => ask<Sample>(child, { calls, runs }) }))
-  return measure(tasks, flags.quick ? 3 : 7, calls > 20_000 ? 1 : 2)
+  // one garbage collection can change a ratio by a third, so a median needs many rounds
+  return measure(tasks, flags.quick ? 3 : 21, flags.quick && calls > 20_000 ? 1 : 2)
 }
 
 const rows: Array<Row> = []

@@ -90,7 +90,6 @@ export const encodedBy = (mask: Mask, json: unknown): Encoded => {
   return shown === json ? { json } : { json, shown }
 }
 
-const options = { errors: "all" } as const
 /** Accepts any value, unchecked. */
 const anything: Codec = {
   isOneWay: false,
@@ -111,14 +110,13 @@ const unusable = (defect: unknown): Checked<never> => {
 const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
   if (schema === Schema.Unknown || schema === Schema.Any) return anything
   const codec = Schema.toCodecJson(schema as Schema.Codec<unknown>)
-  const decode = Parser.decodeUnknownResult(codec, options)
-  const decodeExactly = Parser.decodeUnknownResult(codec, { ...options, onExcessProperty: "error" })
-  const encode = Parser.encodeUnknownResult(codec, options)
   const check =
-    (run: (u: unknown) => Result.Result<unknown, SchemaIssue.Issue>) =>
+    (parse: (u: unknown, options?: AST.ParseOptions) => Result.Result<unknown, SchemaIssue.Issue>) =>
     (u: unknown): Checked<unknown> => {
       try {
-        const result = run(u)
+        // collecting all faults is slower, so only a value that has one pays for it
+        const first = parse(u)
+        const result = Result.isSuccess(first) ? first : parse(u, { errors: "all" })
         return Result.isSuccess(result)
           ? (result as Result.Result<unknown>)
           : Result.fail(ofFailure(format(result.failure)))
@@ -129,9 +127,9 @@ const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
   let mask: Mask | undefined
   return {
     isOneWay: false,
-    decode: check(decode),
-    decodeExactly: check(decodeExactly),
-    encode: check(encode),
+    decode: check(Parser.decodeUnknownResult(codec)),
+    decodeExactly: check(Parser.decodeUnknownResult(codec, { onExcessProperty: "error" })),
+    encode: check(Parser.encodeUnknownResult(codec)),
     jsonSchema: () => {
       const { definitions, schema: root } = Schema.toJsonSchemaDocument(codec)
       return Object.keys(definitions).length === 0 ? root : { ...root, $defs: definitions }

@@ -45,8 +45,12 @@ export const start = (live: LiveRun, index: number): void => {
   // an attempt that still waits for the store can be told to stop, too
   attempt.fiber ??= fiber
   const exit = fiber.pollUnsafe()
-  if (exit !== undefined) return ended(live, attempt, exit)
-  startTimeouts(live, attempt, live.waits.get(index)?.state === "waiting")
+  if (exit === undefined) observe(live, attempt, fiber)
+  else ended(live, attempt, exit)
+}
+
+const observe = (live: LiveRun, attempt: Attempt, fiber: Fiber.Fiber<unknown, unknown>): void => {
+  startTimeouts(live, attempt, live.waits.get(attempt.spec.index)?.state === "waiting")
   fiber.addObserver((exit) => {
     ended(live, attempt, exit)
   })

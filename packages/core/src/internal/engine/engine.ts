@@ -158,7 +158,7 @@ export class TheEngine implements Engine {
     this.storage?.append([{ ...encodePart(live.run, events, commands.starts, true), ...turn }], now)
     const isInside = this.phase === "ticking"
     this.phase = "ticking"
-    this.carryOut([[live, commands]])
+    this.carryOut([{ live, commands }])
     if (!isInside) this.tick()
   }
 
@@ -190,7 +190,7 @@ export class TheEngine implements Engine {
     const ready = [...this.news].filter((live) => live.isOver || (live.orphans.size === 0 && mayMove(live)))
     if (ready.length === 0) return false
     if (ready.length > 1) ready.sort((a, b) => b.number - a.number)
-    const applied: Array<readonly [LiveRun, Commands]> = []
+    const applied: Array<Applied> = []
     const parts: Array<Part> = []
     const now = this.instant()
     for (const live of ready) {
@@ -200,7 +200,7 @@ export class TheEngine implements Engine {
       if (live.isOver || live.run.isClosed || (events.length === 0 && !canStartMore(live))) continue
       if (live.caller !== undefined) waiting.showLife(live.caller.live, live.caller.own)
       const commands = live.run.apply(events, now)
-      applied.push([live, commands])
+      applied.push({ live, commands })
       if (this.storage !== undefined) parts.push(encodePart(live.run, events, commands.starts))
       if (live.run.stopped !== undefined) for (const event of live.deferred.splice(0)) live.push(event)
       this.changed.add(live)
@@ -211,38 +211,16 @@ export class TheEngine implements Engine {
   }
 
   /** Stops come first, then undos, then starts. */
-  private carryOut(applied: ReadonlyArray<readonly [LiveRun, Commands]>): void {
-    for (const [live] of applied) if (canStartMore(live)) this.hasNews(live)
-    for (const [live, { drops, settled, stops, timers, withdrawals }] of applied) {
-      for (const due of timers) waiting.arm(live, due)
-      for (const index of drops) {
-        live.member?.end(index)
-        // a child run of an earlier attempt may have left questions open
-        withdrawAll(live, index, live.run.calls.get(index)!.stop!.reason.reason)
-      }
-      for (const { spec, stop } of withdrawals)
-        withdrawAll(live, spec.index, stop?.reason.reason ?? "its handler has ended")
-      if (live.context.onSettled !== undefined) for (const call of settled) live.context.onSettled(live.run, call)
-      if (stops.length > 0) attempts.stop(live, stops)
-    }
-    for (const [live] of applied)
+  private carryOut(applied: ReadonlyArray<Applied>): void {
+    for (const { live } of applied) if (canStartMore(live)) this.hasNews(live)
+    applied.forEach(stopCalls)
+    for (const { live } of applied)
       if (live.owner?.succeeded !== undefined && Decision.decision(live.run.core, 0) === "succeeded")
         live.owner.succeeded()
-    for (const [live, { undos }] of applied) for (const scope of undos) undoScope(live, scope)
-    for (const [live] of applied) for (const call of live.run.withLeftovers) undoLeftovers(live, call)
-    for (const [live, { approvals, requests, resumes, starts }] of applied) {
-      const { calls } = live.run
-      for (const index of approvals) approve(live, calls.get(index)!.spec)
-      for (const index of requests) {
-        const { isRunning, spec, tries } = calls.get(index)!
-        // an attempt with an open child run holds no permit of the session (invariant A3)
-        if (waiting.hasChildren(live, index)) waiting.resume(live, index)
-        else live.member?.request(spec, tries === 0 && !isRunning)
-      }
-      this.started += starts.length
-      for (const index of starts) attempts.start(live, index)
-      for (const index of resumes) waiting.resume(live, index)
-    }
+    for (const { commands, live } of applied) for (const scope of commands.undos) undoScope(live, scope)
+    for (const { live } of applied) for (const call of live.run.withLeftovers) undoLeftovers(live, call)
+    for (const { commands } of applied) this.started += commands.starts.length
+    applied.forEach(startCalls)
   }
 
   /** Grants free permits once the rest of the instant is decided. Refusals come first (invariant A4). */
@@ -293,6 +271,38 @@ export class TheEngine implements Engine {
     }
     return this.news.size + this.changed.size > 0
   }
+}
+
+/** The commands that one tick has given a run. */
+interface Applied {
+  readonly live: LiveRun
+  readonly commands: Commands
+}
+
+const stopCalls = ({ commands: { drops, settled, stops, timers, withdrawals }, live }: Applied): void => {
+  for (const due of timers) waiting.arm(live, due)
+  for (const index of drops) {
+    live.member?.end(index)
+    // a child run of an earlier attempt may have left questions open
+    withdrawAll(live, index, live.run.calls.get(index)!.stop!.reason.reason)
+  }
+  for (const { spec, stop } of withdrawals)
+    withdrawAll(live, spec.index, stop?.reason.reason ?? "its handler has ended")
+  if (live.context.onSettled !== undefined) for (const call of settled) live.context.onSettled(live.run, call)
+  if (stops.length > 0) attempts.stop(live, stops)
+}
+
+const startCalls = ({ commands: { approvals, requests, resumes, starts }, live }: Applied): void => {
+  const { calls } = live.run
+  for (const index of approvals) approve(live, calls.get(index)!.spec)
+  for (const index of requests) {
+    const { isRunning, spec, tries } = calls.get(index)!
+    // an attempt with an open child run holds no permit of the session (invariant A3)
+    if (waiting.hasChildren(live, index)) waiting.resume(live, index)
+    else live.member?.request(spec, tries === 0 && !isRunning)
+  }
+  for (const index of starts) attempts.start(live, index)
+  for (const index of resumes) waiting.resume(live, index)
 }
 
 /** Whether some calls did not fit into this instant. A suspended run starts them when it resumes. */

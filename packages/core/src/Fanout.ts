@@ -2,8 +2,8 @@
  * A **fan-out** runs a plan once: it starts the calls, lets the policies decide, and stops the calls that are no longer
  * needed.
  *
- * A fan-out returns when every call that it started has ended. A call that still runs after the option `drain` is left
- * behind, and the report says so.
+ * A fan-out returns when every call that it started has ended. If a stopped call is still running when the `drain`
+ * limit expires, the fan-out leaves it behind and says so in the report.
  *
  * @since 0.1.0
  */
@@ -32,31 +32,33 @@ export type { RunOptions as Options } from "./internal/plan/limits.ts"
  */
 export interface Handle<out A, out E> extends Questions {
   readonly runId: string
-  /** Waits for the end of the fan-out, then gives the value, or fails as {@link run} does. */
+  /** Waits for the end of the fan-out, then returns the value, or fails as {@link run} does. */
   readonly result: Effect.Effect<A, FanoutError<E>>
   /**
-   * Gives the value as soon as the plan has succeeded, while calls that are no longer needed may still be draining. The
-   * scope waits for those. If the plan does not succeed, this fails at the end of the fan-out, as `result` does.
+   * Returns the value as soon as the plan has succeeded, even if calls that are no longer needed are still stopping.
+   * The scope waits for those calls when it closes. If the plan does not succeed, this fails at the end of the fan-out,
+   * as `result` does.
    *
-   * If the scope closes before anybody has the value, every `atomic` is undone. Once you have it, its effects remain.
+   * If the scope closes before anybody has received the value, Toolscope undoes every `atomic`. Once you have received
+   * the value, the plan's effects remain.
    */
   readonly value: Effect.Effect<A, FanoutError<E>>
   /**
-   * Waits for the end of the fan-out. There is a report even if the fan-out failed, was stopped, or lost its owner.
+   * Waits for the end of the fan-out. Returns a report even if the fan-out failed or was stopped, or its scope closed.
    */
   readonly report: Effect.Effect<Report>
-  /** Stops all calls and waits for the end of the fan-out. The first reason stays. */
+  /** Stops all calls and waits for the end of the fan-out. Only the first stop's reason is kept. */
   readonly stop: (reason?: string) => Effect.Effect<Report>
   /** The journal that the fan-out writes to. */
   readonly journal: Journal
 }
 
 /**
- * Runs a plan in the fiber of the caller, and returns when all its calls have ended or were left behind.
+ * Runs a plan in the fiber of the caller, and returns when all its calls have ended or been left behind.
  *
- * If the caller is interrupted, all calls are stopped first, and Toolscope waits for them up to the option `drain`.
+ * If the caller is interrupted, Toolscope first stops all calls and waits for them up to the `drain` limit.
  *
- * Fails with a `PlanError` before anything starts if the plan or its settings are faulty, and with a `FanoutError` if
+ * Fails with a `PlanError` before anything starts if the plan or its settings are invalid, and with a `FanoutError` if
  * the plan did not succeed.
  *
  * @example
@@ -83,8 +85,8 @@ export const run = <A, E, R, O>(
   ) as never
 
 /**
- * Starts a plan in the background of a scope. When the scope closes, Toolscope stops all calls and waits for them up to
- * the option `drain`.
+ * Starts a plan in the background and returns a handle. When the enclosing scope closes, Toolscope stops all calls and
+ * waits for them up to the `drain` limit.
  *
  * @example
  * ```ts

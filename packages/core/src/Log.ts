@@ -1,6 +1,7 @@
 /**
- * A **log** stores what happened in sessions, so that `Session.run` can continue a program in another process. It holds *ticks*: all events of
- * one instant, as JSON. Replies of people wait in a *mailbox* beside the log until the owner of the session reads them.
+ * A **log** stores what happened in sessions, so that `Session.run` can continue a program in another process. The log
+ * is a sequence of *ticks*. Each tick holds all events of one instant, as JSON. Replies from people wait in a *mailbox*
+ * beside the log until the session's *owner*, the process that opened it last, reads them.
  *
  * Protect a log as you protect your data: it contains parameters, values and answers.
  *
@@ -11,7 +12,8 @@ import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
 
 /**
- * Another process has opened the session: only the newest owner may append. Stop here; the other process continues.
+ * Another process has opened the session, and only the newest owner may append. Stop working on the session; the other
+ * process continues it.
  *
  * @since 0.1.0
  */
@@ -36,7 +38,8 @@ export class Unavailable extends Data.TaggedClass("Unavailable")<{ readonly caus
 }
 
 /**
- * The store has no space left: its disk is full, or it has reached the size limit that it was given. Everything stored so far can still be read.
+ * The store has no space left: its disk is full, or it has reached its configured size limit. Everything stored so far
+ * can still be read.
  *
  * @since 0.1.0
  */
@@ -61,13 +64,13 @@ export class NewerSchema extends Data.TaggedClass("NewerSchema")<{
 }
 
 /**
- * A stored row cannot be decrypted: the key is not the one that wrote it, or somebody changed or moved the row.
+ * A stored row cannot be decrypted: it was encrypted with a different key, or somebody changed or moved the row.
  *
  * @since 0.1.0
  */
 export class Unreadable extends Data.TaggedClass("Unreadable")<{
   readonly session: string
-  /** Which row of the session. */
+  /** Identifies the row within the session. */
   readonly row: string
   readonly why: string
 }> {
@@ -82,7 +85,7 @@ export class Unreadable extends Data.TaggedClass("Unreadable")<{
 export type Reason = Replaced | Unavailable | Full | NewerSchema | Unreadable
 
 /**
- * Why a log did not store or read something. Match on `reason._tag`.
+ * A log failed to read or write. Match on `reason._tag`.
  *
  * @since 0.1.0
  */
@@ -93,14 +96,14 @@ export class LogError extends Data.TaggedError("LogError")<{ readonly reason: Re
 }
 
 /**
- * The reply of a person to a question, or a message to the program.
+ * A person's reply to a question, or a message to the program.
  *
  * @since 0.1.0
  */
 export interface Mail {
   /** The id of the question, or `message 1`, `message 2`, … */
   readonly question: string
-  /** When it was asked. A question may be asked again under its id, and needs a new reply then. */
+  /** When the question was asked. A question that is asked again under the same id needs a new reply. */
   readonly askedAt: number
   /** An answer as JSON, or a refusal. */
   readonly reply: { readonly answer: Json; readonly by?: string } | { readonly denied: string; readonly by?: string }
@@ -114,13 +117,20 @@ export interface Mail {
 export interface Opened {
   /** All ticks so far, in the order in which they were appended. */
   readonly ticks: ReadonlyArray<Json>
-  /** Adds a tick, in order, to be stored soon. It never blocks and never throws; {@link flush} tells what became of it. */
+  /**
+   * Queues a tick to be stored, in order. Never blocks or throws; {@link flush} reports whether the write succeeded.
+   */
   readonly append: (tick: Json) => void
-  /** Waits until every tick that was appended is stored. `Effect.void` itself if that is always so. */
+  /**
+   * Waits until every appended tick is stored. If `append` always stores its tick at once, use `Effect.void` itself.
+   */
   readonly flush: Effect.Effect<void, LogError>
-  /** The replies that wait. */
+  /** Reads the replies and messages that are waiting in the mailbox. */
   readonly mail: Effect.Effect<ReadonlyArray<Mail>, LogError>
-  /** Removes a reply. If it was used, further replies to the question are refused. Otherwise the question needs another one. */
+  /**
+   * Removes a reply from the mailbox. If `isUsed` is true, the mailbox refuses further replies to that question.
+   * Otherwise it accepts a new one.
+   */
   readonly drop: (mail: Mail, isUsed: boolean) => Effect.Effect<void, LogError>
 }
 
@@ -128,19 +138,20 @@ export interface Opened {
  * @since 0.1.0
  */
 export interface Log {
-  /** Takes the session over: whoever had it before can append no more. */
+  /** Takes over the session. The previous owner can no longer append. */
   readonly open: (session: string) => Effect.Effect<Opened, LogError>
-  /** Reads the ticks of a session and takes nothing over. */
+  /** Reads the ticks of a session without taking it over. */
   readonly read: (session: string) => Effect.Effect<ReadonlyArray<Json>, LogError>
   /**
-   * Puts a reply into the mailbox, unless the question has one, or has had one that was used. Returns whether this is the first reply. Of
-   * several processes that reply at the same moment, one is told `true`.
+   * Puts a reply into the mailbox, unless a reply to the same question is already waiting or has been used. Returns
+   * whether this is the first reply. If several processes reply at the same moment, only one gets `true`.
    */
   readonly post: (session: string, mail: Mail) => Effect.Effect<boolean, LogError>
 }
 
 /**
- * A log in memory. It lasts as long as the process: for tests, and for programs that only have to wait for people.
+ * Creates an in-memory log, which lasts as long as the process. Use it for tests, and for programs that wait for people
+ * but need not survive a restart.
  *
  * @since 0.1.0
  */

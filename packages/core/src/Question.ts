@@ -1,7 +1,8 @@
 /**
- * A **question** to a person. A handler asks it with {@link ask}; an approval rule asks before a call starts.
+ * A **question** asks a person for input. A handler asks one with {@link ask}; an approval rule asks one before a call
+ * starts.
  *
- * A call that waits for an answer holds no permit, and no timeout runs for it. Its siblings continue. If the call is
+ * A call that waits for an answer holds no permit, and its timeout is paused. Other calls continue. If the call is
  * stopped, its question is withdrawn.
  *
  * @since 0.1.0
@@ -41,11 +42,12 @@ export const Json = Schema.Struct({
  * Asks a person and waits for the answer. If they refuse, or the question expires, the call ends here and its outcome
  * is `Denied`.
  *
- * Toolscope numbers the questions of a handler in the order in which it asks them. A further attempt, or a resume, gets
- * the earlier answers without asking again, so ask in the same order each time.
+ * Toolscope numbers the questions of a handler in the order in which it asks them. When the handler runs again, in a
+ * retry or a resumed session, it receives the earlier answers without asking again, so ask in the same order each time.
  *
- * After a stop, nothing is asked: the handler is interrupted here. Dies with a `CallError` (`ContractViolation`) if the
- * tool commits at start, because such a tool might act twice after a resume; see `mayHaveActed`. Dies outside of a handler.
+ * If the call has been stopped, `ask` interrupts the handler instead of asking. Dies with a `CallError`
+ * (`ContractViolation`) if the tool may change something as soon as it starts, because a resumed session could repeat
+ * that change; the option `mayHaveActed` relaxes this rule. Also dies outside a handler.
  *
  * @example
  * ```ts

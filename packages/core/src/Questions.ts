@@ -18,8 +18,8 @@ import type { QuestionError } from "./QuestionError.ts"
  */
 export interface Answers {
   /**
-   * Answers a question with JSON, which its schema decodes. Fails if the answer is not accepted; the question then
-   * stays open.
+   * Answers a question with JSON, which Toolscope decodes with the question's schema. Fails if the answer is rejected;
+   * the question then keeps its state.
    */
   readonly answer: (
     id: string,
@@ -56,20 +56,20 @@ export interface Questions extends Answers {
  */
 export interface Policy {
   /**
-   * Whether the fan-out ends as suspended, or waits, when only unanswered questions remain and `asked` runs for none of
-   * them.
+   * Whether the fan-out suspends or waits when only unanswered questions remain and no `asked` callback is still
+   * running.
    */
   readonly whenOnlyQuestionsRemain: "suspend" | "wait"
   /**
-   * Runs for each question as it is asked, in its own fiber. After a resume, it also runs for the questions that are
-   * still open. Toolscope interrupts it when the fan-out ends, or when somebody else closes the question.
+   * Runs for each question as it is asked, in its own fiber. When a session resumes, it also runs for the questions
+   * that are still open. Toolscope interrupts it when the fan-out ends, or when somebody else closes the question.
    */
   readonly asked: ((question: Question, answers: Answers) => Effect.Effect<unknown, unknown>) | undefined
 }
 
 /**
- * The policy for fan-outs. Default: `Fanout.run` and sessions end as suspended; fan-outs with a handle, through which
- * somebody can answer, wait.
+ * The current policy for questions. By default, `Fanout.run` and `session.fanout` suspend when only unanswered
+ * questions remain. A fan-out from `Fanout.start` waits instead, because you can answer through its handle.
  *
  * @since 0.1.0
  */

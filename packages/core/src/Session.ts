@@ -1,8 +1,8 @@
 /**
- * A **session** runs the fan-outs of one planner, one after the other, under a common budget.
+ * A **session** runs the fan-outs of one planner, one after the other, under a shared budget.
  *
- * A session never runs two fan-outs at the same time. While a call that was left behind may still change something, it
- * starts nothing, unless you name that call in `despite`.
+ * A session never runs two fan-outs at the same time. A stopped call that does not end in time is *left behind*. While
+ * such a call may still change something, the session starts nothing, unless you name the call in `despite`.
  *
  * @since 0.1.0
  */
@@ -43,8 +43,8 @@ export type {
 export class Current extends Context.Service<Current, Session>()("@toolscope/core/Session") {}
 
 /**
- * Opens a session. When its scope closes, the session stops what runs, waits for it up to the option `drain`, and
- * starts nothing more. Fails with a `PlanError` that lists all faulty options.
+ * Opens a session. When its scope closes, the session stops the running fan-out, waits for its calls up to that
+ * fan-out's `drain` limit, and starts nothing more. Fails with a `PlanError` that lists all invalid options.
  *
  * A session inside a handler belongs to that handler: it stops with the handler, and uses its budget and permits.
  *
@@ -82,13 +82,14 @@ export const make = (options: Options = {}): Effect.Effect<Session, PlanError, S
 export const layer = (options: Options = {}): Layer.Layer<Current, PlanError> => Layer.effect(Current, make(options))
 
 /**
- * Runs a program that survives its process. Its fan-outs, steps, questions and answers are stored in a log. Run the same program again with the
- * same id, in any process: it continues where it was, whatever ended the earlier process. A program that has finished gives its result again.
+ * Runs a program that survives its process. Its fan-outs, steps, questions and answers are stored in a log. Run the
+ * same program again with the same id and log, in any process, and it continues where it left off, no matter how the
+ * earlier process ended. A program that has finished returns its result again.
  *
- * If only unanswered questions remain, it fails with `Suspended`: {@link answer} them, and run it again.
+ * If only unanswered questions remain, `run` fails with `Suspended`: {@link answer} them, and run the program again.
  *
- * The program runs again from the top each time, so it must ask for the same things in the same order. Put everything that may differ into
- * {@link step}.
+ * The program runs again from the top each time, so it must run the same plans and steps in the same order. Use
+ * {@link step} for anything that can differ between runs.
  *
  * @example
  * ```ts
@@ -113,8 +114,9 @@ export const run = <A, E, R>(
 ): Effect.Effect<A, E | Suspended | Diverged | LogError, R> => runProgram(program, options)
 
 /**
- * Runs an effect once in the life of a session: afterwards the log has its answer. For whatever is not the same each time, such as a model, the
- * clock or random numbers. Outside of {@link run} it is the effect itself.
+ * Runs an effect and stores its result in the log, so that later runs of the program reuse the result. Use it for
+ * anything that can differ between runs, such as a model call, the clock or random numbers. If the process dies during
+ * a step, the step runs again. Outside {@link run}, `step` only runs the effect.
  *
  * @since 0.1.0
  */
@@ -125,8 +127,9 @@ export const step = <A, E, R>(
 ): Effect.Effect<A, E, R> => runStep(name, effect, options.success)
 
 /**
- * Answers a question of a session that is suspended, or runs in another process. Fails if nobody has asked it, or if it has its answer. An answer
- * that its handler cannot take leaves it open: the session is suspended again.
+ * Answers a question through the log, whether the session is suspended or running in any process. Fails if the question
+ * is unknown or no longer open. If the answer does not match the question's schema, the question stays open and the
+ * session is suspended again.
  *
  * @since 0.1.0
  */
@@ -139,7 +142,8 @@ export const answer = (
 ): Effect.Effect<void, QuestionError | LogError> => post(log, id, { question, reply: { answer, ...options } })
 
 /**
- * Refuses to answer a question: the call that asked ends as `Denied`, unless its handler knows better.
+ * Refuses to answer a question: the call that asked ends as `Denied`, unless its handler uses `Question.askResult` and
+ * continues without an answer.
  *
  * @since 0.1.0
  */
@@ -151,8 +155,8 @@ export const deny = (
 ): Effect.Effect<void, QuestionError | LogError> => post(log, id, { question, reply: { denied: reason, ...by } })
 
 /**
- * Sends a message to a program, whether it runs or not, and returns its number. The log keeps the message until a session of the program takes it
- * (`session.receive`). Messages arrive once, in the order of their numbers.
+ * Sends a message to a program, whether or not it is running, and returns the message's number. The log keeps the
+ * message until the program reads it with `session.receive`. Messages arrive once, in the order of their numbers.
  *
  * @example
  * ```ts
@@ -171,10 +175,10 @@ export const send = (log: Log, id: string, message: Schema.Json): Effect.Effect<
   sendMessage(log, id, message)
 
 /**
- * Reads what a session has done so far, in any process, without its program and its tools: the fan-outs of the program, in the order in which they
- * began.
+ * Reads a session's fan-outs from its log, in the order in which they started. Works in any process, without the
+ * program or its tools.
  *
- * A fan-out with a quorum that compares values with a function (`agree`) is missing: only its program can read it.
+ * Omits any fan-out whose quorum compares values with an `agree` function, because the log cannot store that function.
  *
  * @example
  * ```ts
@@ -194,9 +198,10 @@ export const runs = (log: Log, id: string): Effect.Effect<ReadonlyArray<StoredRu
   Effect.map(log.read(id), runsIn)
 
 /**
- * Reads the journal of a session from its log, in any process, without its program and its tools. `@toolscope/trace` draws it.
+ * Reads the journal of a session from its log, in any process, without the program or its tools. `@toolscope/trace` can
+ * draw the journal.
  *
- * A journal that was written while the session ran also has the events of the session itself.
+ * Unlike a journal recorded while the session runs, this one omits the session's own events, such as `session.opened`.
  *
  * @example
  * ```ts
@@ -217,7 +222,7 @@ export const journal = (log: Log, id: string): Effect.Effect<ReadonlyArray<Event
   Effect.map(log.read(id), (ticks) => journalIn(id, ticks))
 
 /**
- * The questions of a session, as its log has them, in the order in which they were asked.
+ * Reads a session's questions from its log, in the order in which they were asked.
  *
  * @since 0.1.0
  */

@@ -1,5 +1,5 @@
 /**
- * Why a session did not start a fan-out.
+ * Why a session did not start a fan-out, or why `Session.run` could not finish a program.
  *
  * @since 0.1.0
  */
@@ -10,7 +10,7 @@ import type { LeftBehind } from "./Quarantine.ts"
 import type { Question } from "./Question.ts"
 
 /**
- * The session runs another fan-out. Await `drained`, or replace that fan-out with `replan`.
+ * The session is already running another fan-out. Await `drained`, or replace that fan-out with `replan`.
  *
  * @since 0.1.0
  */
@@ -32,8 +32,8 @@ export class Stopping extends Data.TaggedClass("Stopping")<{ readonly runId: str
 }
 
 /**
- * A handler of the session tried to start a fan-out in it, and would have waited for itself. Call `Fanout.run` in the
- * handler instead.
+ * A handler tried to start a fan-out in its own session, where it would have waited for itself. Call `Fanout.run` in
+ * the handler instead.
  *
  * @since 0.1.0
  */
@@ -44,8 +44,9 @@ export class InsideHandler extends Data.TaggedClass("InsideHandler") {
 }
 
 /**
- * `Session.run` runs a program that uses a session from outside. Its log would have nothing of the fan-outs, and they would run again with the
- * program. Call `Session.make` inside the program, or use the session in a `Session.step`.
+ * A program under `Session.run` used a session that was opened outside the program. The log would not store that
+ * session's fan-outs, so they would be repeated each time the program runs. Call `Session.make` inside the program, or
+ * use the session in a `Session.step`.
  *
  * @since 0.1.0
  */
@@ -67,7 +68,7 @@ export class Closed extends Data.TaggedClass("Closed") {
 }
 
 /**
- * A later `replan` or `cancel` came while this `replan` was waiting. Nothing of its plan started.
+ * A later `replan` or `cancel` arrived while this `replan` was waiting. None of its calls started.
  *
  * @since 0.1.0
  */
@@ -90,7 +91,7 @@ export class NotDrained extends Data.TaggedClass("NotDrained")<{ readonly leftBe
 }
 
 /**
- * The same calls have failed in the same way again and again. The option `loop` says how often.
+ * The plan contains calls that have failed in the same way too often. The option `loop` sets the limit.
  *
  * @since 0.1.0
  */
@@ -111,7 +112,7 @@ export class LoopDetected extends Data.TaggedClass("LoopDetected")<{
 }
 
 /**
- * The budget of the session does not suffice for another fan-out.
+ * The session does not have enough budget left for another fan-out.
  *
  * @since 0.1.0
  */
@@ -128,7 +129,7 @@ export type Reason =
   Busy | Stopping | InsideHandler | OutsideProgram | Closed | Superseded | NotDrained | LoopDetected | BudgetExceeded
 
 /**
- * A session refused to start a fan-out. Nothing of it has happened. Match on `reason._tag`.
+ * A session refused to start a fan-out. None of its calls started. Match on `reason._tag`.
  *
  * @since 0.1.0
  */
@@ -139,7 +140,8 @@ export class SessionError extends Data.TaggedError("SessionError")<{ readonly re
 }
 
 /**
- * Only unanswered questions remain. Answer them (`Session.answer`), and run the same program again with the same id and log: it continues.
+ * Only unanswered questions remain. To continue, answer them with `Session.answer`, then run the same program again
+ * with the same id and log.
  *
  * @since 0.1.0
  */
@@ -154,8 +156,9 @@ export class Suspended extends Data.TaggedError("Suspended")<{
 }
 
 /**
- * The program does not ask for what it asked for before. Run each session with the program that began it, and put everything that differs from
- * run to run (a model, the clock, random numbers) into `Session.step`.
+ * The program no longer runs the plans and steps that its log recorded. Continue each session with the program that
+ * started it, and use `Session.step` for anything that can differ between runs (a model call, the clock, random
+ * numbers).
  *
  * @since 0.1.0
  */

@@ -11,10 +11,10 @@ const steadfast = Contract.make({ effect: "additive", interruption: "never" })
 const letGo = <A, E>(effect: Effect.Effect<A, E>) => Effect.forkDetach(effect, { startImmediately: true })
 
 /** The effects in the report of a call that was left behind: the end of each key, and its state. */
-const effectsOf = (handler: Effect.Effect<unknown, unknown>, contract: Contract.Contract, drain: number) =>
+const effectsOf = (handler: Effect.Effect<unknown, unknown>, contract: Contract.Contract, drain: number, retry = 0) =>
   Effect.gen(function* () {
     const journal = Journal.memory()
-    const handle = yield* Fanout.start(Plan.effect(Effect.asVoid(handler), contract), { drain }).pipe(
+    const handle = yield* Fanout.start(Plan.effect(Effect.asVoid(handler), contract, { retry }), { drain }).pipe(
       Effect.provideService(Journal.Current, journal)
     )
     yield* TestClock.adjust("1 minute")
@@ -60,6 +60,19 @@ describe("a call that is left behind reports the effects of a child run", () => 
       const deepest = Fanout.run(Plan.all({ acts: Plan.effect(Effect.sleep(100), steadfast) }))
       const middle = Fanout.run(Plan.all({ asks: Plan.effect(letGo(Effect.exit(deepest)), reading) }))
       assert.deepStrictEqual(yield* effectsOf(letGo(Effect.exit(middle)), reading, 0), [["acts#0", "unknown"]])
+    })
+  )
+})
+
+describe("a retry that is left behind at the gate", () => {
+  it.effect("does not turn the committed effect of an earlier attempt into an unknown one", () =>
+    Effect.gen(function* () {
+      let attempts = 0
+      const write = Commit.run(Effect.suspend(() => (++attempts === 1 ? Effect.void : Effect.never)))
+      const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
+      const handler = Effect.andThen(write, Effect.fail("no receipt"))
+      assert.deepStrictEqual(yield* effectsOf(handler, keyed, 5, 1), [["#0", "committed"]])
+      assert.strictEqual(attempts, 2)
     })
   )
 })

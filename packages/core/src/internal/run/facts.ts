@@ -385,9 +385,9 @@ export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact
   return [{ ...known, ...effect, before, state, isTold: false }, ...own.slice(known === undefined ? 0 : 1)]
 }
 
-/** Treats a running effect as unknown, for callers that cannot wait for its end. */
+/** Treats a running effect as unknown, for callers that cannot wait for its end. An earlier commit stays committed (F2). */
 export const asSeen = (effect: KnownEffect): KnownEffect =>
-  effect.state === "running" ? { ...effect, state: "unknown", isTold: false } : effect
+  effect.state === "running" ? { ...effect, state: strongest(effect, "unknown"), isTold: false } : effect
 
 // ---- commands
 

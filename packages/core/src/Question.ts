@@ -47,7 +47,7 @@ export const Json = Schema.Struct({
  *
  * If the call has been stopped, `ask` interrupts the handler instead of asking. Dies with a `CallError`
  * (`ContractViolation`) if the tool may change something as soon as it starts, because a resumed session could repeat
- * that change; the option `mayHaveActed` relaxes this rule. Also dies outside a handler.
+ * that change; the option `mayHaveActed` relaxes this rule. Also dies outside a handler, and inside `Commit.run`.
  *
  * @example
  * ```ts

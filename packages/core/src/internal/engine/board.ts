@@ -5,6 +5,7 @@
  * - **Q1 One reply.** Only an open question accepts a reply, and not while its run is suspended.
  * - **Q2 Checked first.** An answer that does not match the schema is refused, and the question stays open.
  * - **Q3 The handler decodes.** After a restart, an answer waits until its handler asks again and supplies the schema.
+ * - **Q4 Closed stays closed.** A question opens again only if it is put on the board again.
  */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -65,7 +66,7 @@ export class Board implements Answers {
   private readonly byTop = new Map<string, Map<string, Entry>>()
   /** The position of each id, in the order in which they were first asked. */
   private readonly positions = new Map<string, number>()
-  /** The ids that may still be open. `listOpen` removes the others, so that a long session does not search them again. */
+  /** The ids that may still be open. `listOpen` removes the others, so that a long session need not search them again (Q4). */
   private readonly maybeOpen = new Set<string>()
   private readonly hub = new Hub<Question>()
   /** Answers that wait until their handlers ask again (Q3). */

@@ -44,7 +44,8 @@ export class Answering {
       const failed = (cause: unknown) =>
         Effect.ignore(board.deny(question.id, { reason: messageOf(cause) ?? String(cause) }))
       asking.set(question.id, one)
-      const asked = Effect.flatMap(ask(question, this.answersOf(one)), () =>
+      const answered = Effect.suspend(() => ask(question, this.answersOf(one)))
+      const asked = Effect.flatMap(answered, () =>
         board.needsReply(question.id) ? failed("nobody answered, and the call cannot be suspended") : Effect.void
       )
       // a callback that fails denies (W1)

@@ -31,7 +31,8 @@ export interface Attempt {
   readonly stopping: () => StopReason | undefined
   /**
    * Calls `listener` once, with the reason, when the attempt must stop. Calls it at once if the attempt was already
-   * asked to stop. Returns a function that removes the listener. The listener must not throw.
+   * asked to stop. Returns a function that removes the listener. If the listener throws, the report lists the
+   * error under `cleanup`.
    */
   readonly onStop: (listener: (reason: StopReason) => void) => () => void
   /** Returns `false` while a guard (`Tool.guarded`) holds the attempt back, otherwise `true`. */
@@ -43,7 +44,8 @@ export interface Attempt {
   /**
    * Registers a function that kills work outside of this process, such as a worker or a subprocess. Toolscope calls
    * `kill` once if a stopped attempt is still running shortly before its bound: a quarter of `drain` earlier, and at
-   * most one second. `kill` must end the attempt, and must neither throw nor wait.
+   * most one second. `kill` must end the attempt, and must not wait. If it throws, the report lists the error under
+   * `cleanup`.
    */
   readonly onBound: (kill: () => void) => void
   /**

@@ -484,7 +484,16 @@ class InHandler implements Caller {
     return () => this.own.signal.reason
   }
   get onStop(): AttemptInfo["onStop"] {
-    return (listener) => this.own.signal.onStop(listener)
+    return (listener) => this.own.signal.onStop((reason) => this.notify(() => listener(reason)))
+  }
+
+  /** Calls a listener of the handler. An exception would abort the tick, so we report it as a failed cleanup. */
+  private notify(listener: () => void): void {
+    try {
+      listener()
+    } catch (defect) {
+      this.live.note({ type: "cleanupFailed", node: this.own.spec.index, cleanup: Cause.pretty(Cause.die(defect)) })
+    }
   }
 
   get spend(): AttemptInfo["spend"] {
@@ -516,7 +525,7 @@ class InHandler implements Caller {
       const bound = (own.bound ??= { at: Infinity, kill: undefined })
       // kill only once, even if the bound moves and arms a second timer
       bound.kill = () => {
-        if (!isKilled) kill()
+        if (!isKilled) this.notify(kill)
         isKilled = true
       }
       if (bound.at !== Infinity) armKill(live, own)

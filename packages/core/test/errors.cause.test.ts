@@ -91,3 +91,11 @@ describe("a retry schedule that throws is reported with what it threw, if that h
     )
   }
 })
+
+it.effect("a retry schedule may wait before its first step", () =>
+  Effect.gen(function* () {
+    const retry = Schedule.fromStep(Effect.delay(Schedule.toStep(Schedule.recurs(2)), 5))
+    const { report } = yield* failureOf(Plan.effect(Effect.fail("no"), Contract.readOnly, { retry }))
+    assert.strictEqual(report.calls[0]!.attempts, 3)
+  })
+)

@@ -44,11 +44,14 @@ const counted =
  * follows if the service asks for more than a minute. The pauses of an open circuit are left to the schedule.
  */
 const scheduled = (schedule: Schedule.Schedule<unknown>): Retries => {
-  const step = Effect.runSync(Schedule.toStep(schedule))
+  // the schedule may wait or need services before its first step
+  const made = Effect.runSync(Effect.cached(Effect.suspend(() => Schedule.toStep(schedule))))
   let taken = 0
   const next = (error: unknown): Effect.Effect<Delay, CallError> =>
     Effect.flatMap(
-      Effect.clockWith((clock) => Effect.exit(Effect.suspend(() => step(clock.currentTimeMillisUnsafe(), error)))),
+      Effect.clockWith((clock) =>
+        Effect.exit(Effect.flatMap(made, (step) => step(clock.currentTimeMillisUnsafe(), error)))
+      ),
       (exit) => {
         taken++
         if (Exit.isSuccess(exit)) return Effect.succeed(Duration.toMillis(exit.value[1]))

@@ -291,7 +291,13 @@ export const isHeldBack = (error: unknown): boolean =>
  *
  * @since 0.1.0
  */
-export const retryAfterMillis = (error: unknown): number => askedOf(error, 0)
+export const retryAfterMillis = (error: unknown): number => {
+  try {
+    return askedOf(error, 0)
+  } catch {
+    return 0
+  }
+}
 
 const askedOf = (error: unknown, depth: number): number => {
   if (typeof error !== "object" || error === null || depth > 2) return 0
@@ -313,8 +319,12 @@ export const setCause = (error: Error, cause: unknown): void => {
   if (cause !== undefined) Object.defineProperty(error, "cause", { value: cause, configurable: true, writable: true })
 }
 
-/** Shows a thrown value on one line. */
-const describe = (u: unknown): string => {
+/**
+ * Shows a thrown value on one line.
+ *
+ * @internal
+ */
+export const describe = (u: unknown): string => {
   try {
     return u instanceof Error ? `${u.name}: ${u.message}` : String(u)
   } catch {

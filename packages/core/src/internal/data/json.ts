@@ -110,8 +110,16 @@ export const canonical = (value: unknown): unknown => {
   )
 }
 
-/** Whether the value survives a round trip through JSON text. */
-export const isJson = (u: unknown, depth = 0): boolean => {
+/** Whether the value survives a round trip through JSON text. Never throws. */
+export const isJson = (u: unknown): boolean => {
+  try {
+    return isJsonAt(u, 0)
+  } catch {
+    return false
+  }
+}
+
+const isJsonAt = (u: unknown, depth: number): boolean => {
   // a cyclic value is deeper than any limit
   if (depth > 1_000) return false
   switch (typeof u) {
@@ -122,10 +130,10 @@ export const isJson = (u: unknown, depth = 0): boolean => {
       return Number.isFinite(u) && !Object.is(u, -0)
     case "object": {
       if (u === null) return true
-      if (Array.isArray(u)) return u.every((item) => isJson(item, depth + 1))
+      if (Array.isArray(u)) return u.every((item) => isJsonAt(item, depth + 1))
       const prototype: unknown = Object.getPrototypeOf(u)
       if (prototype !== Object.prototype && prototype !== null) return false
-      return Object.values(u).every((item) => isJson(item, depth + 1))
+      return Object.values(u).every((item) => isJsonAt(item, depth + 1))
     }
     default:
       return false

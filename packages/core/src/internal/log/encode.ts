@@ -215,7 +215,11 @@ const saveError = (error: unknown, tool: Tool.Any): SavedError => {
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
   if (isJson(error)) return { of: "json", error: error as Json }
-  return { of: "other", tag: text(error, "_tag") ?? "Error", message: text(error, "message") ?? String(error) }
+  return {
+    of: "other",
+    tag: text(error, "_tag") ?? "Error",
+    message: text(error, "message") ?? CallErrors.describe(error)
+  }
 }
 
 const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {

@@ -1,0 +1,46 @@
+/**
+ * The log and the retries read the errors and values of tools, which may throw when they are read.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Contract, Fanout, Plan, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { TestClock } from "effect/testing"
+import { no, ok, reading } from "../support.ts"
+
+const revoked = Proxy.revocable({}, {})
+revoked.revoke()
+
+const values: Record<string, unknown> = {
+  "a getter that throws": {
+    get reason(): never {
+      throw new Error("not loaded")
+    }
+  },
+  "a revoked proxy": revoked.proxy,
+  "an object without a prototype": Object.assign(Object.create(null) as object, { size: 1n })
+}
+
+const statusOf = Effect.fn(function* (plan: Plan.Plan<unknown, unknown>) {
+  const program = Effect.scoped(Effect.flatMap(Fanout.start(plan), ({ report }) => report))
+  const fiber = yield* Effect.forkChild(Session.run(program, { id: "s" }))
+  yield* TestClock.adjust("1 minute")
+  return (yield* Fiber.join(fiber)).status
+})
+
+for (const [title, value] of Object.entries(values))
+  describe(`a stored fan-out returns despite ${title}`, () => {
+    it.effect("as an error", () =>
+      Effect.gen(function* () {
+        assert.strictEqual(yield* statusOf(no(value, 1)), "failed")
+        assert.strictEqual(yield* statusOf(Plan.effect(Effect.fail(value), reading, { retry: 1 })), "failed")
+      })
+    )
+
+    it.effect("as the value of an effect in a child run", () =>
+      Effect.gen(function* () {
+        const child = Effect.asVoid(Fanout.run(ok(value, 1, Contract.irreversible)))
+        assert.strictEqual(yield* statusOf(Plan.effect(child, reading)), "succeeded")
+      })
+    )
+  })

@@ -2,8 +2,10 @@
  * A function of the user that throws is reported. It neither ends the process nor keeps a fan-out from returning.
  */
 import { assert, it } from "@effect/vitest"
-import { Attempt, Plan, Questions } from "@toolscope/core"
+import { Attempt, Fanout, Log, Plan, Questions, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { TestClock } from "effect/testing"
 import { ok, reading, reportOf } from "./support.ts"
 
 const throws = (): never => {
@@ -31,5 +33,21 @@ for (const hook of ["onStop", "onBound"] as const)
       const { calls, status } = yield* reportOf(plan, { drain: 100 })
       assert.deepStrictEqual([status, calls[0]!.outcome._tag], ["succeeded", "Cancelled"])
       assert.include(calls[0]!.cleanup, "a bug")
+    })
+  )
+
+for (const [when, millis] of Object.entries({ before: 0, during: 20 }))
+  it.effect(`a stopFor that throws for a message sent ${when} the fan-out stops it, and says why`, () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const program = Effect.gen(function* () {
+        const session = yield* Session.make({ budget: { calls: 1 } })
+        const error = yield* Effect.flip(Effect.delay(session.fanout(ok(1, 50), { stopFor: throws }), 10))
+        return [error.message, session.usage()["calls"]!.reserved]
+      })
+      yield* Effect.forkChild(Effect.delay(Session.send(log, "s", "hello"), millis))
+      const fiber = yield* Effect.forkChild(Session.run(Effect.scoped(program), { id: "s", log }))
+      while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(5)
+      assert.deepStrictEqual(yield* Fiber.join(fiber), ["Stopped (user: stopFor threw: Error: a bug)", 0])
     })
   )

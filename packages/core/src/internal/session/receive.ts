@@ -10,6 +10,7 @@ import { BudgetExceeded, NotDrained } from "../../SessionError.ts"
 import * as Tool from "../../Tool.ts"
 import type { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
+import { describeError } from "../data/json.ts"
 import type { Engine, Placement } from "../engine/live.ts"
 import { chargeAgain } from "../engine/recovery.ts"
 import type { Past, Storage } from "../engine/storage.ts"
@@ -116,8 +117,16 @@ export const stoppable = <A, E>(
   stop: (reason: string) => void,
   launched: Effect.Effect<A, E>
 ): Effect.Effect<A, E> => {
+  const reasonFor = ({ content }: Message) => {
+    try {
+      return stopFor(content)
+    } catch (error) {
+      // the message may have asked for a stop
+      return `stopFor threw: ${describeError(error)}`
+    }
+  }
   const isStopped = Effect.map(mailbox.waiting, (messages) => {
-    const reason = messages.map(({ content }) => stopFor(content)).find((one) => one !== undefined)
+    const reason = messages.map(reasonFor).find((one) => one !== undefined)
     if (reason !== undefined) stop(reason)
     return reason !== undefined
   })

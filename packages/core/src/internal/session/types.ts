@@ -101,7 +101,7 @@ export interface FanoutOptions extends Settings, Pick<RunOptions, "timeout" | "a
   readonly despite?: ReadonlyArray<string>
   /**
    * Stops the fan-out for a message that somebody has sent with `Session.send`, if this function returns a reason. If the
-   * message waits already, no call starts.
+   * message waits already, no call starts. If the function throws, the fan-out stops too, and the reason quotes the error.
    */
   readonly stopFor?: (message: Schema.Json) => string | undefined
 }

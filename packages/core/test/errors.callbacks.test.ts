@@ -51,3 +51,16 @@ for (const [when, millis] of Object.entries({ before: 0, during: 20 }))
       assert.deepStrictEqual(yield* Fiber.join(fiber), ["Stopped (user: stopFor threw: Error: a bug)", 0])
     })
   )
+
+it.effect("an onInterrupt that throws stops the program, and is a defect of Session.run", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const fiber = yield* Effect.forkChild(Session.run(Fanout.run(ok(1, 50)), { id: "s", log, onInterrupt: throws }))
+    yield* TestClock.adjust(10)
+    yield* Fiber.interrupt(fiber)
+    assert.include(String(yield* Fiber.await(fiber)), "a bug")
+    yield* TestClock.adjust(100)
+    const [stored] = yield* Session.runs(log, "s")
+    assert.strictEqual(stored!.report.status, "interrupted")
+  })
+)

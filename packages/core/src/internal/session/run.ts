@@ -78,11 +78,18 @@ const runNow = <A, E, R>(
         })
         return Effect.suspend(() => {
           // the enclosing handler or program will run this one again when it resumes
-          if (caller?.signal.reason === suspension || parent?.hasEnded === true)
+          if (caller?.signal.reason === suspension || parent?.hasEnded === true) {
             host.leave("the program around this one continues later")
-          else if (onInterrupt() === "handOver") return host.handOver(running, drain)
-          else host.interrupted()
-          return Fiber.interrupt(running)
+            return Fiber.interrupt(running)
+          }
+          const stop = () => {
+            host.interrupted()
+            return Fiber.interrupt(running)
+          }
+          // even if `onInterrupt` throws, the program must not outlive its owner
+          return Effect.flatMap(Effect.onError(Effect.sync(onInterrupt), stop), (how) =>
+            how === "handOver" ? host.handOver(running, drain) : stop()
+          )
         })
       })
     )

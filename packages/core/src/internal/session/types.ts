@@ -69,7 +69,7 @@ export interface ProgramOptions {
    * - `"stop"` stops all calls for good. This is the default.
    * - `"handOver"` ends the work in this process. Whoever runs the session next continues it, as after a crash.
    *
-   * A function is asked at the interruption.
+   * A function is asked at the interruption. If it throws, the calls are stopped.
    */
   readonly onInterrupt?: "stop" | "handOver" | (() => "stop" | "handOver")
   /**

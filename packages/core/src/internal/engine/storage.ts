@@ -204,8 +204,8 @@ export class Turns {
     for (let one = this.free; one !== undefined; one = this.free) {
       const { place, resume } = one
       this.waiting.splice(this.waiting.indexOf(one), 1)
-      this.next.shift()
-      this.came.push(place)
+      // a stored turn must not be stored again, or the next replay would wait for its result twice
+      if (this.next.shift() === undefined) this.came.push(place)
       resume()
       this.moved()
     }

@@ -1,0 +1,35 @@
+/**
+ * With a log in memory, a fan-out can return before a parallel branch of its program has begun. A replay must keep that order.
+ */
+import { assert, it } from "@effect/vitest"
+import { Fanout, Log, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { TestClock } from "effect/testing"
+import { ok } from "../support.ts"
+
+const resultOf = Effect.fn(function* <A, E>(program: Effect.Effect<A, E>, log: Log.Log) {
+  const fiber = yield* Effect.forkChild(Session.run(program, { id: "s", log }))
+  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust("1 second")
+  return yield* Fiber.join(fiber)
+})
+
+const both = <A, E, B, F>(a: Effect.Effect<A, E>, b: Effect.Effect<B, F>) => Effect.all([a, b], { concurrency: 2 })
+
+it.effect("a result that a replay delivers late is not awaited twice by the next replay", () =>
+  Effect.gen(function* () {
+    const [log, rest] = [Log.memory(), Log.memory()]
+    const program = both(Fanout.run(ok("a")), Effect.delay(Fanout.run(ok("b")), 10))
+    yield* resultOf(program, log)
+    // the first process dies during the pause
+    const ticks = yield* log.read("s")
+    const pause = ticks.findIndex((tick) => JSON.stringify(tick).includes("s~pause1"))
+    ticks.slice(0, pause + 1).forEach((yield* rest.open("s")).append)
+    const slow: Log.Log = {
+      ...rest,
+      open: (id) =>
+        Effect.map(rest.open(id), (opened) => ({ ...opened, flush: Effect.andThen(Effect.yieldNow, opened.flush) }))
+    }
+    for (const time of ["second", "third"]) assert.deepStrictEqual(yield* resultOf(program, slow), ["a", "b"], time)
+  })
+)

@@ -16,6 +16,15 @@ const resultOf = Effect.fn(function* <A, E>(program: Effect.Effect<A, E>, log: L
 
 const both = <A, E, B, F>(a: Effect.Effect<A, E>, b: Effect.Effect<B, F>) => Effect.all([a, b], { concurrency: 2 })
 
+it.effect("a branch that never waits receives its own results when the program runs again", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const program = both(Effect.all([Fanout.run(ok("a1")), Fanout.run(ok("a2"))]), Fanout.run(ok("b")))
+    for (const time of ["first", "second"])
+      assert.deepStrictEqual(yield* resultOf(program, log), [["a1", "a2"], "b"], time)
+  })
+)
+
 it.effect("a result that a replay delivers late is not awaited twice by the next replay", () =>
   Effect.gen(function* () {
     const [log, rest] = [Log.memory(), Log.memory()]

@@ -146,7 +146,12 @@ export class TheEngine implements Engine {
     else if (!caller.own.isDone) waiting.childHasBegun(caller.live, caller.own)
     const after = this.storage?.turnsOf(live).begins()
     if (live.member !== undefined) this.admissions.add(live.member.admission)
-    if (past !== undefined) return recover(live, past)
+    if (past !== undefined) {
+      recover(live, past)
+      // the result may have come at once the first time, before a parallel branch began its run (R1)
+      if (live.run.isClosed && this.phase !== "ticking") this.tick()
+      return
+    }
     live.recorder.opened(limits, ownAccount?.usage(this.now()))
     if (account !== undefined) waiting.watchBudget(live, account)
     const events = live.takeInbox()

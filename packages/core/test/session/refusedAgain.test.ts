@@ -74,6 +74,20 @@ describe("a program that runs again is refused the same plans", () => {
       assert.deepStrictEqual(yield* twice(program, TestClock.adjust("1 hour")), expected)
     })
   )
+
+  for (const method of ["fanout", "replan"] as const)
+    it.effect(`for which its budget was too small, by ${method}`, () =>
+      Effect.gen(function* () {
+        const program = Effect.gen(function* () {
+          const session = yield* Session.make({ budget: { calls: 1 } })
+          const refused = yield* Effect.flip(session[method](Plan.all([act, act])))
+          return [refused._tag, refused.message, yield* session.fanout(act)]
+        }).pipe(Effect.scoped)
+        const [tag, message, smaller] = (yield* twice(program, Effect.void))!
+        assert.deepStrictEqual([tag, smaller], ["PlanError", "acted"])
+        assert.include(message, "OverBudget")
+      })
+    )
 })
 
 it.effect("a call that an earlier run of the session left behind in this process holds back its next plan", () =>

@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as Contract from "../../Contract.ts"
+import { PlanError } from "../../PlanError.ts"
 import { BudgetExceeded, NotDrained } from "../../SessionError.ts"
 import * as Tool from "../../Tool.ts"
 import type { Account } from "../admission/account.ts"
@@ -56,12 +57,15 @@ export const receive = (
 
 export const placeOfRefusal = (around: string, number: number): string => `${around}~refused${number}`
 
+/** A refusal that depends on the moment. A `PlanError` does if the budget was too small for the plan. */
+export type Refusal = NotDrained | BudgetExceeded | PlanError
+
 /** Stores or replays the refusal of a fan-out. Returns `undefined` if a crash lost it and it no longer applies. */
 export const refuseAgain = (
   engine: Engine,
   placement: Placement,
-  reason: NotDrained | BudgetExceeded | undefined
-): Effect.Effect<NotDrained | BudgetExceeded | undefined> =>
+  reason: Refusal | undefined
+): Effect.Effect<Refusal | undefined> =>
   Effect.map(
     keep(
       engine,
@@ -71,8 +75,9 @@ export const refuseAgain = (
       Effect.succeed(reason === undefined ? null : (Object.fromEntries(Object.entries(reason)) as Schema.Json))
     ),
     (json) => {
-      const known = json as unknown as NotDrained | BudgetExceeded | null
+      const known = json as unknown as Refusal | null
       if (known === null) return undefined
+      if (known._tag === "PlanError") return new PlanError(known)
       return known._tag === "NotDrained" ? new NotDrained(known) : new BudgetExceeded(known)
     }
   )

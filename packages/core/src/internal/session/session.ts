@@ -4,7 +4,8 @@
  *
  * - **E1 Check before stopping.** A replan stops the running fan-out only after the new plan has passed `check`.
  * - **E2 Quarantine blocks.** No new fan-out starts while left-behind work may still act, unless `despite` names it.
- * - **E3 Refusals replay.** A stored session logs `NotDrained` and `BudgetExceeded`, so a replay takes the same path.
+ * - **E3 Refusals replay.** A stored session logs `NotDrained`, `BudgetExceeded` and `OverBudget`, so a replay takes the
+ *   same path.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -30,7 +31,7 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import { hasEnded, once, placeOfRefusal, receive, refuseAgain, stoppable } from "./receive.ts"
+import { hasEnded, once, placeOfRefusal, receive, type Refusal, refuseAgain, stoppable } from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import { begunIn } from "./stored.ts"
@@ -217,7 +218,7 @@ export class State {
   }
 
   /** Finds the faults that are known before anything is stopped. Reserves nothing. */
-  private check(plan: Plan.Any, options: FanoutOptions): Effect.Effect<void, PlanError | Refused.SessionError> {
+  private check(plan: Plan.Any, options: FanoutOptions): Launched {
     return Effect.withFiber((fiber) => {
       const refusal = this.refusalFor(fiber)
       if (refusal !== undefined) return refuse(refusal)
@@ -260,22 +261,25 @@ export class State {
   }
 
   /** Refuses a fan-out if left-behind work may still act (E2), or if the session is out of time or fan-outs. */
-  private unlessRefused<A, E>(
-    leftBehind: ReadonlyArray<LeftBehind>,
-    next: () => Effect.Effect<A, E>
-  ): Effect.Effect<A, E | Refused.SessionError> {
+  private unlessRefused(leftBehind: ReadonlyArray<LeftBehind>, next: () => Launched): Launched {
     const { engine, shortage } = this
     const late = shortage === undefined ? undefined : new Refused.BudgetExceeded(shortage)
     const reason = leftBehind.length > 0 ? new Refused.NotDrained({ leftBehind }) : late
+    if (engine.storage === undefined) return reason === undefined ? next() : refuse(reason)
     const placement = this.placement(this.epoch)
     const place = placeOfRefusal(placement.place, this.refusals + 1)
-    const wasRefused = engine.storage?.past.of(place) !== undefined
+    const stored = (refusal: Refusal | undefined): Launched => {
+      this.refusals++
+      return Effect.flatMap(refuseAgain(engine, { ...placement, place }, refusal), (known): Launched => {
+        if (known === undefined) return this.unlessRefused(leftBehind, next)
+        return known._tag === "PlanError" ? Effect.fail(known) : refuse(known)
+      })
+    }
+    const wasRefused = engine.storage.past.of(place) !== undefined
     // if the next fan-out is stored, it was not refused (E3)
-    if (!wasRefused && (reason === undefined || this.isPast(this.epoch + 1))) return next()
-    if (engine.storage === undefined) return refuse(reason!)
-    this.refusals++
-    return Effect.flatMap(refuseAgain(engine, { ...placement, place }, reason), (known) =>
-      known === undefined ? this.unlessRefused(leftBehind, next) : refuse(known)
+    if (wasRefused || (reason !== undefined && !this.isPast(this.epoch + 1))) return stored(reason)
+    return Effect.catch(next(), (error) =>
+      error._tag === "PlanError" && error.faults[0]?._tag === "OverBudget" ? stored(error) : Effect.fail(error)
     )
   }
 

@@ -29,7 +29,7 @@ import { encodedBy, noMask, type Codec } from "../data/codec.ts"
 import { sanitize } from "../data/json.ts"
 import { ByCaller, type CallSpec, type Identity, placeInside } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
-import { whyClosed } from "../run/questions.ts"
+import { whyClosed, withdrawn } from "../run/questions.ts"
 
 /** A handler or an approval that waits for a reply. */
 export interface Asker {
@@ -138,7 +138,10 @@ export class Board implements Answers {
     return this.entries.get(id)?.wake
   }
 
-  closed(id: string): void {
+  withdrawn(id: string, reason: string): void {
+    const entry = this.entries.get(id)
+    // the entry shows an old state if its run is suspended, or has not asked again since a restart
+    if (entry?.question().state === "open") this.remember(withdrawn(entry.question(), reason), entry.of, entry.run)
     this.onClosed?.(id)
     this.read(id)
   }
@@ -208,17 +211,13 @@ export class Board implements Answers {
     return this.byCaller.get(run, call).filter((id) => this.entries.get(id)!.question().state === "open")
   }
 
-  /** Withdraws the open questions of suspended runs inside a call. Returns their ids. */
-  withdrawInside(parent: Identity, call: CallSpec, reason: string): ReadonlyArray<string> {
+  /** The ids of the open questions of suspended runs inside a call. */
+  leftInside(parent: Identity, call: CallSpec): ReadonlyArray<string> {
     const place = placeInside(parent, call)
-    const ids: Array<string> = []
-    for (const id of this.openOf(parent, call)) {
-      const { hasLeft, of, question, run } = this.entries.get(id)!
-      if (!run.startsWith(place) || !hasLeft()) continue
-      this.remember({ ...question(), state: "withdrawn", reason }, of, run)
-      ids.push(id)
-    }
-    return ids
+    return this.openOf(parent, call).filter((id) => {
+      const { hasLeft, run } = this.entries.get(id)!
+      return run.startsWith(place) && hasLeft()
+    })
   }
 
   readonly answer: Answers["answer"] = (id, answer, { by } = {}) =>

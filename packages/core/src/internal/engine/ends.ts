@@ -119,12 +119,12 @@ export const withdrawOpen = (live: LiveRun, node: number, reason: string): void 
   const { spec } = run.calls.get(node)!
   for (const { id } of run.questionsOf(node))
     if (run.questions.get(id)!.state === "open") withdraw(live, node, id, reason)
-  for (const id of context.board.withdrawInside(run.opening, spec, reason)) withdraw(live, node, id, reason)
+  for (const id of context.board.leftInside(run.opening, spec)) withdraw(live, node, id, reason)
 }
 
 export const withdraw = (live: LiveRun, node: number, question: string, reason: string): void => {
   live.note({ type: "withdrawn", node, question, reason })
-  live.context.board.closed(question)
+  live.context.board.withdrawn(question, reason)
 }
 
 // ---- effects of tools that commit at start

@@ -1,0 +1,42 @@
+/**
+ * A program continues from every prefix of its log, as if its process had died after that tick.
+ */
+import { assert, it } from "@effect/vitest"
+import { Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { TestClock } from "effect/testing"
+import { no, reading } from "../support.ts"
+
+const ask = (prompt: string) => Plan.effect(Question.ask({ prompt, schema: Schema.Number }), reading)
+
+const resultOf = Effect.fn(function* <A, E>(program: Effect.Effect<A, E>, log: Log.Log) {
+  const fiber = yield* Effect.forkChild(Session.run(program, { id: "s", log }))
+  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(10)
+  return yield* fiber.pollUnsafe()!
+})
+
+const prefixesOf = Effect.fn(function* (log: Log.Log) {
+  const ticks = yield* log.read("s")
+  const prefixes = ticks.map(() => Log.memory())
+  for (const [i, prefix] of prefixes.entries()) ticks.slice(0, i + 1).forEach((yield* prefix.open("s")).append)
+  return prefixes
+})
+
+/** The prompts that a program is suspended with. */
+const promptsOf = (program: Effect.Effect<unknown>, log: Log.Log) =>
+  Effect.map(Effect.flip(resultOf(program, log)), (error) =>
+    error._tag === "Suspended" ? error.questions.map(({ prompt }) => prompt) : []
+  )
+
+const thenAsks = (first: Plan.Plan<unknown, unknown>) =>
+  Effect.andThen(Effect.exit(Fanout.run(first)), Effect.orDie(Fanout.run(ask("needed"))))
+
+it.effect("a suspension lists no question that was withdrawn after the restart", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const program = thenAsks(Plan.all([ask("not needed"), no("sold out", 5)]))
+    yield* promptsOf(program, log)
+    for (const prefix of yield* prefixesOf(log)) assert.deepStrictEqual(yield* promptsOf(program, prefix), ["needed"])
+  })
+)

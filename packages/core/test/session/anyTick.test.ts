@@ -2,7 +2,7 @@
  * A program continues from every prefix of its log, as if its process had died after that tick.
  */
 import { assert, it } from "@effect/vitest"
-import { Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
@@ -38,5 +38,21 @@ it.effect("a suspension lists no question that was withdrawn after the restart",
     const program = thenAsks(Plan.all([ask("not needed"), no("sold out", 5)]))
     yield* promptsOf(program, log)
     for (const prefix of yield* prefixesOf(log)) assert.deepStrictEqual(yield* promptsOf(program, prefix), ["needed"])
+  })
+)
+
+it.effect("the question of a child run is withdrawn if its caller is stopped before it runs again", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const asks = Plan.effect(Fanout.run(ask("not needed")), reading)
+    const approved = Plan.call(Tool.make("pay", { contract: reading, approval: "always", handler: () => Effect.void }))
+    const program = thenAsks(Plan.all({ approved, asks }))
+    yield* promptsOf(program, log)
+    yield* Session.deny(log, "s", "s.1/approved?approval")
+    yield* promptsOf(program, log)
+    for (const prefix of yield* prefixesOf(log)) {
+      const [approval] = yield* Session.questions(prefix, "s")
+      if (approval?.state === "denied") assert.deepStrictEqual(yield* promptsOf(program, prefix), ["needed"])
+    }
   })
 )

@@ -21,7 +21,7 @@ import { keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact, Event, Note, ProbeAnswer, Reply } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
-import { askAgain, refuse, withdrawAll } from "./ends.ts"
+import { askAgain, refuse, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos } from "./inside.ts"
 import type { LiveRun } from "./live.ts"
@@ -41,6 +41,11 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   recorder.resumed()
   revive(live)
   if (live.inbox.length > 0 || Decision.canStartMore(run.core)) engine.hasNews(live)
+}
+
+/** The process may have ended after it dropped a call, and before it withdrew the questions of the call's child runs. */
+const withdrawDropped = (live: LiveRun, { isRunning, spec, stop }: CallFacts): void => {
+  if (stop !== undefined && !isRunning) withdrawOpen(live, spec.index, stop.reason.reason)
 }
 
 /** Replays a run, and reports settled calls to its session. Returns the first divergence (invariant I6). */
@@ -169,7 +174,10 @@ const revive = (live: LiveRun): void => {
     const { index } = call.spec
     const phase = Decision.phase(run.core, index)
     if (phase === "backoff" && !run.due.has(index)) askAgain(live, call)
-    if (!stillOpen.has(phase)) continue
+    if (!stillOpen.has(phase)) {
+      withdrawDropped(live, call)
+      continue
+    }
     const questions = run.questionsOf(index).filter(({ state }) => state === "open")
     if (!call.isRunning) restoreStart(live, call)
     else if (
@@ -200,8 +208,10 @@ const revive = (live: LiveRun): void => {
 
 /** A closed run still needs undos: for calls that were left behind, and for a caller that may be discarded. */
 const restoreClosed = (live: LiveRun): void => {
-  for (const call of live.run.calls.values())
+  for (const call of live.run.calls.values()) {
+    withdrawDropped(live, call)
     if (call.history.leftBehind || live.caller !== undefined) restoreUndos(live, call)
+  }
 }
 
 /** Finds out whether an orphan has acted, and whether it may run again. */

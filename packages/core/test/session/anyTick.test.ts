@@ -2,7 +2,7 @@
  * A program continues from every prefix of its log, as if its process had died after that tick.
  */
 import { assert, it } from "@effect/vitest"
-import { Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
+import { Attempt, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
@@ -53,6 +53,23 @@ it.effect("the question of a child run is withdrawn if its caller is stopped bef
     for (const prefix of yield* prefixesOf(log)) {
       const [approval] = yield* Session.questions(prefix, "s")
       if (approval?.state === "denied") assert.deepStrictEqual(yield* promptsOf(program, prefix), ["needed"])
+    }
+  })
+)
+
+it.effect("a budget counts a child run once, even if the process dies again before its caller is repeated", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const spends = Plan.effect(Attempt.spend({ euros: 1 }), reading)
+    const program = Effect.gen(function* () {
+      const session = yield* Session.make({ budget: { costs: { euros: 10 } } })
+      yield* session.fanout(Plan.effect(Effect.andThen(Fanout.run(spends), Effect.sleep(5)), reading))
+      return session.usage()["euros"]!.used
+    }).pipe(Effect.scoped)
+    yield* resultOf(program, log)
+    for (const second of yield* prefixesOf(log)) {
+      yield* resultOf(program, second)
+      for (const third of yield* prefixesOf(second)) assert.strictEqual(yield* resultOf(program, third), 1)
     }
   })
 )

@@ -86,15 +86,15 @@ export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>): vo
 /** Charges the stored costs of a call's child runs, for the attempts that `which` selects. */
 const chargeInside = (
   { context, engine, run }: LiveRun,
-  { attempts, history, spec }: CallFacts,
-  which: (isLast: boolean) => boolean
+  { spec }: CallFacts,
+  which: (attempt: number) => boolean
 ): void => {
   const { account } = context
   if (account === undefined) return
   const inside = placeInside(run.opening, spec)
   for (const place of engine.storage!.past.placesInside(run.opening, spec)) {
     const number = Number.parseInt(place.slice(inside.length))
-    if (which(number === attempts - history.orphans)) chargeAgain(account, engine.storage!.past.of(place)!)
+    if (which(number)) chargeAgain(account, engine.storage!.past.of(place)!)
   }
 }
 
@@ -104,7 +104,12 @@ const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   if (account === undefined) return
   chargeAgain(account, past)
   // a repeated attempt reopens its child runs, which restore their own costs
-  for (const call of live.run.calls.values()) chargeInside(live, call, (isLast) => !(isLast && call.isRunning))
+  for (const call of live.run.calls.values()) {
+    const { attempts, history, isRunning, tries } = call
+    const awaitsRepetition = history.repeats === attempts + 1 && isStillWanted(live, call)
+    const repeated = isRunning ? tries : awaitsRepetition ? tries + 1 : undefined
+    chargeInside(live, call, (attempt) => attempt !== repeated)
+  }
   // the time of the parent run already includes that of its child runs
   const accounts = live.caller === undefined ? account.chain : ownAccount === undefined ? [] : [ownAccount]
   for (const each of accounts) each.addTime(past.at(-1)!.age - past[0]!.age)
@@ -307,7 +312,7 @@ const end = (live: LiveRun, call: CallFacts, result: "retry" | "failure", effect
   adoptInside(live, call)
   if (result === "failure") {
     withdrawAll(live, call.spec.index, call.stop?.reason.reason ?? "the process of its handler has ended")
-    chargeInside(live, call, (isLast) => isLast)
+    chargeInside(live, call, (attempt) => attempt === call.tries)
     if (call.leftovers.length > 0)
       return undoLeftovers(live, call, () => {
         tellEnd(live, call, result, effect)

@@ -109,3 +109,20 @@ it.effect("says when another process continued", () =>
     assert.strictEqual(types.at(-1), "3600010 fanout.closed")
   })
 )
+
+describe("the journal of a log has the same fan-outs as the written one, if the program", () => {
+  const named = (runId: string) => Fanout.run(wait(1), { runId })
+  const programs: { readonly [what: string]: Effect.Effect<unknown, unknown> } = {
+    pauses: Effect.delay(Fanout.run(wait(1)), 5),
+    'gives a run an id with "@"': Effect.andThen(named("ann"), named("ann@example.com"))
+  }
+  for (const [what, program] of Object.entries(programs))
+    it.effect(what, () =>
+      Effect.gen(function* () {
+        const [log, written] = [Log.memory(), Journal.memory()]
+        yield* Effect.forkChild(Effect.provideService(Session.run(program, { id: "s", log }), Journal.Current, written))
+        for (let i = 0; i < 10; i++) yield* TestClock.adjust(1)
+        assert.deepStrictEqual(plain(yield* Session.journal(log, "s")), plain(written.events))
+      })
+    )
+})

@@ -77,10 +77,11 @@ const replayAll = (
     const { opening, shown: plan } = decoded
     const run = restore(decoded)
     if (run === undefined) return undefined
-    const inside = callerOf(place, runs)
-    if (inside === undefined) epoch++
-    const source = { journal, stored: Effect.void, session, epoch, now: () => now, inside, isAsleep: () => false }
-    const recorder = new Recorder(source, run)
+    const inside = opening.top === place ? undefined : callerOf(place, runs)
+    const isShown = !isPause(opening.id)
+    if (inside === undefined && isShown) epoch++
+    const source = { stored: Effect.void, session, epoch, now: () => now, inside, isAsleep: () => false }
+    const recorder = new Recorder({ ...source, journal: isShown ? journal : unread }, run)
     const account = new Account(new Map(opening.budget), inside?.account, age)
     const replayed: Replayed = {
       run,
@@ -155,9 +156,7 @@ const callerOf = (
   place: string,
   runs: ReadonlyMap<string, Replayed>
 ): (Place & Pick<Replayed, "account">) | undefined => {
-  const end = place.lastIndexOf("@")
-  if (end === -1) return undefined
-  const path = place.slice(0, end)
+  const path = place.slice(0, place.lastIndexOf("@"))
   for (let at = path.length; at > 0; at = path.lastIndexOf("/", at - 1)) {
     const caller = runs.get(path.slice(0, at))
     if (caller === undefined) continue

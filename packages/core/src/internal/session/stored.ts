@@ -38,6 +38,8 @@ interface Replayed {
   readonly account: Account
   /** The reservations of attempts that have not ended, by call. */
   readonly reserved: Map<number, Amounts>
+  /** Built for the first child run. */
+  byId?: ReadonlyMap<string, CallSpec>
   state: StoredRun["state"]
   /** Built when the run closes, so late ends do not change it. */
   report: Report.Report | undefined
@@ -67,7 +69,12 @@ const replayAll = (
   journal: Journal.Journal
 ): ReadonlyArray<Replayed> => {
   const runs = new Map<string, Replayed>()
-  const questions = questionsOf(ticks)
+  const past = new StoredPast(ticks as unknown as ReadonlyArray<Tick>, [])
+  const askedIn = new Map<string, Array<Question>>()
+  for (const { question, run } of questionsOf(ticks)) {
+    const top = past.topOf(run)
+    if (askedIn.get(top)?.push(question) === undefined) askedIn.set(top, [question])
+  }
   let epoch = 0
   let now = 0
   let before: Tick | undefined
@@ -108,10 +115,7 @@ const replayAll = (
   }
 
   /** Only an outermost run lists questions, including those of its child runs. */
-  const questionsIn = ({ opening: { place, top } }: Run) =>
-    questions.flatMap(({ question, run }) =>
-      top === place && runs.get(run)?.run.opening.top === top ? [question] : []
-    )
+  const questionsIn = ({ opening }: Run) => askedIn.get(opening.place) ?? []
 
   for (const tick of ticks as unknown as ReadonlyArray<Tick>) {
     const { age, parts, time } = tick
@@ -161,7 +165,7 @@ const callerOf = (
     const caller = runs.get(path.slice(0, at))
     if (caller === undefined) continue
     const call = path.slice(at) || "/"
-    const spec = caller.run.compiled.calls.values().find(({ id }) => id === call)
+    const spec = (caller.byId ??= new Map(caller.run.compiled.calls.values().map((spec) => [spec.id, spec]))).get(call)
     const attempt = spec && caller.run.calls.get(spec.index)!.attempts
     if (attempt !== undefined) return { runId: caller.run.id, call, attempt, account: caller.account }
   }

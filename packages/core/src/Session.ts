@@ -178,8 +178,6 @@ export const send = (log: Log, id: string, message: Schema.Json): Effect.Effect<
  * Reads a session's fan-outs from its log, in the order in which they started. Works in any process, without the
  * program or its tools.
  *
- * Omits any fan-out whose quorum compares values with an `agree` function, because the log cannot store that function.
- *
  * @example
  * ```ts
  * import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"

@@ -26,6 +26,11 @@ const plans: { readonly [name: string]: Plan.Plan<any, any> } = {
   "a call that fails with an error of its own": book(true),
   "an all with an advisory and a failure": Plan.all({ a: book(), b: Plan.advisory(read(Effect.never)), c: book(true) }),
   "a quorum that compares values": Plan.quorum(2, [book(), read(Effect.succeed(1), "one"), book()], { agree: true }),
+  "a quorum that compares values with a function": Plan.quorum(
+    2,
+    [1, 2, 3].map((n) => read(Effect.delay(Effect.succeed(n), n))),
+    { agree: (a, b) => a % 2 === b % 2 }
+  ),
   "an atomic that is undone": Plan.settled(
     Plan.atomic(Plan.all({ a: book(), b: read(Effect.delay(Effect.fail("no"), 5)) }))
   ),

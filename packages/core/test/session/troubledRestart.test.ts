@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { hangs } from "../support.ts"
 
 /** Runs a plan that hangs, takes its session over, and lets `drain` pass. */
 const takenOver = Effect.fn(function* (plan: Plan.Plan<unknown>) {
@@ -17,7 +18,8 @@ const takenOver = Effect.fn(function* (plan: Plan.Plan<unknown>) {
   yield* run
   yield* TestClock.adjust(200)
   const [stored] = yield* Session.runs(log, "s")
-  return { outcome: stored!.report.calls[0]!.outcome, events: yield* Session.journal(log, "s") }
+  const { effects, outcome } = stored!.report.calls[0]!
+  return { outcome, effects: effects.map(({ key }) => key), events: yield* Session.journal(log, "s") }
 })
 
 it.effect("a probe that hangs after a restart leaves its call Unknown within drain", () =>
@@ -66,5 +68,14 @@ it.effect("a finished part keeps its whole time in the budget, also the time aft
     while (first.pollUnsafe() === undefined) yield* TestClock.adjust(100)
     yield* Fiber.join(first)
     assert.isAtLeast((yield* run)!, 500)
+  })
+)
+
+it.effect("a caller that does not run again reports the effects of a child run with its own agree", () =>
+  Effect.gen(function* () {
+    const books = Plan.effect(Effect.void, Contract.irreversible)
+    const child = Fanout.run(Plan.quorum(3, { a: books, b: books, c: hangs() }, { agree: () => true }))
+    const { effects } = yield* takenOver(Plan.effect(Effect.orDie(child), Contract.irreversible))
+    assert.includeMembers(effects, ["s.1//a#0", "s.1//b#0"])
   })
 )

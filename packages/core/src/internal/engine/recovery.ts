@@ -34,6 +34,8 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { plan } = decodeOpening(past[0]!.opened!)
   const why = isSamePlan(run.compiled, plan) ? replay(live, past) : "this is another plan"
   if (why !== undefined) return engine.storage!.diverged(run.id, why)
+  // the log already has the matches of the last instant
+  run.takeAgreed()
   engine.hasChanged(live)
   restoreBudget(live, past)
   if (run.isClosed) return restoreClosed(live)
@@ -64,10 +66,11 @@ const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefine
 /** Applies one part of a tick. Returns the calls that start, and those that settle. */
 export const replayPart = (
   run: Run,
-  { age, events: stored, opened, time }: PastPart
+  { age, agreed, events: stored, opened, time }: PastPart
 ): { readonly starts: ReadonlyArray<number>; readonly settled: ReadonlyArray<CallFacts> } => {
   const events = stored.map((event) => decodeEvent(event, run.compiled))
   const now = { age, time }
+  run.takeAgreed(agreed)
   if (opened !== undefined) return run.open(now, events as Array<Event>)
   const [first] = events
   if (events.length !== 1 || !isNote(first!)) return run.apply(events as Array<Event>, now)

@@ -27,6 +27,8 @@ export interface Part {
   readonly run: string
   readonly events: ReadonlyArray<Json>
   readonly starts: ReadonlyArray<number>
+  /** The children of a quorum that its `agree` function matched, for readers that lack the function. */
+  readonly agreed?: ReadonlyArray<readonly [child: number, earlier: number]>
   /** The request that opened the run; only in its first part. */
   readonly opened?: Json
   /** The turn in which the run began; only in its first part, and absent if a finalizer began the run. */
@@ -83,6 +85,7 @@ export const encodePart = (
   run: run.opening.place,
   events: events.map((event) => encodeEvent(event, run.compiled)),
   starts,
+  ...(run.agreed === undefined ? {} : { agreed: [...run.takeAgreed()!] }),
   ...(isFirst ? { opened: encodeOpening(run) } : {})
 })
 

@@ -42,7 +42,8 @@ export type Node =
   | (Group & {
       readonly policy: "quorum"
       readonly quorum: number
-      readonly agree?: true | Equivalence<never>
+      /** `"custom"` stands for a function in a plan that was read from the log. */
+      readonly agree?: true | Equivalence<never> | "custom"
       readonly surplus?: "keep" | "undo"
     })
   | (Group & { readonly policy: "firstSuccess"; readonly stagger?: Duration.Input | "infinity" })

@@ -31,6 +31,8 @@ export class Run {
   trace: Trace | undefined
   /** The first error that the `agree` of a quorum threw, by its node. */
   readonly agreeErrors = new Map<number, unknown>()
+  /** The children that an `agree` function matched in this instant, each with the earlier child. The log stores them. */
+  agreed: Map<number, number> | undefined
   /** Why everything was stopped, if it was. */
   stopped: StopReason | undefined
   /** The program interrupted the owner. On replay, the owner waits until the program does so again. */
@@ -137,6 +139,13 @@ export class Run {
     const { settled } = (this.commands = new Commands())
     this.conclude()
     return settled
+  }
+
+  /** Returns the matches of `agree` functions since the last call. A replay passes those of its next instant. */
+  takeAgreed(next?: ReadonlyArray<readonly [number, number]>): Run["agreed"] {
+    const { agreed } = this
+    this.agreed = next && new Map(next)
+    return agreed
   }
 
   /** The questions that a call has asked, including its approval. */
@@ -406,7 +415,13 @@ export const jsonOf = (
 const agree = (run: Run, quorum: number, a: number, b: number): boolean => {
   const { node } = run.compiled.nodes[quorum]!
   if (node.policy !== "quorum") return false
-  if (node.agree !== true) return node.agree!(valueOf(run, a) as never, valueOf(run, b) as never)
+  // a plan that was read from the log lacks the function, but the log has its answers
+  if (node.agree === "custom") return run.agreed?.get(b) === a
+  if (node.agree !== true) {
+    const agrees = node.agree!(valueOf(run, a) as never, valueOf(run, b) as never)
+    if (agrees) (run.agreed ??= new Map()).set(b, a)
+    return agrees
+  }
   const json = (root: number) => jsonOf(run, root, ({ conclusion }) => conclusion?.outcome._tag)
   return Equal.equals(json(a), json(b))
 }

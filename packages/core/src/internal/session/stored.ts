@@ -79,11 +79,10 @@ const replayAll = (
   let now = 0
   let before: Tick | undefined
 
-  const open = (place: string, opened: Schema.Json, age: number): Replayed | undefined => {
+  const open = (place: string, opened: Schema.Json, age: number): Replayed => {
     const decoded = decodeOpening(opened)
     const { opening, shown: plan } = decoded
     const run = restore(decoded)
-    if (run === undefined) return undefined
     const inside = opening.top === place ? undefined : callerOf(place, runs)
     const isShown = !isPause(opening.id)
     if (inside === undefined && isShown) epoch++
@@ -127,8 +126,7 @@ const replayAll = (
     before = tick
     now = time
     for (const part of parts) {
-      const replayed = part.opened === undefined ? runs.get(part.run) : open(part.run, part.opened, age)
-      if (replayed === undefined) continue
+      const replayed = part.opened === undefined ? runs.get(part.run)! : open(part.run, part.opened, age)
       replayPart(replayed.run, { ...part, age, time })
       for (const event of part.events) charge(replayed, event as Event)
       if (replayed.run.isClosed && replayed.state === "unfinished") close(replayed, questionsIn(replayed.run))
@@ -204,7 +202,7 @@ export class StoredPast implements Past {
   }
 
   inside(run: Identity, call: CallSpec): ReadonlyArray<Run> {
-    return this.placesInside(run, call).flatMap((at) => replayed(this.of(at)!) ?? [])
+    return this.placesInside(run, call).map((at) => replayed(this.of(at)!))
   }
 
   turnsOf(ownerPlace: string): ReadonlyArray<PastTurn> {
@@ -222,30 +220,21 @@ export class StoredPast implements Past {
   }
 }
 
-/** Replays a stored run. Returns `undefined` if that needs the code of its program. */
-const replayed = (parts: ReadonlyArray<PastPart>): Run | undefined => {
+const replayed = (parts: ReadonlyArray<PastPart>): Run => {
   const run = restore(decodeOpening(parts[0]!.opened!))
-  if (run !== undefined) for (const part of parts) replayPart(run, part)
+  for (const part of parts) replayPart(run, part)
   return run
 }
 
-/** Rebuilds a stored run before its first event. Returns `undefined` if that needs the code of its program. */
-const restore = ({ contracts, names, opening, shown }: Opened): Run | undefined => {
+/** Rebuilds a stored run before its first event. */
+const restore = ({ contracts, names, opening, shown }: Opened): Run => {
   const around = pathAround(opening)
-  const node = nodeOf(shown, around, contracts, names)
-  return node && new Run(compile(node, new Faults(), around)!, opening)
+  return new Run(compile(readStored(shown, around, toolsOf(contracts, names)), new Faults(), around)!, opening)
 }
 
-const nodeOf = (
-  plan: Schema.Json,
-  around: string,
-  contracts: Opened["contracts"],
-  names: Opened["names"]
-): Node | undefined => (hasOwnAgree(plan) ? undefined : readStored(plan, around, toolsOf(contracts, names)))
-
 /**
- * Rebuilds the plan of a stored fan-out with stub tools. Returns `undefined` if that needs the code of its program, or
- * if the program has not diverged: `plan` is the same, or will be refused as a loop again.
+ * Rebuilds the plan of a stored fan-out with stub tools. Returns `undefined` if the program has not diverged: `plan` is
+ * the same, or will be refused as a loop again.
  */
 export const begunIn = (
   { opened }: PastPart,
@@ -256,9 +245,9 @@ export const begunIn = (
   const compiledOf = (node: Node | undefined) => node && compile(node, new Faults())
   const next = compiledOf(plan && Plan.toNode(plan))
   if (next !== undefined && (isSamePlan(next, before) || isLoop(next))) return undefined
-  const node = nodeOf(before, "", contracts, names)
+  const node = readStored(before, "", toolsOf(contracts, names))
   const compiled = compiledOf(node)
-  return node && compiled && isSamePlan(compiled, before) ? { node, shown } : undefined
+  return compiled && isSamePlan(compiled, before) ? { node, shown } : undefined
 }
 
 const reportIn = ({ account, run }: Replayed, questions: Report.Report["questions"]): Report.Report => {
@@ -273,16 +262,6 @@ const reportIn = ({ account, run }: Replayed, questions: Report.Report["question
     journalRefused: undefined
   })
 }
-
-/** Whether a quorum compares values with a function, which the log cannot store. */
-const hasOwnAgree = (json: Schema.Json): boolean =>
-  typeof json === "object" &&
-  json !== null &&
-  (Array.isArray(json)
-    ? json.some(hasOwnAgree)
-    : Object.entries(json).some(([key, value]) =>
-        key === "agree" ? value === "custom" : key !== "params" && hasOwnAgree(value)
-      ))
 
 const toolsOf = (contracts: Opened["contracts"], names: Opened["names"]) => {
   const tools = new Map<string, Tool.Any>()

@@ -110,7 +110,7 @@ export const canonical = (value: unknown): unknown => {
   )
 }
 
-/** Whether the value survives a round trip through JSON text. Never throws. */
+/** Whether the value survives a round trip through JSON text, apart from its `undefined` fields. Never throws. */
 export const isJson = (u: unknown): boolean => {
   try {
     return isJsonAt(u, 0)
@@ -133,7 +133,7 @@ const isJsonAt = (u: unknown, depth: number): boolean => {
       if (Array.isArray(u)) return u.every((item) => isJsonAt(item, depth + 1))
       const prototype: unknown = Object.getPrototypeOf(u)
       if (prototype !== Object.prototype && prototype !== null) return false
-      return Object.values(u).every((item) => isJsonAt(item, depth + 1))
+      return Object.values(u).every((item) => item === undefined || isJsonAt(item, depth + 1))
     }
     default:
       return false

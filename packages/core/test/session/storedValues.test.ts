@@ -1,0 +1,23 @@
+/**
+ * A program that runs again receives the values and errors of its first run.
+ */
+import { assert, it } from "@effect/vitest"
+import { Commit, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+
+it.effect("a commit returns its value again, even if a field of it is undefined", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const handler = Effect.gen(function* () {
+      const booking = yield* Commit.run(Effect.succeed({ id: 7, note: undefined }))
+      yield* Question.ask({ prompt: "Keep it?", schema: Schema.Boolean })
+      return booking.id
+    })
+    const plan = Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked" }))
+    const run = Session.run(Fanout.run(plan), { id: "s", log })
+    yield* Effect.flip(run)
+    yield* Session.answer(log, "s", "s.1/?0", true)
+    assert.strictEqual(yield* run, 7)
+  })
+)

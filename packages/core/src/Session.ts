@@ -118,13 +118,15 @@ export const run = <A, E, R>(
  * anything that can differ between runs, such as a model call, the clock or random numbers. If the process dies during
  * a step, the step runs again. Outside {@link run}, `step` only runs the effect.
  *
+ * The log stores an error too. Without a `failure` schema, an instance of a class comes back as its `_tag` and `message`.
+ *
  * @since 0.1.0
  */
 export const step = <A, E, R>(
   name: string,
   effect: Effect.Effect<A, E, R>,
-  options: { readonly success: Schema.ConstraintCodec<A, any> }
-): Effect.Effect<A, E, R> => runStep(name, effect, options.success)
+  options: { readonly success: Schema.ConstraintCodec<A, any>; readonly failure?: Schema.ConstraintCodec<E, any> }
+): Effect.Effect<A, E, R> => runStep(name, effect, options)
 
 /**
  * Answers a question through the log, whether the session is suspended or running in any process. Fails if the question

@@ -21,3 +21,13 @@ it.effect("a commit returns its value again, even if a field of it is undefined"
     assert.strictEqual(yield* run, 7)
   })
 )
+
+class Busy extends Schema.TaggedError<Busy>()("Busy", { seconds: Schema.Number }) {}
+
+it.effect("a step with a failure schema fails with the same error again", () =>
+  Effect.gen(function* () {
+    const step = Session.step("ask", Effect.fail(new Busy({ seconds: 3 })), { success: Schema.Void, failure: Busy })
+    const run = Session.run(Effect.flip(step), { id: "s", log: Log.memory() })
+    for (const time of ["first", "second"]) assert.deepStrictEqual(yield* run, new Busy({ seconds: 3 }), time)
+  })
+)

@@ -114,12 +114,16 @@ export const runAlone = (
 export const step = <A, E, R>(
   name: string,
   effect: Effect.Effect<A, E, R>,
-  success: Schema.ConstraintCodec<A, any>
+  {
+    failure,
+    success
+  }: { readonly success: Schema.ConstraintCodec<A, any>; readonly failure?: Schema.ConstraintCodec<E, any> }
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     if (callerOf(fiber)?.live.engine.storage === undefined && fiber.getRef(CurrentProgram) === undefined) return effect
     const tool = Tool.make(name, {
       success,
+      failure: failure ?? Schema.Never,
       contract: Contract.readOnly,
       handler: () => effect as Effect.Effect<A, never, R>
     })

@@ -23,6 +23,9 @@ const marked = Contract.make({ effect: "mutating", commit: "marked", probe: () =
 
 const plans: { readonly [name: string]: Plan.Plan<any, any> } = {
   "a call": book(),
+  "a tool named like a method of every object": Plan.call(
+    Tool.make("valueOf", { contract: Contract.irreversible, handler: () => Effect.void })
+  ),
   "a call that fails with an error of its own": book(true),
   "an all with an advisory and a failure": Plan.all({ a: book(), b: Plan.advisory(read(Effect.never)), c: book(true) }),
   "a quorum that compares values": Plan.quorum(2, [book(), read(Effect.succeed(1), "one"), book()], { agree: true }),

@@ -269,7 +269,10 @@ export const callsAmong = (nodes: Compiled["nodes"]): Compiled["calls"] => {
 /** The contracts of a plan: by the name of the tool, or by the id of the call if that is an inline Effect. */
 export const contractsOf = ({ typical }: Compiled): Readonly<Record<string, Contract.Data>> => {
   const contracts: Record<string, Contract.Data> = {}
-  for (const call of typical) contracts[call.node.inline ? call.id : call.tool.name] ??= Contract.toData(call.contract)
+  for (const call of typical) {
+    const name = call.node.inline ? call.id : call.tool.name
+    if (!Object.hasOwn(contracts, name)) contracts[name] = Contract.toData(call.contract)
+  }
   return contracts
 }
 

@@ -1,12 +1,14 @@
 import { assert, it } from "@effect/vitest"
-import { Attempt, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { Attempt, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { TestClock } from "effect/testing"
+
+const marked = Contract.make({ effect: "additive", commit: "marked" })
 
 it.effect("a budget knows after a restart what fan-outs in handlers have spent", () =>
   Effect.gen(function* () {
     const log = Log.memory()
-    const marked = Contract.make({ effect: "additive", commit: "marked" })
     const ask = Question.ask({ prompt: "Go on?", schema: Schema.Boolean })
     const spend = (inside: Effect.Effect<unknown>) =>
       Plan.effect(Effect.andThen(Attempt.spend({ euros: 1 }), inside), marked)
@@ -27,5 +29,32 @@ it.effect("a budget knows after a restart what fan-outs in handlers have spent",
     yield* run
     yield* run
     assert.deepStrictEqual(used, [3, 3, 7, 3, 7])
+  })
+)
+
+it.effect("a budget knows what a child run has spent before its handler has reached it again", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    let paid = 0
+    const Pay = Tool.make("pay", {
+      contract: Contract.irreversible,
+      cost: { euros: 1 },
+      handler: () => Effect.sync(() => paid++)
+    })
+    const ask = Plan.effect(Question.ask({ prompt: "Go on?", schema: Schema.Boolean }), Contract.readOnly)
+    const paysThenAsks = Effect.andThen(Fanout.run(Plan.call(Pay)), Fanout.run(ask))
+    const plan = Plan.all({
+      // after the restart, the second call pays before the first handler has begun its child runs again
+      first: Plan.effect(Effect.delay(paysThenAsks, 10), marked),
+      second: Plan.settled(Plan.effect(Effect.andThen(Fanout.run(ask), Fanout.run(Plan.call(Pay))), marked))
+    })
+    const run = Effect.exit(Session.run(Fanout.run(plan, { budget: { costs: { euros: 1 } } }), { id: "s", log }))
+    for (const _ of [1, 2]) {
+      const fiber = yield* Effect.forkChild(run)
+      while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(5)
+      for (const { id, state } of yield* Session.questions(log, "s"))
+        if (state === "open") yield* Session.answer(log, "s", id, true)
+    }
+    assert.strictEqual(paid, 1)
   })
 )

@@ -47,10 +47,11 @@ export class Account {
     this.openedAt -= millis
   }
 
-  /** Replaces a reservation by the amounts that were really used (B2). */
-  settle(reserved: Amounts, used: Amounts): void {
+  /** Replaces a reservation by the amounts that were really used (B2). `known` and its ancestors already count them. */
+  settle(reserved: Amounts, used: Amounts, known?: Account): void {
     this.change(reserved, -1)
     for (const account of this.chain) {
+      if (account === known) return
       for (const [name, amount] of Object.entries(used)) add(account.used, name, amount)
     }
   }

@@ -17,7 +17,7 @@ import * as Decision from "../../Decision.ts"
 import type { Account } from "../admission/account.ts"
 import { amountsOf } from "../admission/account.ts"
 import { decodeEvent, decodeOpening, isSamePlan, type PastPart } from "../log/encode.ts"
-import { keyOf, placeInside } from "../plan/node.ts"
+import { keyOf } from "../plan/node.ts"
 import type { EffectFact, Event, Note, ProbeAnswer, Reply } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
@@ -77,42 +77,25 @@ export const replayPart = (
   return { starts: [], settled: run.note(first, now) }
 }
 
-/** Charges the stored costs of a run to an account. */
-export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>): void => {
+/** Charges the stored costs of a run to an account and those above it, except `known` and those above that. */
+export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>, known?: Account): void => {
   for (const { events } of past)
     for (const event of events) {
       const { charged } = event as { readonly charged?: Amounts }
-      if (charged !== undefined) account.settle({}, charged)
+      if (charged !== undefined) account.settle({}, charged, known)
     }
-}
-
-/** Charges the stored costs of a call's child runs, for the attempts that `which` selects. */
-const chargeInside = (
-  { context, engine, run }: LiveRun,
-  { spec }: CallFacts,
-  which: (attempt: number) => boolean
-): void => {
-  const { account } = context
-  if (account === undefined) return
-  const inside = placeInside(run.opening, spec)
-  for (const place of engine.storage!.past.placesInside(run.opening, spec)) {
-    const number = Number.parseInt(place.slice(inside.length))
-    if (which(number)) chargeAgain(account, engine.storage!.past.of(place)!)
-  }
 }
 
 /** Restores the spending of a run in its budget and those above. Time without a process does not count. */
 const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { account, ownAccount } = live.context
   if (account === undefined) return
-  chargeAgain(account, past)
-  // a repeated attempt reopens its child runs, which restore their own costs
-  for (const call of live.run.calls.values()) {
-    const { attempts, history, isRunning, tries } = call
-    const awaitsRepetition = history.repeats === attempts + 1 && isStillWanted(live, call)
-    const repeated = isRunning ? tries : awaitsRepetition ? tries + 1 : undefined
-    chargeInside(live, call, (attempt) => attempt !== repeated)
-  }
+  // charge all child runs now, or another call could spend the same money before their handlers reopen them
+  const stored = live.engine.storage!.past
+  const known = live.caller?.live.context.account
+  chargeAgain(account, past, known)
+  for (const spec of live.run.compiled.calls.values())
+    for (const place of stored.placesInside(live.run.opening, spec)) chargeAgain(account, stored.of(place)!, known)
   // the time of the parent run already includes that of its child runs
   const accounts = live.caller === undefined ? account.chain : ownAccount === undefined ? [] : [ownAccount]
   for (const each of accounts) each.addTime(past.at(-1)!.age - past[0]!.age)
@@ -315,7 +298,6 @@ const end = (live: LiveRun, call: CallFacts, result: "retry" | "failure", effect
   adoptInside(live, call)
   if (result === "failure") {
     withdrawAll(live, call.spec.index, call.stop?.reason.reason ?? "the process of its handler has ended")
-    chargeInside(live, call, (attempt) => attempt === call.tries)
     if (call.leftovers.length > 0)
       return undoLeftovers(live, call, () => {
         tellEnd(live, call, result, effect)

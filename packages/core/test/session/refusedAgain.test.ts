@@ -107,3 +107,19 @@ it.effect("a call that an earlier run of the session left behind in this process
     }
   })
 )
+
+it.effect("a part does not receive the refusal of an earlier part that has ended", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const run = (cohorts: number, parts: number) =>
+      Effect.gen(function* () {
+        const session = yield* Session.make({ budget: { cohorts } })
+        return yield* Effect.replicateEffect(
+          session.once(reasonOf(session.fanout(act)), { success: Schema.String }),
+          parts
+        )
+      }).pipe(Effect.scoped, (program) => Session.run(program, { id: "s", log }))
+    assert.deepStrictEqual(yield* run(1, 2), ["acted", "BudgetExceeded"])
+    assert.deepStrictEqual(yield* run(2, 3), ["acted", "BudgetExceeded", "acted"])
+  })
+)

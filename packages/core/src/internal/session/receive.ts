@@ -154,9 +154,14 @@ export interface Around {
   readonly engine: Engine
   readonly own: string
   readonly account: Account | undefined
-  /** How many fan-outs have begun. */
-  readonly epoch: () => number
-  readonly continueAfter: (epoch: number) => void
+  readonly counts: () => Counts
+  readonly continueAfter: (counts: Counts) => void
+}
+
+/** How many fan-outs have begun, and how many were refused since the last one. Later places depend on both. */
+interface Counts {
+  readonly epoch: number
+  readonly refusals?: number
 }
 
 const results = new WeakMap<object, Schema.ConstraintCodec<any, any>>()
@@ -164,8 +169,10 @@ const results = new WeakMap<object, Schema.ConstraintCodec<any, any>>()
 /** Cached, because compiling a schema takes longer than decoding a short value. */
 const resultOf = <A>(
   success: Schema.ConstraintCodec<A, any>
-): Schema.ConstraintCodec<{ readonly epoch: number; readonly value: A }, any> => {
-  const known = results.get(success) ?? Schema.Struct({ epoch: Schema.Int, value: success })
+): Schema.ConstraintCodec<Counts & { readonly value: A }, any> => {
+  const known =
+    results.get(success) ??
+    Schema.Struct({ epoch: Schema.Int, refusals: Schema.optionalKey(Schema.Int), value: success })
   results.set(success, known)
   return known
 }
@@ -179,13 +186,13 @@ export const once = <A, E, R>(
 ): Effect.Effect<A, E, R> => {
   const { account, engine, own } = around
   const storage = engine.storage!
-  const result = (found: Effect.Effect<{ readonly epoch: number; readonly value: A }>) =>
-    Effect.map(keep(engine, placement, "part", resultOf(success), found), ({ epoch, value }) => {
-      around.continueAfter(epoch)
+  const result = (found: Effect.Effect<Counts & { readonly value: A }>) =>
+    Effect.map(keep(engine, placement, "part", resultOf(success), found), ({ value, ...counts }) => {
+      around.continueAfter(counts)
       return value
     })
   if (!hasEnded(storage, placement.place))
-    return Effect.flatMap(part, (value) => result(Effect.sync(() => ({ epoch: around.epoch(), value }))))
+    return Effect.flatMap(part, (value) => result(Effect.sync(() => ({ ...around.counts(), value }))))
   for (const top of storage.leaveOut(own, placement.place)) {
     const past = account === undefined ? [] : storage.past.placesOf(top).flatMap((run) => storage.past.of(run)!)
     if (account === undefined || past.length === 0) continue

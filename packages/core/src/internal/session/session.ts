@@ -31,7 +31,16 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import { hasEnded, once, placeOfRefusal, receive, type Refusal, refuseAgain, stoppable } from "./receive.ts"
+import {
+  type Around,
+  hasEnded,
+  once,
+  placeOfRefusal,
+  receive,
+  type Refusal,
+  refuseAgain,
+  stoppable
+} from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import { begunIn } from "./stored.ts"
@@ -132,12 +141,15 @@ export class State {
       const { engine, shared } = this
       // a handler that has ended does not run again, and neither do its parts
       if (engine.storage === undefined || shared.caller !== undefined) return part
-      const around = {
+      const around: Around = {
         engine,
         own: `${this.place}.`,
         account: shared.account,
-        epoch: () => this.epoch,
-        continueAfter: (epoch: number) => void (this.epoch = epoch)
+        counts: () => ({ epoch: this.epoch, refusals: this.refusals }),
+        continueAfter: ({ epoch, refusals = 0 }) => {
+          this.epoch = epoch
+          this.refusals = refusals
+        }
       }
       return once(around, { ...this.placement(this.epoch), place: `${this.place}.part${++this.parts}` }, part, success)
     })

@@ -1,5 +1,5 @@
-// `npm run mutants [-- --json] [--only TEXT] [--jobs N] [--resume] [--from FILE]` measures how many faults in the decision core and in the gate
-// our tests would miss.
+// `npm run mutants [-- --json] [--gate] [--only TEXT] [--jobs N] [--resume] [--from FILE]` measures how many faults in the decision core our
+// tests would miss. `--gate` also measures the gate and undo, which takes hours.
 //
 // StrykerJS creates the mutants. We put each one alone into a copy of the repository. The explorer (which has no expected outputs, only rules)
 // or the tests of the decision core must notice a mutant of that core. The tests of commits, and then all tests of `core`, must notice a mutant
@@ -124,7 +124,7 @@ const idOf = ({ code, file, original, replacement }) => JSON.stringify([file, co
 
 const main = async () => {
   const all = []
-  for (const { files, judge, witnesses } of parts) {
+  for (const { files, judge, witnesses } of args.includes("--gate") ? parts : parts.slice(0, 1)) {
     const sources = fingerprint(...files, ...witnesses)
     for (const one of await mutantsOf(files)) all.push({ ...one, sources, judge })
   }
@@ -217,10 +217,10 @@ const markdown = (head, rows) =>
 
 const cell = (text) => `\`${text.replace(/\s+/g, " ").replaceAll("|", "\\|")}\``
 
-const page = (head, table, survivors) => `# Mutants of the decision core and of the gate
+const page = (head, table, survivors) => `# Mutants
 
 Written by \`npm run mutants\`. StrykerJS creates the mutants, and each one runs alone. The explorer or the tests of the decision core must notice
-a mutant of that core. The tests of commits or the other tests of \`core\` must notice a mutant of the gate or of undo.
+a mutant of that core. With \`--gate\`, any test of \`core\` must notice a mutant of the gate or of undo.
 
 ${markdown(head, table)}
 

@@ -57,7 +57,7 @@ if (failures !== undefined)
     laws: laws ?? [...new Set(violations.map(({ law, name }) => `${law} ${name}`))]
   }))
 // survivors.md already lists the mutants that matter
-delete kept.mutants?.result.results
+for (const list of ["results", "survivors"]) delete kept.mutants?.result[list]
 // controls.matrix.json holds these results
 delete kept.controls?.result
 writeFileSync("docs/proof.json", `${JSON.stringify(kept, null, 2)}\n`)
@@ -156,26 +156,15 @@ ${
 }`)
 }
 if (kept.mutants) {
-  // show the last run of each part separately, because running everything takes longer
-  const parts = [["everything", kept.mutants], ...Object.entries(kept["mutants-parts"] ?? {})]
-  sections.push(`## Mutants of the decision core and of the gate
+  const { killed, mutants, score } = kept.mutants.result
+  sections.push(`## Mutants of the decision core
 
-A mutant is one changed line of code. It is killed if a test fails. [survivors.json](../packages/testing/mutants/survivors.json) explains every mutant that was not killed.
-These figures are older than the present engine, and the files of the gate have been rewritten since.
+A mutant is one changed expression. It is killed if the explorer or a test fails. [survivors.md](../packages/testing/mutants/survivors.md) explains every mutant that was not killed.
+These figures do not cover the gate and undo: \`npm run mutants -- --gate\` adds them, and takes hours. The negative controls below plant faults there.
 
-\`npm run mutants\`, and \`npm run mutants -- --only FILE\` for a part
+\`npm run mutants\`${ofCommit(kept.mutants)}
 
-${table(
-  ["what", "mutants", "killed", "score", "run as", "commit"],
-  parts.map(([what, { at, how = "npm run mutants", result }]) => [
-    kept["mutants-parts"] !== undefined && what === "everything" ? "the decision core, without undo" : what,
-    count(result.mutants),
-    count(result.killed),
-    `${result.score.toFixed(1)} %`,
-    how,
-    at ?? ""
-  ])
-)}`)
+${table(["mutants", "killed", "score"], [[count(mutants), count(killed), `${score.toFixed(1)} %`]])}`)
 }
 if (kept.controls) {
   sections.push(`## Negative controls

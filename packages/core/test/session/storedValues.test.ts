@@ -31,3 +31,11 @@ it.effect("a step with a failure schema fails with the same error again", () =>
     for (const time of ["first", "second"]) assert.deepStrictEqual(yield* run, new Busy({ seconds: 3 }), time)
   })
 )
+
+it.effect("a call returns its whole value again, although a report truncates it", () =>
+  Effect.gen(function* () {
+    const rows = Plan.effect(Effect.succeed(new Array<number>(1_000_010).fill(7)), Contract.readOnly)
+    const run = Session.run(Fanout.run(rows), { id: "s", log: Log.memory() })
+    for (const time of ["first", "second"]) assert.strictEqual((yield* run).at(-1), 7, time)
+  })
+)

@@ -10,6 +10,9 @@ import { isCallError } from "../../CallError.ts"
 /** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
 export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000 })
 
+/** Like {@link sanitize}, but truncates nothing, because a replay needs the whole value. */
+export const sanitizeWhole = (u: unknown): Json => visit(u, [], { left: Infinity })
+
 const visit = (u: unknown, above: Array<object>, nodes: { left: number }): Json => {
   if (nodes.left-- <= 0) return "[truncated]"
   switch (typeof u) {

@@ -7,7 +7,7 @@ import * as CallErrors from "../../CallError.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
-import { canonical, isJson, sanitize, text } from "../data/json.ts"
+import { canonical, isJson, sanitize, sanitizeWhole, text } from "../data/json.ts"
 import { type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
@@ -214,7 +214,7 @@ const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   const { encode, mask } = codec.of(tool.failure)
   const encoded = encode(error)
   if (Result.isSuccess(encoded)) {
-    const { json, ...shown } = codec.encodedBy(mask, sanitize(encoded.success))
+    const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
   if (isJson(error)) return { of: "json", error: error as Json }
@@ -256,7 +256,7 @@ const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
   if (end._tag === "success")
     return {
       end: "success",
-      ...(end.json === undefined ? {} : { json: sanitize(end.json) }),
+      ...(end.json === undefined ? {} : { json: sanitizeWhole(end.json) }),
       ...(end.shown === undefined ? {} : { shown: sanitize(end.shown) })
     }
   return { end: end._tag, ...("error" in end && end.error !== undefined ? { error: saveError(end.error, tool) } : {}) }

@@ -4,7 +4,7 @@
 import * as Duration from "effect/Duration"
 import type { Json } from "effect/Schema"
 import * as codec from "../data/codec.ts"
-import { sanitize } from "../data/json.ts"
+import { sanitize, sanitizeWhole } from "../data/json.ts"
 import { type CallSpec, type Compiled, idOf, keyBelow } from "./node.ts"
 
 /** The plan as people may see it: without the secrets in its parameters. */
@@ -29,7 +29,7 @@ export const encodeNode = (
     if (node.policy === "call") {
       json["call"] = node.inline ? "custom" : node.tool.name
       if (node.inline) custom.push({ pointer: `${pointer}/call`, part: "an inline Effect" })
-      else json["params"] = sanitize(paramsOf(calls.get(i)!))
+      else json["params"] = sanitizeWhole(paramsOf(calls.get(i)!))
     }
     const own = (node.policy === "call" ? node.options : node) as { readonly [name: string]: unknown }
     for (const name of settings) {

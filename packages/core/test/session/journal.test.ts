@@ -112,7 +112,15 @@ it.effect("says when another process continued", () =>
 
 describe("the journal of a log has the same fan-outs as the written one, if the program", () => {
   const named = (runId: string) => Fanout.run(wait(1), { runId })
+  const inSession = (use: (session: Session.Session) => Effect.Effect<unknown, unknown>) =>
+    Effect.scoped(Effect.flatMap(Session.make(), use))
+  const twice = inSession((session) => Effect.andThen(session.fanout(wait(1)), session.fanout(wait(1))))
   const programs: { readonly [what: string]: Effect.Effect<unknown, unknown> } = {
+    "opens a session": Effect.andThen(Fanout.run(wait(1)), twice),
+    "opens a session in a handler": Fanout.run(Plan.effect(twice, Contract.readOnly)),
+    "stores the result of a part": inSession((session) =>
+      session.once(session.fanout(wait(1)), { success: Schema.Void })
+    ),
     pauses: Effect.delay(Fanout.run(wait(1)), 5),
     'gives a run an id with "@"': Effect.andThen(named("ann"), named("ann@example.com"))
   }
@@ -123,6 +131,8 @@ describe("the journal of a log has the same fan-outs as the written one, if the 
         yield* Effect.forkChild(Effect.provideService(Session.run(program, { id: "s", log }), Journal.Current, written))
         for (let i = 0; i < 10; i++) yield* TestClock.adjust(1)
         assert.deepStrictEqual(plain(yield* Session.journal(log, "s")), plain(written.events))
+        const opened = new Set(written.events.map(({ run }) => run))
+        for (const { report } of yield* Session.runs(log, "s")) assert.isTrue(opened.has(report.runId), report.runId)
       })
     )
 })

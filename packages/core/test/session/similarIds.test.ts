@@ -78,3 +78,43 @@ describe("an effect of a child run whose process has ended is undone under its o
       })
     )
 })
+
+describe("ids that look like places", () => {
+  const ids = ["a", "a@1", "a@1~2", "a@1~s1", "a@1@1", "a@", "@", "@1", "a%401", "a%25401", "a@x.com"]
+  const calling = (plan: Plan.Plan<string, unknown>) => Plan.effect(Fanout.run(plan), Contract.readOnly)
+  const answering = (value: string) => calling(Plan.effect(Effect.succeed(value), Contract.readOnly))
+
+  /** Runs the program twice on one log, and returns what it receives the second time. */
+  const replayed = <A>(program: Effect.Effect<A, unknown>) =>
+    Effect.gen(function* () {
+      const [log, journal] = [Log.memory(), Journal.memory()]
+      const run = Session.run(program, { id: "u@1", log })
+      yield* Effect.provideService(run, Journal.Current, journal)
+      const callers = (events: ReadonlyArray<Journal.Event>) =>
+        events.flatMap((event) => (event.type === "fanout.opened" ? [[event.run, event.inside?.call]] : []))
+      assert.deepStrictEqual(callers(yield* Session.journal(log, "u@1")), callers(journal.events))
+      return yield* run
+    })
+
+  it.effect("give each child run its own place, whichever two calls have them", () =>
+    Effect.gen(function* () {
+      for (const call of ids)
+        for (const group of ids.filter((id) => id !== call)) {
+          const plan = Plan.all({
+            [call]: calling(answering("call")),
+            [group]: Plan.all({ [call]: answering("group") })
+          })
+          assert.deepStrictEqual(yield* replayed(Fanout.run(plan)), { [call]: "call", [group]: { [call]: "group" } })
+        }
+    })
+  )
+
+  it.effect("give each run its own place, if they are run ids", () =>
+    Effect.gen(function* () {
+      assert.deepStrictEqual(
+        yield* replayed(Effect.forEach(ids, (runId) => Fanout.run(answering(runId), { runId }))),
+        ids
+      )
+    })
+  )
+})

@@ -19,7 +19,7 @@ import type { Policy } from "../../Questions.ts"
 import type { StopReason } from "../../Report.ts"
 import { Member } from "../admission/admission.ts"
 import { encodePart } from "../log/encode.ts"
-import { type CallSpec, placeInside } from "../plan/node.ts"
+import { type CallSpec, type Opening, placeInside } from "../plan/node.ts"
 import type { Recorder } from "../report/recorder.ts"
 import type { Event, Instant, Note } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
@@ -37,6 +37,7 @@ export interface Placement extends SessionContext {
   readonly runId: string
   readonly place: string
   readonly caller: Caller | undefined
+  readonly session?: NonNullable<Opening["session"]>
 }
 
 /** An attempt and its run, for what the handler begins: child runs, sessions, questions and effects. */

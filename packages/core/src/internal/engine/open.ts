@@ -85,7 +85,8 @@ const open = (plan: Node, request: Request): Effect.Effect<LiveRun, PlanError> =
   const place = placeOf(request, program)
   const context = new Surroundings(request, place, program, limits, permits)
   const past = engine.storage?.past.of(place.place)
-  const opening = past === undefined ? openingOf(place, program, context) : decodeOpening(past[0]!.opened!).opening
+  const opening =
+    past === undefined ? openingOf(place, program, context, placement) : decodeOpening(past[0]!.opened!).opening
   const run = new Run(program, opening)
   const tracer = tracerOf(fiber)
   const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer)
@@ -205,11 +206,17 @@ const ownPermits = (
   return permitsOf(limits, faults, program && names)
 }
 
-const openingOf = ({ id, keys, place, questionIds }: Identity, program: Compiled, context: RunContext): Opening => {
+const openingOf = (
+  { id, keys, place, questionIds }: Identity,
+  program: Compiled,
+  context: RunContext,
+  placement: Placement | undefined
+): Opening => {
   const { isLimited: isShared, limits, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
-  const opening = { id, place, keys, questionIds, top, drain, undo, timeout, concurrency, approvals, isShared }
+  const own = { id, place, keys, questionIds, top, drain, undo, timeout, concurrency, approvals, isShared }
+  const opening = placement?.session === undefined ? own : { ...own, session: placement.session }
   return budget === undefined ? opening : { ...opening, budget: [...budget] }
 }
 

@@ -5,6 +5,7 @@
  * - **N2 Ids may repeat.** A run that reuses a run id still gets a new place.
  */
 import * as Context from "effect/Context"
+import { escape } from "../plan/node.ts"
 import { unread } from "../report/recorder.ts"
 import type { Engine, Placement } from "./live.ts"
 
@@ -45,9 +46,10 @@ export class Places {
   run(given: string | undefined): Placement {
     const epoch = ++this.runs
     const runId = given ?? `${this.shared.id}.${epoch}`
-    const times = (this.named.get(runId) ?? 0) + 1
-    this.named.set(runId, times)
-    return { ...this.shared, epoch, runId, place: times === 1 ? runId : `${runId}~${times}` }
+    const name = given === undefined ? runId : escape(given)
+    const times = (this.named.get(name) ?? 0) + 1
+    this.named.set(name, times)
+    return { ...this.shared, epoch, runId, place: times === 1 ? name : `${name}~${times}` }
   }
 
   /** Pauses do not appear in the journal. */

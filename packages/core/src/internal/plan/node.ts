@@ -300,6 +300,8 @@ export interface Identity {
 export interface Opening extends Identity {
   /** The place of the outermost run, which may be this one. */
   readonly top: string
+  /** Only for runs that a session has begun. `"internal"`: the run only stores an input, such as a message, and readers omit it. */
+  readonly session?: { readonly id: string; readonly epoch: number } | "internal"
   readonly concurrency: number
   /** The timeout of an attempt, where neither the call nor its tool says otherwise; milliseconds. */
   readonly timeout: number
@@ -320,43 +322,46 @@ export const keyOf = ({ keys }: Identity, { id, idempotencyKey }: CallSpec, ordi
   return ordinal === 0 ? idempotencyKey : `${idempotencyKey}#${ordinal}`
 }
 
+/** Escapes an id for a place. There, "@" and a digit always separate a call from the number of its attempt. */
+export const escape = (id: string): string => id.replace(/@(?=\d)|%(?=25|40)/g, encodeURIComponent)
+
+const unescape = (text: string): string => text.replace(/%(?:25|40)/g, decodeURIComponent)
+
 /** The prefix of the places of a call's child runs and sessions. */
 export const placeInside = ({ place }: Pick<Identity, "place">, { id }: Pick<CallSpec, "id">): string =>
-  `${place}${id === "/" ? "" : id}@`
+  `${place}${id === "/" ? "" : escape(id)}@`
 
 /** Indexes ids by every enclosing call, so that a lookup need not search the whole session. */
 export class ByCaller {
-  /** By {@link placeInside}: each id with the rest of its place. */
-  private readonly ids = new Map<string, Map<string, string>>()
+  /** By {@link placeInside}. */
+  private readonly ids = new Map<string, Set<string>>()
 
   add(place: string, id: string): void {
-    for (let end = place.indexOf("@"); end !== -1; end = place.indexOf("@", end + 1)) {
-      const inside = place.slice(0, end + 1)
-      this.ids.set(inside, (this.ids.get(inside) ?? new Map<string, string>()).set(id, place.slice(end + 1)))
+    for (const { index } of place.matchAll(/@(?=\d|$)/g)) {
+      const inside = place.slice(0, index + 1)
+      this.ids.set(inside, (this.ids.get(inside) ?? new Set<string>()).add(id))
     }
   }
 
   /** Returns the ids in the order in which they were added. */
   get(run: Identity, call: CallSpec): ReadonlyArray<string> {
-    return [...(this.ids.get(placeInside(run, call)) ?? [])].flatMap(([id, rest]) => (isInside(call, rest) ? [id] : []))
+    return [...(this.ids.get(placeInside(run, call)) ?? [])]
   }
 }
 
-/**
- * Tells the inside of the call `ann` from its sibling `ann@example.com` by what follows the "@". Inside, that is the number of an attempt, and then
- * a session or the path of the call again.
- */
-const isInside = ({ id }: CallSpec, rest: string): boolean => {
-  const path = /^\d+(?:~\d+)?(.*)/s.exec(rest)?.[1]
-  if (path === undefined) return rest === ""
-  const own = id === "/" ? "" : id
-  return path === "" || /^~s\d/.test(path) || path.startsWith(`${own}/`) || path.startsWith(`${own}@`)
-}
-
-/** The path of the call that began a child run. `""` for a run of a program or session, or if that path is `/`. */
-export const pathAround = ({ place, top }: Opening): string => {
-  // one match for each caller, by the rule of `isInside`
-  const callers = place.slice(top.length).matchAll(/(.*?)@\d+(?:(~s\d[^/@]*)|(?:~\d+)?(?=$|\1[/@]))/gsy)
-  const [, path = "", session] = [...callers].at(-1) ?? []
-  return session === undefined ? path : ""
+/** Finds the run and the call that began a child run. `isSession`: the handler began it through a session. */
+export const callerIn = ({
+  place,
+  top
+}: Opening): { readonly place: string; readonly call: string; readonly isSession: boolean } | undefined => {
+  // each step is the path of a call, "@", and the numbers of its attempt and its run
+  const steps = [...place.slice(top.length).matchAll(/(.*?)@\d+(~s\d[^/@]*|~\d+)?/gs)]
+  const last = steps.at(-1)
+  if (last === undefined) return undefined
+  const [, path = "", run = ""] = last
+  return {
+    place: place.slice(0, top.length + last.index),
+    call: unescape(path) || "/",
+    isSession: run.startsWith("~s")
+  }
 }

@@ -110,7 +110,14 @@ export const keep = <A>(
       Effect.map(storage!.again(placement.place), () => (restoreEnd(known, tool) as { readonly value: A }).value)
     )
   const free = { account: undefined, admission: new Admission(undefined, Infinity), pace: undefined }
-  const aside = { ...placement, ...free, runId: placement.place, journal: unread, onSettled: undefined }
+  const aside = {
+    ...placement,
+    ...free,
+    runId: placement.place,
+    journal: unread,
+    onSettled: undefined,
+    session: "internal"
+  } as const
   // if this run were stored as stopped, no replay could get past it
   return Effect.uninterruptible(Effect.orDie(runAlone(tool, { engine, placement: aside }))) as Effect.Effect<A>
 }

@@ -336,7 +336,8 @@ export class State {
       this.loops.note(call)
       this.outcomes.tell(() => ({ runId, epoch, call: callReport(run, call) }))
     }
-    return { ...this.shared, epoch, runId, place: `${this.place}.${epoch}`, onSettled }
+    const session = { id: this.shared.id, epoch }
+    return { ...this.shared, epoch, runId, place: `${this.place}.${epoch}`, session, onSettled }
   }
 
   private readonly runId = (epoch = this.epoch): string => `${this.shared.id}.${epoch}`

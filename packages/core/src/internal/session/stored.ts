@@ -22,7 +22,15 @@ import { replayPart } from "../engine/recovery.ts"
 import type { Past, PastTurn } from "../engine/storage.ts"
 import { Faults } from "../plan/limits.ts"
 import { decodeOpening, isSamePlan, type Opened, partsByRun, type PastPart, type Tick } from "../log/encode.ts"
-import { ByCaller, type CallSpec, type Compiled, type Identity, type Node, pathAround } from "../plan/node.ts"
+import {
+  ByCaller,
+  callerIn,
+  type CallSpec,
+  type Compiled,
+  type Identity,
+  type Node,
+  type Opening
+} from "../plan/node.ts"
 import { type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
 import type { Event } from "../run/event.ts"
@@ -32,6 +40,8 @@ import type { StoredRun } from "./types.ts"
 
 interface Replayed {
   readonly run: Run
+  /** The session of the run in journals, and its epoch there. */
+  readonly of: { readonly id: string; readonly epoch: number }
   readonly recorder: Recorder
   readonly startedAt: number
   readonly plan: Schema.Json
@@ -39,7 +49,7 @@ interface Replayed {
   /** The reservations of attempts that have not ended, by call. */
   readonly reserved: Map<number, Amounts>
   /** Built for the first child run. */
-  byId?: ReadonlyMap<string, CallSpec>
+  byId?: ReadonlyMap<string, number>
   state: StoredRun["state"]
   /** Built when the run closes, so late ends do not change it. */
   report: Report.Report | undefined
@@ -48,10 +58,12 @@ interface Replayed {
 /** The fan-outs of the program in the order in which they began, without child runs and pauses. */
 export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredRun> =>
   replayAll("", ticks, unread).flatMap(({ plan, report, run: { opening }, startedAt, state }) =>
-    opening.top !== opening.place || isPause(opening.id)
+    opening.top !== opening.place || !isShown(opening)
       ? []
       : [{ state, startedAt, plan, report: Report.toJson(report!) }]
   )
+
+const isShown = ({ id, session }: Opening): boolean => session !== "internal" && !isPause(id)
 
 export const journalIn = (session: string, ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<Journal.Event> => {
   const journal = Journal.memory()
@@ -83,14 +95,23 @@ const replayAll = (
     const decoded = decodeOpening(opened)
     const { opening, shown: plan } = decoded
     const run = restore(decoded)
-    const inside = opening.top === place ? undefined : callerOf(place, runs)
-    const isShown = !isPause(opening.id)
-    if (inside === undefined && isShown) epoch++
-    const source = { stored: Effect.void, session, epoch, now: () => now, inside, isAsleep: () => false }
-    const recorder = new Recorder({ ...source, journal: isShown ? journal : unread }, run)
-    const account = new Account(new Map(opening.budget), inside?.account, age)
+    const caller = callerOf(opening, runs)
+    const own = typeof opening.session === "object" ? opening.session : undefined
+    const of = own ?? caller?.of ?? { id: session, epoch: isShown(opening) ? ++epoch : epoch }
+    const source = {
+      journal: isShown(opening) ? journal : unread,
+      stored: Effect.void,
+      session: of.id,
+      epoch: of.epoch,
+      now: () => now,
+      inside: own === undefined ? caller : undefined,
+      isAsleep: () => false
+    }
+    const recorder = new Recorder(source, run)
+    const account = new Account(new Map(opening.budget), caller?.account, age)
     const replayed: Replayed = {
       run,
+      of,
       recorder,
       account,
       reserved: new Map(),
@@ -153,21 +174,19 @@ const charge = ({ account, reserved }: Replayed, event: Event): void => {
   account.settle({}, event.charged ?? {})
 }
 
-/** The attempt that began a child run. The place of the run begins with that of its caller (invariant I14). */
+/** The attempt that began a child run. */
 const callerOf = (
-  place: string,
+  opening: Opening,
   runs: ReadonlyMap<string, Replayed>
-): (Place & Pick<Replayed, "account">) | undefined => {
-  const path = place.slice(0, place.lastIndexOf("@"))
-  for (let at = path.length; at > 0; at = path.lastIndexOf("/", at - 1)) {
-    const caller = runs.get(path.slice(0, at))
-    if (caller === undefined) continue
-    const call = path.slice(at) || "/"
-    const spec = (caller.byId ??= new Map(caller.run.compiled.calls.values().map((spec) => [spec.id, spec]))).get(call)
-    const attempt = spec && caller.run.calls.get(spec.index)!.attempts
-    if (attempt !== undefined) return { runId: caller.run.id, call, attempt, account: caller.account }
-  }
-  return undefined
+): (Place & Pick<Replayed, "account" | "of">) | undefined => {
+  const found = callerIn(opening)
+  if (found === undefined) return undefined
+  const { call, place } = found
+  const caller = runs.get(place)!
+  const { account, of, run } = caller
+  caller.byId ??= new Map(run.compiled.calls.values().map(({ id, index }) => [id, index]))
+  const attempt = run.calls.get(caller.byId.get(call)!)!.attempts
+  return { runId: run.id, call, attempt, account, of }
 }
 
 export class StoredPast implements Past {
@@ -228,7 +247,9 @@ const replayed = (parts: ReadonlyArray<PastPart>): Run => {
 
 /** Rebuilds a stored run before its first event. */
 const restore = ({ contracts, names, opening, shown }: Opened): Run => {
-  const around = pathAround(opening)
+  const caller = callerIn(opening)
+  // the paths of a child run begin with that of its caller
+  const around = caller === undefined || caller.isSession || caller.call === "/" ? "" : caller.call
   return new Run(compile(readStored(shown, around, toolsOf(contracts, names)), new Faults(), around)!, opening)
 }
 

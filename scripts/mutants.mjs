@@ -1,5 +1,5 @@
-// `npm run mutants [-- --json] [--gate] [--only TEXT] [--jobs N] [--resume] [--from FILE]` measures how many faults in the decision core our
-// tests would miss. `--gate` also measures the gate and undo, which takes hours.
+// `npm run mutants [-- --json] [--gate] [--every N] [--only TEXT] [--jobs N] [--resume] [--from FILE]` measures how many faults in the decision core our
+// tests would miss. `--gate` also measures the gate and undo, which takes hours. `--every 4` runs a sample: every fourth mutant.
 //
 // StrykerJS creates the mutants. We put each one alone into a copy of the repository. The explorer (which has no expected outputs, only rules)
 // or the tests of the decision core must notice a mutant of that core. The tests of commits, and then all tests of `core`, must notice a mutant
@@ -23,6 +23,7 @@ const apart = new Set(["packages/testing/src/internal/explorer/key.ts"])
 const args = process.argv.slice(2)
 const option = (name) => (args.includes(name) ? args[args.indexOf(name) + 1] : undefined)
 const only = option("--only")
+const every = Number(option("--every") ?? 1)
 const jobs = Number(option("--jobs") ?? Math.min(2, availableParallelism()))
 
 const tell = (text) => process.stderr.write(`${text}\n`)
@@ -128,7 +129,7 @@ const main = async () => {
     const sources = fingerprint(...files, ...witnesses)
     for (const one of await mutantsOf(files)) all.push({ ...one, sources, judge })
   }
-  const mutants = only === undefined ? all : all.filter((one) => `${one.file}:${one.line} ${one.code}`.includes(only))
+  const mutants = all.filter((one, i) => i % every === 0 && `${one.file}:${one.line} ${one.code}`.includes(only ?? ""))
   const record = openRecord("mutants", args.includes("--resume"))
   const keyOf = (one) => [one.sources, one.line, one.mutator, idOf(one)].join(" ")
   const copies = Array.from({ length: jobs }, () => makeCopy("mutants"))
@@ -202,7 +203,11 @@ const report = (results, seconds) => {
     writeFileSync(join(root, "packages/testing/mutants/survivors.md"), page(head, table, survivors))
   if (args.includes("--json")) {
     console.log(
-      JSON.stringify({ mutants: counted.length, killed, score, seconds, unexplained, survivors, results }, null, 2)
+      JSON.stringify(
+        { every, mutants: counted.length, killed, score, seconds, unexplained, survivors, results },
+        null,
+        2
+      )
     )
   } else {
     console.log(markdown(head, table))
@@ -219,7 +224,7 @@ const cell = (text) => `\`${text.replace(/\s+/g, " ").replaceAll("|", "\\|")}\``
 
 const page = (head, table, survivors) => `# Mutants
 
-Written by \`npm run mutants\`. StrykerJS creates the mutants, and each one runs alone. The explorer or the tests of the decision core must notice
+Written by \`npm run mutants${every === 1 ? "" : ` -- --every ${every}`}\`. StrykerJS creates the mutants, and each one runs alone. The explorer or the tests of the decision core must notice
 a mutant of that core. With \`--gate\`, any test of \`core\` must notice a mutant of the gate or of undo.
 
 ${markdown(head, table)}

@@ -156,13 +156,13 @@ ${
 }`)
 }
 if (kept.mutants) {
-  const { killed, mutants, score } = kept.mutants.result
+  const { every, killed, mutants, score } = kept.mutants.result
   sections.push(`## Mutants of the decision core
 
 A mutant is one changed expression. It is killed if the explorer or a test fails. [survivors.md](../packages/testing/mutants/survivors.md) explains every mutant that was not killed.
 These figures do not cover the gate and undo: \`npm run mutants -- --gate\` adds them, and takes hours. The negative controls below plant faults there.
 
-\`npm run mutants\`${ofCommit(kept.mutants)}
+${every === 1 ? "`npm run mutants`" : `A sample of one mutant in ${every}: \`npm run mutants -- --every ${every}\``}${ofCommit(kept.mutants)}
 
 ${table(["mutants", "killed", "score"], [[count(mutants), count(killed), `${score.toFixed(1)} %`]])}`)
 }

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import * as Decision from "@toolscope/core/Decision"
-import { failure, leftBehind, open, retry, stop, success, timer } from "./driver.ts"
+import { failure, leftBehind, open, recorder, retry, stop, success, timer, toNodes } from "./driver.ts"
 
 describe("all", () => {
   it("succeeds when its last essential child succeeds", () => {
@@ -123,6 +123,23 @@ describe("quorum", () => {
     assert.deepStrictEqual(run.step(success(2)), [], "two, but they differ")
     assert.deepStrictEqual(run.step(success(3)), ["decided 0", "stop 4 by 0"])
     assert.deepStrictEqual(run.decided(0), ["succeeded", [1, 3]])
+  })
+
+  it("with agree, adds a value to the first group in the plan that is close enough, in whatever order the groups began", () => {
+    const values = [NaN, 0, 4, 8, 2]
+    const agrees = (_: number, a: number, b: number) => Math.abs(values[a]! - values[b]!) <= 2
+    for (const order of [
+      [1, 2, 3],
+      [1, 3, 2],
+      [2, 1, 3],
+      [2, 3, 1],
+      [3, 1, 2],
+      [3, 2, 1]
+    ]) {
+      const run = open({ quorum: 2, agree: true, of: ["call", "call", "call", "call"] }, { agrees })
+      for (const call of [...order, 4]) run.step(success(call))
+      assert.deepStrictEqual(run.decided(0), ["succeeded", [1, 4]], order.join())
+    }
   })
 
   it("with agree, fails as soon as n answers can no longer agree", () => {
@@ -303,6 +320,37 @@ describe("permits, retries and stops", () => {
     const late = open({ deadline: "call" })
     late.step(stop, timer("deadline", 0))
     assert.deepStrictEqual(late.decided(0), ["failed", "deadline"])
+  })
+
+  it("a call fails if its retry is given up, unless the next attempt is already due", () => {
+    const gaveUp = (node: number): Decision.Event => ({ type: "gaveUp", node })
+    const run = open({ all: ["call", "call"] })
+    run.step(retry(1), retry(2))
+    run.step(timer("retryDue", 1))
+    assert.deepStrictEqual(run.step(gaveUp(1)), [])
+    assert.deepStrictEqual(run.step(gaveUp(2)), ["decided 0", "stop 1 by 0"])
+    assert.deepStrictEqual([Decision.verdict(run.state, 2), Decision.phase(run.state, 2)], ["failed", "ended"])
+  })
+
+  it("a plan that opens without starts leaves them to the next instant", () => {
+    const state = Decision.make({ nodes: toNodes("call"), concurrency: 1, agrees: () => true })
+    const commands: Array<string> = []
+    Decision.open(state, recorder(commands), false)
+    assert.deepStrictEqual(commands, ["queued 0"])
+    Decision.step(state, [], recorder(commands))
+    assert.deepStrictEqual(commands, ["queued 0", "start 0"])
+  })
+
+  it("calls that do not fit into one instant start in the next", () => {
+    const { startsPerInstant } = Decision
+    const run = open(
+      { all: Array.from({ length: startsPerInstant + 1 }, () => "call" as const) },
+      { concurrency: Infinity }
+    )
+    assert.strictEqual(Decision.live(run.state), startsPerInstant)
+    assert.isTrue(Decision.canStartMore(run.state))
+    assert.deepStrictEqual(run.step(), [`start ${startsPerInstant + 1}`])
+    assert.isFalse(Decision.canStartMore(run.state))
   })
 
   it("a timeout stops the attempt, and decides nothing until the attempt has ended", () => {

@@ -41,6 +41,13 @@ describe("a call that waits for an answer", () => {
     assert.strictEqual(Decision.phase(run.state, 0), "leaving")
   })
 
+  it("keeps its permit if it asks after its stop", () => {
+    const run = open({ all: ["call", "call"] }, { concurrency: 1 })
+    run.step(timer("timeout", 1))
+    assert.deepStrictEqual(run.step(asks(1)), [])
+    assert.strictEqual(Decision.phase(run.state, 1), "stopping")
+  })
+
   it("may end without its answer", () => {
     const run = open("call")
     run.step(asks(0))

@@ -353,7 +353,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   for (const call of leftBehind) undoLate(live, call)
   if (caller !== undefined) {
     const { place } = run.opening
-    const done = run.calls.values().flatMap((call) => call.effects.filter(({ state }) => state !== "absent"))
+    const done = run.calls.values().flatMap((call) => call.effectsForCaller.filter(({ state }) => state !== "absent"))
     // recovery has given the caller an older state of these effects, which this one replaces
     const isRecovered = engine.storage?.past.of(place) !== undefined
     const effects = isRecovered ? done.map((effect) => ({ origin: place, ...effect })) : done

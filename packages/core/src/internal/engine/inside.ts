@@ -108,10 +108,10 @@ const isDiscarded = ({ core }: Run, { spec }: CallFacts): boolean =>
   )
 
 const doneBy = ({ engine }: LiveRun, run: Run, call: CallFacts): ReadonlyArray<EffectFact> => {
-  const { effects, history, isRunning, spec } = call
+  const { effectsForCaller, history, isRunning, spec } = call
   const key = keyOf(run.opening, spec, 0)
   const mayHaveActed = isRunning && history.orphan !== "notBegun" && Contract.actsAtStart(spec.contract)
-  const seen = effects.map(asSeen)
+  const seen = effectsForCaller.map(asSeen)
   if (!mayHaveActed || seen.some((effect) => effect.key === key)) return seen
   return [{ ordinal: 0, key, order: engine.nextOrder(), state: "unknown", hasValue: false }, ...seen]
 }

@@ -47,6 +47,8 @@ export interface EffectFact {
   readonly origin?: string
   /** A crash cut off the effect's undo scope. Unless the child run continues, the caller undoes it before settling. */
   readonly isLeftover?: true
+  /** The keyed tool that made this effect in a child run. Its service treats all requests under `key` as one change. */
+  readonly keyedBy?: string
 }
 
 /** The end of an attempt, or of a call that will not start. `leftBehind`: the attempt had not ended at its bound. */

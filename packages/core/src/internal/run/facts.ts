@@ -97,6 +97,14 @@ export class CallFacts {
     return adopted.length === 0 ? own : [...own, ...adopted]
   }
 
+  /** The effects as the caller of its run adopts them. A call that was left behind may still act after any undo. */
+  get effectsForCaller(): ReadonlyArray<KnownEffect> {
+    const { contract, tool } = this.spec
+    const { adopted, leftBehind, own } = this.history
+    if (contract.effect === "none" || contract.repeat !== "keyed" || leftBehind) return this.effects
+    return [...own.map((effect) => ({ ...effect, keyedBy: tool.name })), ...adopted]
+  }
+
   /** The effects that this call must undo for child runs that did not continue after a crash. */
   get leftovers(): ReadonlyArray<KnownEffect> {
     const { adopted, leftBehind } = this.history
@@ -365,8 +373,15 @@ const replaces = (effect: EffectFact, before: EffectFact): boolean => {
   const isSame = before.order === effect.order || (before.origin !== undefined && before.origin === effect.origin)
   // a child run never learns that its caller has undone an effect
   if (isSame) return before.state !== "compensated" && before.state !== "compensationFailed"
-  return !hasActed(before) || effect.state === "committed"
+  return !hasActed(before) || effect.state === "committed" || undoes(effect, before)
 }
+
+/**
+ * Whether undoing a repetition has also undone the earlier effect. Only a keyed tool promises that. Another tool may
+ * have made a second change, or its undo may have restored the state that the earlier effect left.
+ */
+const undoes = ({ keyedBy, order, state }: EffectFact, before: EffectFact): boolean =>
+  state === "compensated" && keyedBy !== undefined && keyedBy === before.keyedBy && order > before.order
 
 /** Removes the in-doubt effects of the run at `place`, which may since have found that they never happened. */
 const withoutDoubts = (adopted: ReadonlyArray<KnownEffect>, place: string | undefined): ReadonlyArray<KnownEffect> =>

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Attempt, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 
@@ -58,3 +59,35 @@ it.effect("a budget knows what a child run has spent before its handler has reac
     assert.strictEqual(paid, 1)
   })
 )
+
+for (const repeat of ["never", "keyed"] as const)
+  it.effect(`a budget counts a call of a child run that a crash cut off, once (repeat: ${repeat})`, () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const paid = new Set<string>()
+      const Pay = Tool.make("pay", {
+        contract: Contract.make({ effect: "additive", repeat }),
+        cost: { euros: 2 },
+        handler: () =>
+          Effect.gen(function* () {
+            paid.add((yield* Attempt.current).idempotencyKey)
+            yield* Effect.sleep(50)
+          })
+      })
+      const paysAfter = (millis: number) =>
+        Plan.settled(Plan.effect(Effect.delay(Fanout.run(Plan.call(Pay)), millis), marked))
+      const run = (first: number, second: number) =>
+        Fanout.start(Plan.all([paysAfter(first), paysAfter(second)]), { budget: { costs: { euros: 3 } } }).pipe(
+          Effect.flatMap(({ report }) => report),
+          Effect.scoped,
+          (program) => Effect.forkChild(Session.run(program, { id: "s", log }))
+        )
+      yield* run(0, 100)
+      yield* TestClock.adjust(10)
+      // the next owner takes over during the first payment, and its second handler reaches its child run first
+      const next = yield* run(20, 0)
+      while (next.pollUnsafe() === undefined) yield* TestClock.adjust(5)
+      const { budget } = yield* Fiber.join(next)
+      assert.deepStrictEqual([paid.size, budget["euros"]], [1, { limit: 3, used: 2, reserved: 0 }])
+    })
+  )

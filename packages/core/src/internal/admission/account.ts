@@ -56,6 +56,12 @@ export class Account {
     }
   }
 
+  /** Takes back a provisional charge, here and above. */
+  refund(amounts: Amounts): void {
+    for (const account of this.chain)
+      for (const [name, amount] of Object.entries(amounts)) add(account.used, name, -amount)
+  }
+
   /** Returns the milliseconds that are left, here and above. */
   timeLeft(now: number): number {
     return Math.min(this.ownTimeLeft(now), this.parent?.timeLeft(now) ?? Infinity)

@@ -78,12 +78,28 @@ export const replayPart = (
 }
 
 /** Charges the stored costs of a run to an account and those above it, except `known` and those above that. */
-export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>, known?: Account): void => {
+const chargeEnded = (account: Account, past: ReadonlyArray<PastPart>, known?: Account): void => {
   for (const { events } of past)
     for (const event of events) {
       const { charged } = event as { readonly charged?: Amounts }
       if (charged !== undefined) account.settle({}, charged, known)
     }
+}
+
+/** The reservations of the attempts that have no stored end. */
+const reservedIn = (past: ReadonlyArray<PastPart>): Iterable<Amounts> => {
+  const reserved = new Map<number, Amounts>()
+  for (const { events } of past)
+    for (const event of events as unknown as ReadonlyArray<Event>)
+      if (event.type === "granted" && event.reserved !== undefined) reserved.set(event.node, event.reserved)
+      else if (event.type === "ended" || event.type === "leftBehind") reserved.delete(event.node)
+  return reserved.values()
+}
+
+/** Charges a run that may never reopen. Until it does, each of its orphans costs the maximum. */
+export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>, known?: Account): void => {
+  chargeEnded(account, past, known)
+  for (const amounts of reservedIn(past)) account.settle({}, amounts, known)
 }
 
 /** Restores the spending of a run in its budget and those above. Time without a process does not count. */
@@ -93,7 +109,9 @@ const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   // charge all child runs now, or another call could spend the same money before their handlers reopen them
   const stored = live.engine.storage!.past
   const known = live.caller?.live.context.account
-  chargeAgain(account, past, known)
+  chargeEnded(account, past, known)
+  // from now on this run charges or repeats its own orphans
+  if (known !== undefined) for (const amounts of reservedIn(past)) known.refund(amounts)
   for (const spec of live.run.compiled.calls.values())
     for (const place of stored.placesInside(live.run.opening, spec)) chargeAgain(account, stored.of(place)!, known)
   // the time of the parent run already includes that of its child runs

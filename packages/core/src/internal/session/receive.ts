@@ -201,9 +201,9 @@ export const once = <A, E, R>(
   if (!hasEnded(storage, placement.place))
     return Effect.flatMap(part, (value) => result(Effect.sync(() => ({ ...around.counts(), value }))))
   for (const top of storage.leaveOut(own, placement.place)) {
-    const past = account === undefined ? [] : storage.past.placesOf(top).flatMap((run) => storage.past.of(run)!)
-    if (account === undefined || past.length === 0) continue
-    chargeAgain(account, past)
+    const places = account === undefined ? [] : storage.past.placesOf(top)
+    if (account === undefined || places.length === 0) continue
+    for (const place of places) chargeAgain(account, storage.past.of(place)!)
     const parts = storage.past.of(top)!
     for (const each of account.chain) each.addTime(parts.at(-1)!.age - parts[0]!.age)
   }

@@ -6,6 +6,7 @@ import { Attempt, Fanout, Log, Plan, Questions, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
+import type * as Scope from "effect/Scope"
 import { ok, reading, reportOf } from "./support.ts"
 
 const throws = (): never => {
@@ -62,5 +63,30 @@ it.effect("an onInterrupt that throws stops the program, and is a defect of Sess
     yield* TestClock.adjust(100)
     const [stored] = yield* Session.runs(log, "s")
     assert.strictEqual(stored!.report.status, "interrupted")
+  })
+)
+
+const unreadable = Object.defineProperty(new Error(), "message", { get: throws })
+const throwsUnreadable = (): never => {
+  throw unreadable
+}
+
+it.effect.each([
+  ["stop listener", Effect.map(Attempt.current, ({ onStop }) => onStop(throwsUnreadable))],
+  ["finalizer", Effect.addFinalizer(() => Effect.die(unreadable))]
+] as const)("a %s is reported as a failed cleanup even if its error throws when it is read", ([, register]) =>
+  Effect.gen(function* () {
+    const handler = Effect.andThen(register as Effect.Effect<unknown, never, Scope.Scope>, Effect.never)
+    const { calls, status } = yield* reportOf(Plan.firstSuccess([Plan.effect(handler, reading), ok(1, 5)]))
+    assert.deepStrictEqual([status, calls[0]!.outcome._tag], ["succeeded", "Cancelled"])
+    assert.isString(calls[0]!.cleanup)
+  })
+)
+
+it.effect("an answering function denies the question even if its error throws when it is read", () =>
+  Effect.gen(function* () {
+    const answering = Questions.answering<never, never>(throwsUnreadable)
+    const { calls } = yield* Effect.provide(reportOf(ok(1), { approval: "always" }), answering)
+    assert.deepStrictEqual(calls[0]!.outcome, { _tag: "Denied", why: "something that cannot be shown" })
   })
 )

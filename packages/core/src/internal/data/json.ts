@@ -2,10 +2,11 @@
  * Turns any value into JSON. A tool may return or throw a value that is cyclic, huge, a function, or throws when it is
  * read.
  */
+import * as Cause from "effect/Cause"
 import * as JsonPointer from "effect/JsonPointer"
 import * as Redacted from "effect/Redacted"
 import type { Json } from "effect/Schema"
-import { isCallError } from "../../CallError.ts"
+import { describe, isCallError } from "../../CallError.ts"
 
 /** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
 export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000 })
@@ -86,6 +87,15 @@ export const error = (
 export const describeError = (e: unknown): string => {
   const { _tag, message } = error(e, () => undefined)
   return message === "" ? _tag : `${_tag}: ${message}`
+}
+
+/** Shows a cause with its stack, or on one line if its error throws when it is read. */
+export const describeCause = (cause: Cause.Cause<unknown>): string => {
+  try {
+    return Cause.pretty(cause)
+  } catch {
+    return describe(Cause.squash(cause))
+  }
 }
 
 /** Returns the message of an error, or else its tag. */

@@ -8,6 +8,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
+import { describe } from "../../CallError.ts"
 import type { Answers, Policy } from "../../Questions.ts"
 import { messageOf } from "../data/json.ts"
 import type { Board } from "./board.ts"
@@ -42,7 +43,7 @@ export class Answering {
     this.onAsked = board.onAsked = (question) => {
       const one: Asked = { replies: false, fiber: undefined }
       const failed = (cause: unknown) =>
-        Effect.ignore(board.deny(question.id, { reason: messageOf(cause) ?? String(cause) }))
+        Effect.ignore(board.deny(question.id, { reason: messageOf(cause) ?? describe(cause) }))
       asking.set(question.id, one)
       const answered = Effect.suspend(() => ask(question, this.answersOf(one)))
       const asked = Effect.flatMap(answered, () =>

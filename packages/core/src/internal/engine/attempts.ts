@@ -18,6 +18,7 @@ import { CallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
 import type { StopReason } from "../../Report.ts"
+import { describeCause } from "../data/json.ts"
 import { mustBe, wrongAmounts } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
 import { attemptEnded } from "../report/recorder.ts"
@@ -164,7 +165,7 @@ const closeScope = (
       ? Effect.void
       : Effect.catchCause(cleanup, (cause) =>
           Effect.sync(() => {
-            attempt.answer!.cleanup = Cause.pretty(cause)
+            attempt.answer!.cleanup = describeCause(cause)
           })
         )
   return Effect.andThen(probe ?? Effect.void, Effect.andThen(cleaned, finish(live, attempt)))
@@ -492,7 +493,7 @@ class InHandler implements Caller {
     try {
       listener()
     } catch (defect) {
-      this.live.note({ type: "cleanupFailed", node: this.own.spec.index, cleanup: Cause.pretty(Cause.die(defect)) })
+      this.live.note({ type: "cleanupFailed", node: this.own.spec.index, cleanup: describeCause(Cause.die(defect)) })
     }
   }
 

@@ -15,7 +15,7 @@ import * as Option from "effect/Option"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
-import { messageOf } from "../data/json.ts"
+import { describeCause, messageOf } from "../data/json.ts"
 import type { CallFacts, KnownEffect } from "../run/facts.ts"
 import { Attempt } from "./attempt.ts"
 import type { BoundUndo, Undoing } from "./context.ts"
@@ -318,4 +318,4 @@ const memberOf = ({ engine, run }: LiveRun, { attempts, spec: { id, tool } }: Ca
   since: engine.clock.currentTimeMillisUnsafe()
 })
 
-const messageIn = (cause: Cause.Cause<unknown>): string => messageOf(Cause.squash(cause)) ?? Cause.pretty(cause)
+const messageIn = (cause: Cause.Cause<unknown>): string => messageOf(Cause.squash(cause)) ?? describeCause(cause)

@@ -3,11 +3,11 @@
  */
 import { Attempt, Commit, Contract, Fanout, Log, Plan, Report, Session, Tool } from "@toolscope/core"
 import * as Clock from "effect/Clock"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { setImmediate } from "node:timers/promises"
 import { no } from "../support.ts"
+import { dyingLog, virtualTime } from "./process.ts"
 
 /** The tools that book. They differ in their contracts. */
 const kinds = ["gate", "atCommit", "atStart", "broken", "probed", "keyed"] as const
@@ -109,47 +109,9 @@ const programOf = (shape: Shape, { booked, faults }: World, isAlive: () => boole
   return { program: Effect.scoped(Effect.flatMap(Fanout.start(planOf(shape, "")), ({ report }) => report)), tools }
 }
 
-/** Time moves only in `advance`, so the timers of a dead process never fire. */
-const virtualTime = () => {
-  let now = 0
-  const sleeping = new Set<{ readonly at: number; readonly wake: () => void }>()
-  const nanos = () => BigInt(Math.round(now * 1e6))
-  const clock: Clock.Clock = {
-    currentTimeMillisUnsafe: () => now,
-    currentTimeMillis: Effect.sync(() => now),
-    currentTimeNanosUnsafe: nanos,
-    currentTimeNanos: Effect.sync(nanos),
-    monotonicTimeNanosUnsafe: nanos,
-    monotonicTimeNanos: Effect.sync(nanos),
-    sleep: (duration) =>
-      Effect.callback((resume) => {
-        const sleeper = { at: now + Duration.toMillis(duration), wake: () => resume(Effect.void) }
-        if (sleeper.at <= now) return sleeper.wake()
-        sleeping.add(sleeper)
-        return Effect.sync(() => sleeping.delete(sleeper))
-      })
-  }
-  const advance = () => {
-    now = Math.min(now + 1_000, ...[...sleeping].map(({ at }) => at))
-    for (const sleeper of [...sleeping]) if (sleeper.at === now && sleeping.delete(sleeper)) sleeper.wake()
-  }
-  return { advance, clock }
-}
-
 /** Runs one process, which dies when it tries to store more than `ticks` ticks. Returns the report if the process survives. */
 const runProcess = async (shape: Shape, world: World, memory: Log.Log, ticks: number) => {
-  const isAlive = () => ticks >= 0
-  const log: Log.Log = {
-    ...memory,
-    open: (id) =>
-      Effect.map(memory.open(id), (opened) => ({
-        ...opened,
-        append: (tick) => {
-          if (--ticks >= 0) opened.append(tick)
-        },
-        flush: Effect.suspend(() => (isAlive() ? opened.flush : Effect.never))
-      }))
-  }
+  const { isAlive, log } = dyingLog(memory, ticks)
   const { advance, clock } = virtualTime()
   const { program, tools } = programOf(shape, world, isAlive)
   const fiber = Effect.runFork(Effect.provideService(Session.run(program, { id: "s", log, tools }), Clock.Clock, clock))

@@ -116,6 +116,11 @@ describe("a deadline", () => {
     assert.include(run.step(timer("deadline", 1)), "stop 3 by 1")
   })
 
+  it("is paused before the deadlines inside it", () => {
+    const run = open({ deadline: { deadline: "call" } })
+    assert.deepStrictEqual(run.step(asks(2)), ["pause 0", "pause 1"])
+  })
+
   it("runs while anything else below it is active", () => {
     const run = open({ deadline: { all: ["call", "call"] } })
     run.step(asks(2))

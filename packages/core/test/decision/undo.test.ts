@@ -154,6 +154,11 @@ describe("nested undo scopes", () => {
     assert.deepStrictEqual(run.step(failure(6)), ["decided 1", "decided 0", "undo 0"])
     assert.isFalse(Decision.isClosed(run.state))
     assert.deepStrictEqual(provisional(run), [4, 5])
+    const undoing = Decision.undoing(run.state).map((scope) => ({ scope, calls: Decision.undoneBy(run.state, scope) }))
+    assert.deepStrictEqual(undoing, [
+      { scope: 3, calls: [4] },
+      { scope: 0, calls: [5] }
+    ])
     run.step(undone(0))
     assert.deepStrictEqual(provisional(run), [4])
     run.step(undone(3))

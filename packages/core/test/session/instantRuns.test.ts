@@ -2,7 +2,7 @@
  * With a log in memory, a fan-out can return before a parallel branch of its program has begun. A replay must keep that order.
  */
 import { assert, it } from "@effect/vitest"
-import { Fanout, Log, Session } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
@@ -40,5 +40,32 @@ it.effect("a result that a replay delivers late is not awaited twice by the next
         Effect.map(rest.open(id), (opened) => ({ ...opened, flush: Effect.andThen(Effect.yieldNow, opened.flush) }))
     }
     for (const time of ["second", "third"]) assert.deepStrictEqual(yield* resultOf(program, slow), ["a", "b"], time)
+  })
+)
+
+it.effect("a plan that was refused in a parallel branch does not make the replay run a call again", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const refused = Effect.ignore(Fanout.run(ok("b"), { concurrency: -1 }))
+    let mails = 0
+    const send = Effect.sync(() => mails++)
+    const mail = Fanout.run(Plan.effect(send, Contract.irreversible))
+    const program = both(Effect.andThen(Fanout.run(ok("a", 10)), mail), refused)
+    for (const _ of [1, 2]) yield* resultOf(program, log)
+    assert.strictEqual(mails, 1)
+  })
+)
+
+it.effect("a plan that its budget refused is refused again, although the next fan-out has its number", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    let mails = 0
+    const send = Effect.sync(() => ++mails)
+    const plan = Plan.all([ok("a"), Plan.effect(send, Contract.irreversible)])
+    const within = (calls: number) =>
+      Effect.catchTag(Fanout.run(plan, { budget: { calls } }), "PlanError", () => Effect.succeed("refused"))
+    const program = Effect.all([within(1), within(2)])
+    for (const time of ["first", "second"])
+      assert.deepStrictEqual(yield* resultOf(program, log), ["refused", ["a", 1]], time)
   })
 )

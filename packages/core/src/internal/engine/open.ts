@@ -23,7 +23,7 @@ import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, type Limits, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
-import { decodeOpening } from "../log/encode.ts"
+import { decodeOpening, isSamePlan, type Opened } from "../log/encode.ts"
 import { type Compiled, type Identity, type Node, type Opening, placeInside } from "../plan/node.ts"
 import { readable, Recorder, unread } from "../report/recorder.ts"
 import { approvalOf } from "../run/questions.ts"
@@ -70,23 +70,26 @@ export const prepare = (
     const caller = callerOf(fiber)
     if (session !== undefined)
       return open(plan, { ...session, fiber, options, hasHandle, caller: session.placement?.caller })
-    const placement = caller === undefined ? fiber.getRef(CurrentProgram)?.places.run(options.runId) : undefined
-    return open(plan, { engine: engineOf(fiber), placement, fiber, options, hasHandle, caller })
+    const places = caller === undefined ? fiber.getRef(CurrentProgram)?.places : undefined
+    const placement = places?.run(options.runId)
+    const opened = open(plan, { engine: engineOf(fiber), placement, fiber, options, hasHandle, caller })
+    if (Exit.isFailure(opened)) places?.release(placement!)
+    return opened
   })
 
-const open = (plan: Node, request: Request): Effect.Effect<LiveRun, PlanError> => {
+const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const { caller, engine, fiber, placement, options } = request
   const prefix = placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
   const faults = new Faults()
   const limits = limitsOf(options, faults)
   const program = compile(plan, faults, prefix)
   const permits = ownPermits(options, program, caller !== undefined, faults)
-  if (program === undefined || faults.all.length > 0) return Effect.fail(new PlanError({ faults: faults.all }))
+  if (program === undefined || faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   const place = placeOf(request, program)
   const context = new Surroundings(request, place, program, limits, permits)
   const past = engine.storage?.past.of(place.place)
-  const opening =
-    past === undefined ? openingOf(place, program, context, placement) : decodeOpening(past[0]!.opened!).opening
+  const stored = past && decodeOpening(past[0]!.opened!)
+  const opening = stored?.opening ?? openingOf(place, program, context, placement)
   const run = new Run(program, opening)
   const tracer = tracerOf(fiber)
   const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer)
@@ -106,12 +109,26 @@ const open = (plan: Node, request: Request): Effect.Effect<LiveRun, PlanError> =
   const live: LiveRun = new LiveRun(engine, run, context, recorder, caller, telemetry)
   // a child run starts nothing if its handler has ended or is stopping
   const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
-  const shortages =
-    past !== undefined || startsNothing ? [] : (live.member?.reserveEssential(program, engine.now()) ?? [])
-  if (shortages.length > 0) return Effect.fail(new PlanError({ faults: shortages }))
+  const wasAdmitted = stored !== undefined && !mayHaveBeenRefused(request, program, limits, stored)
+  const shortages = wasAdmitted || startsNothing ? [] : (live.member?.reserveEssential(program, engine.now()) ?? [])
+  // recovery reserves what a stored run still needs
+  if (stored !== undefined) live.member?.close()
+  if (shortages.length > 0) return Exit.fail(new PlanError({ faults: shortages }))
   if (placement === undefined) enter(live)
-  return Effect.succeed(live)
+  return Exit.succeed(live)
 }
+
+/** A refused plan of a program leaves its place to the next run. So the stored run may belong to a later request. */
+const mayHaveBeenRefused = (
+  { caller, placement }: Request,
+  program: Compiled,
+  { budget }: Limits,
+  stored: Opened
+): boolean =>
+  budget !== undefined &&
+  caller === undefined &&
+  placement?.session === undefined &&
+  !(isSamePlan(program, stored.plan) && String([...budget]) === String(stored.opening.budget))
 
 /** A run outside of a session gets its own board and admission when it first needs them. Most runs never do. */
 class Surroundings implements RunContext {
@@ -326,7 +343,8 @@ export const execute = (
  */
 const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   const { place } = live.run.opening
-  const saved = Effect.andThen(stored(live), kept(live))
+  // a result that was delivered before is stored, and waiting for the log could let a parallel branch overtake it
+  const saved = Effect.suspend(() => (turns.isStored(place) ? Effect.void : Effect.andThen(stored(live), kept(live))))
   let hasCome = false
   const turn = turns.take(place, () => {
     hasCome = true

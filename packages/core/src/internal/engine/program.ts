@@ -47,9 +47,15 @@ export class Places {
     const epoch = ++this.runs
     const runId = given ?? `${this.shared.id}.${epoch}`
     const name = given === undefined ? runId : escape(given)
-    const times = (this.named.get(name) ?? 0) + 1
-    this.named.set(name, times)
+    const times = (this.named.get(runId) ?? 0) + 1
+    this.named.set(runId, times)
     return { ...this.shared, epoch, runId, place: times === 1 ? name : `${name}~${times}` }
+  }
+
+  /** Takes back the latest place. A refused plan has no turn, so a replay could give its number to another branch. */
+  release({ runId }: Placement): void {
+    this.runs--
+    this.named.set(runId, this.named.get(runId)! - 1)
   }
 
   /** Pauses do not appear in the journal. */

@@ -73,7 +73,7 @@ export interface Scenario {
 }
 
 /** Most of these contain a character that places, keys or question ids use as a separator. */
-const ids = ["a", "b", "a~2", "a~s1", "a#0", "a?0", "a@", "@", "a@x.com"]
+const ids = ["a", "b", "a~2", "a~s1", "a#0", "a?0", "a@", "@", "a@x.com", "a@1", "a@1~2", "a@1~s1"]
 
 const isOneOf = <Kind extends string>(kinds: ReadonlyArray<Kind>, kind: string): kind is Kind =>
   kinds.some((one) => one === kind)
@@ -108,10 +108,9 @@ const fateOf = (random: Random): Fate =>
 export const scenarioOf = (random: Random): Scenario => {
   // only a planner at the root tests how a program replays several fan-outs
   const shape = shapeOf(random, 1 + random.int(3), random.pick([kinds, planners]))
-  // known bug: a step that once returned without waiting for the log diverges if its replay has to wait
-  const slowLogFrom = random.pick(shape.kind === "stepInParallel" ? [0, 100] : [0, 1, 100])
+  const slowLogFrom = random.pick([0, 1, 100])
   return {
-    session: random.pick(["s", "ann@x.com", "users/1"]),
+    session: random.pick(["s", "ann@x.com", "users/1@2"]),
     shape,
     permits: random.pick([undefined, undefined, 1, 2]),
     slowLogFrom,

@@ -129,10 +129,10 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
     if (this.reason._tag === "BudgetExceeded") return `BudgetExceeded (${describeShortage(this.reason.shortage)})`
     if (this.reason._tag === "Suspended")
       return `Suspended (waiting for answers to ${this.reason.questions.map(({ id, prompt }) => `${id}: ${prompt}`).join("; ")}): to answer later, run the plan under Session.run`
-    if (this.reason.calls.length === 0 && this.cause !== undefined)
-      return `${this.reason._tag} (agree threw: ${describe(this.cause)})`
     const calls = this.reason.calls.map(({ error, id }) => `${id}${error === undefined ? "" : `: ${describe(error)}`}`)
-    return `${this.reason._tag}${calls.length === 0 ? "" : ` (${calls.join("; ")})`}`
+    const threw = this.report.nodes.find(({ decision, error }) => decision === "failed" && error !== undefined)
+    const causes = threw === undefined ? calls : [...calls, `agree threw: ${describe(threw.error)}`]
+    return `${this.reason._tag}${causes.length === 0 ? "" : ` (${causes.join("; ")})`}`
   }
 }
 

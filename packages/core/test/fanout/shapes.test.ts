@@ -126,6 +126,8 @@ describe("the value has the shape of the plan", () => {
         assert.strictEqual(error.message, "QuorumFailed (agree threw: bug)")
         assert.strictEqual(error.cause, bug)
       }
+      const withFailure = yield* Effect.flip(Fanout.run(Plan.quorum(2, [ok(1), ok(1), no("down")], { agree })))
+      assert.strictEqual(withFailure.message, "QuorumFailed (/2: down; agree threw: bug)")
       const report = yield* reportOf(votes)
       assert.strictEqual(report.status, "failed")
       assert.deepInclude(Report.toJson(report).nodes[0]?.error, { _tag: "TypeError", message: "bug" })

@@ -159,14 +159,16 @@ export const memory = (): Log => {
   interface Stored {
     owner: number
     readonly ticks: Array<string>
-    /** By question and time. A reply that was used leaves its place. */
-    readonly mail: Map<string, Mail | undefined>
+    /** The waiting replies, by question and time. */
+    readonly mail: Map<string, Mail>
+    /** The places of the replies that were used. */
+    readonly used: Set<string>
   }
   const sessions = new Map<string, Stored>()
   const placeOf = ({ askedAt, question }: Mail) => `${askedAt} ${question}`
   const sessionOf = (id: string) => {
     let session = sessions.get(id)
-    if (session === undefined) sessions.set(id, (session = { owner: 0, ticks: [], mail: new Map() }))
+    if (session === undefined) sessions.set(id, (session = { owner: 0, ticks: [], mail: new Map(), used: new Set() }))
     return session
   }
   const parse = (tick: string) => JSON.parse(tick) as Json
@@ -182,11 +184,12 @@ export const memory = (): Log => {
             if (owner === session.owner) session.ticks.push(JSON.stringify(tick))
           },
           flush: Effect.suspend(() => (owner === session.owner ? Effect.void : replaced)),
-          mail: Effect.sync(() => [...session.mail.values()].filter((mail) => mail !== undefined)),
+          mail: Effect.sync(() => [...session.mail.values()]),
           drop: (mail, isUsed) =>
             Effect.sync(() => {
-              if (isUsed) session.mail.set(placeOf(mail), undefined)
-              else session.mail.delete(placeOf(mail))
+              session.mail.delete(placeOf(mail))
+              if (isUsed) session.used.add(placeOf(mail))
+              else session.used.delete(placeOf(mail))
             })
         }
       }),
@@ -194,7 +197,7 @@ export const memory = (): Log => {
     post: (id, mail) =>
       Effect.sync(() => {
         const session = sessionOf(id)
-        if (session.mail.has(placeOf(mail))) return false
+        if (session.mail.has(placeOf(mail)) || session.used.has(placeOf(mail))) return false
         session.mail.set(placeOf(mail), mail)
         return true
       })

@@ -18,6 +18,7 @@ const instruments = {
   explorer: [...source("explore"), ...(quick ? ["--quick"] : []), "--json"],
   simulation: [...source("simulate"), "--seeds", quick ? "500" : "20000", "--json"],
   sweep: [...source("sweep"), "--json"],
+  matrix: [...source("matrix"), "--json"],
   mutants: ["scripts/mutants.mjs", "--json"],
   controls: ["scripts/controls.mjs", "--json"]
 }
@@ -58,6 +59,7 @@ if (failures !== undefined)
   }))
 // survivors.md already lists the mutants that matter
 for (const list of ["results", "survivors"]) delete kept.mutants?.result[list]
+delete kept.matrix?.result.byMoment
 // controls.matrix.json holds these results
 delete kept.controls?.result
 writeFileSync("docs/proof.json", `${JSON.stringify(kept, null, 2)}\n`)
@@ -154,6 +156,29 @@ ${
       )
     : facts(result)
 }`)
+}
+if (kept.matrix) {
+  const { animals, policies, total } = kept.matrix.result
+  const rows = [
+    ["runs", total.cells],
+    ["effects", total.committed],
+    ["effects that were undone", total.undone],
+    ["effects that passed the gate after a stop", total.passedAfterStop],
+    ["false statuses", total.falseCancelled + total.falseCommitted + total.falseCompensated],
+    ["effects that no report lists", total.unsaid],
+    ["runs that returned late or never", total.late + total.hung],
+    ["violations", total.violations]
+  ]
+  sections.push(`## Matrix
+
+The matrix runs ${animals} [hostile tools](zoo.md) under ${policies} policies, and stops each tool at every stage of its work. The tools record what they really did, and we compare that with the reports.
+
+\`npm run matrix\`${ofCommit(kept.matrix)}
+
+${table(
+  ["", ""],
+  rows.map(([name, n]) => [name, count(n)])
+)}`)
 }
 if (kept.mutants) {
   const { every, killed, mutants, score } = kept.mutants.result

@@ -142,6 +142,14 @@ describe("quorum", () => {
     }
   })
 
+  it("with agree, groups the successes of one instant in plan order, although inner nodes decide after calls", () => {
+    // the first child is close to both others, which are not close to each other
+    const agrees = (_: number, a: number, b: number) => a === 1 || b === 1
+    const run = open({ quorum: 3, agree: true, of: [{ atomic: "call" }, "call", "call"] }, { agrees })
+    run.step(success(2), success(3), success(4))
+    assert.deepStrictEqual(run.decided(0), ["succeeded", [1, 3, 4]])
+  })
+
   it("with agree, fails as soon as n answers can no longer agree", () => {
     const run = open({ quorum: 2, of: ["call", "call", "call"], agree: true }, { agrees: () => false })
     run.step(success(1))

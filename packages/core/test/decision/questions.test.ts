@@ -56,6 +56,17 @@ describe("a call that waits for an answer", () => {
     assert.isTrue(Decision.isClosed(run.state))
   })
 
+  it("keeps the order of the others when it leaves the permit queue", () => {
+    const run = open({ all: ["call", "call", "call", "call"] }, { concurrency: 1 })
+    run.step(asks(1))
+    run.step(asks(2))
+    run.step(answered(1))
+    run.step(answered(2))
+    run.step(success(1))
+    assert.deepStrictEqual(run.step(success(3)), ["start 4"])
+    assert.deepStrictEqual(run.step(success(4)), ["resume 2"])
+  })
+
   it("leaves the permit queue when it ends, so that a retry is queued only once", () => {
     const run = open({ all: ["call", "call", "call", "call"] }, { concurrency: 1 })
     const retry = (node: number): Decision.Event => ({ type: "ended", node, result: "retry", acted: "no" })

@@ -165,6 +165,13 @@ describe("nested undo scopes", () => {
     assert.isTrue(Decision.isClosed(run.state))
   })
 
+  it("are listed from the inner to the outer one while they are being undone", () => {
+    const run = open({ atomic: { all: ["call", { settled: { atomic: "call" } }] } })
+    run.step(failure(5, "undoable"))
+    run.step(failure(2, "undoable"))
+    assert.deepStrictEqual(Decision.undoing(run.state), [4, 0])
+  })
+
   it("the inner scope, once nothing runs in it, does not wait for the outer one", () => {
     const run = open({ atomic: { all: [{ atomic: "call" }, "call", "call"] } })
     assert.deepStrictEqual(run.step(failure(3, "undoable")), [

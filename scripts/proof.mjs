@@ -180,6 +180,28 @@ ${table(
   rows.map(([name, n]) => [name, count(n)])
 )}`)
 }
+sections.push(`## Crashes
+
+These tests are part of \`npm run test:all\`.
+
+${table(
+  ["test", "what it does"],
+  [
+    ["[replay](../packages/core/test/replay.test.ts)", "compares the state that the log gives with the live state"],
+    [
+      "[crash](../packages/core/test/crash.test.ts)",
+      "cuts the log of a program at every tick, and runs the program again"
+    ],
+    [
+      "[programs](../packages/core/test/proof/programs.test.ts)",
+      "crashes and hands over 1,500 random programs with child runs, sessions, budgets and questions"
+    ],
+    [
+      "[kill](../packages/durable/test/proof/kill.test.ts)",
+      "kills a process with SIGKILL at every write to its SQLite log"
+    ]
+  ]
+)}`)
 if (kept.mutants) {
   const { every, killed, mutants, score } = kept.mutants.result
   sections.push(`## Mutants of the decision core
@@ -189,7 +211,7 @@ These figures do not cover the gate and undo: \`npm run mutants -- --gate\` adds
 
 ${every === 1 ? "`npm run mutants`" : `A sample of one mutant in ${every}: \`npm run mutants -- --every ${every}\``}${ofCommit(kept.mutants)}
 
-${table(["mutants", "killed", "score"], [[count(mutants), count(killed), `${score.toFixed(1)} %`]])}`)
+${table(["mutants", "killed", "score"], [[count(mutants), count(killed), `${score.toFixed(1)} %`]])}${score < 95 ? "\n\nThat is below our target of 95 %, so the command exits with 1." : ""}`)
 }
 if (kept.controls) {
   sections.push(`## Negative controls

@@ -164,7 +164,7 @@ if (kept.matrix) {
     ["effects", total.committed],
     ["effects that were undone", total.undone],
     ["effects that passed the gate after a stop", total.passedAfterStop],
-    ["false statuses", total.falseCancelled + total.falseCommitted + total.falseCompensated],
+    ["effects reported with the wrong status", total.falseCancelled + total.falseCommitted + total.falseCompensated],
     ["effects that no report lists", total.unsaid],
     ["runs that returned late or never", total.late + total.hung],
     ["violations", total.violations]
@@ -187,14 +187,14 @@ These tests are part of \`npm run test:all\`.
 ${table(
   ["test", "what it does"],
   [
-    ["[replay](../packages/core/test/replay.test.ts)", "compares the state that the log gives with the live state"],
+    ["[replay](../packages/core/test/replay.test.ts)", "compares the state replayed from the log with the live state"],
     [
       "[crash](../packages/core/test/crash.test.ts)",
       "cuts the log of a program at every tick, and runs the program again"
     ],
     [
       "[programs](../packages/core/test/proof/programs.test.ts)",
-      "crashes and hands over 1,500 random programs with child runs, sessions, budgets and questions"
+      "runs 1,500 random programs through crashes and handovers; they use child runs, sessions, budgets and questions"
     ],
     [
       "[kill](../packages/durable/test/proof/kill.test.ts)",
@@ -207,9 +207,9 @@ if (kept.mutants) {
   sections.push(`## Mutants of the decision core
 
 A mutant is one changed expression. It is killed if the explorer or a test fails. [survivors.md](../packages/testing/mutants/survivors.md) explains every mutant that was not killed.
-These figures do not cover the gate and undo: \`npm run mutants -- --gate\` adds them, and takes hours. The negative controls below plant faults there.
+These figures do not cover the gate and undo: \`npm run mutants -- --gate\` adds them, and takes hours. The negative controls below plant faults in the gate and in undo.
 
-${every === 1 ? "`npm run mutants`" : `A sample of one mutant in ${every}: \`npm run mutants -- --every ${every}\``}${ofCommit(kept.mutants)}
+${every === 1 ? "`npm run mutants`" : `A sample of 1 in every ${every} mutants: \`npm run mutants -- --every ${every}\``}${ofCommit(kept.mutants)}
 
 ${table(["mutants", "killed", "score"], [[count(mutants), count(killed), `${score.toFixed(1)} %`]])}${score < 95 ? "\n\nThat is below our target of 95 %, so the command exits with 1." : ""}`)
 }

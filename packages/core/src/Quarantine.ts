@@ -24,7 +24,7 @@ export interface Quarantine {
   readonly list: () => ReadonlyArray<LeftBehind>
   /**
    * Waits until no member is left for which `which` returns `true` (default: all). New members count too. There is no
-   * time limit: add one with `Effect.timeout`.
+   * time limit: add one with `Effect.timeout`. Dies if `which` throws.
    */
   readonly awaitEmpty: (which?: (member: LeftBehind) => boolean) => Effect.Effect<void>
   /** @internal */
@@ -60,24 +60,25 @@ export const make = (): Quarantine => {
   const members = new Set<LeftBehind>()
   const waiting = new Set<() => void>()
   const list = () => [...members]
+  // `which` runs in the fiber that waits, so its exceptions cannot reach the engine
+  const awaitEmpty: Quarantine["awaitEmpty"] = (which = () => true) =>
+    Effect.callback((resume) => {
+      if (!list().some(which)) return resume(Effect.void)
+      const wake = () => {
+        waiting.delete(wake)
+        resume(awaitEmpty(which))
+      }
+      waiting.add(wake)
+      return Effect.sync(() => waiting.delete(wake))
+    })
   return {
     count: () => members.size,
     list,
-    awaitEmpty: (which = () => true) =>
-      Effect.callback<void>((resume) => {
-        const look = () => {
-          if (list().some(which)) return
-          waiting.delete(look)
-          resume(Effect.void)
-        }
-        waiting.add(look)
-        look()
-        return Effect.sync(() => waiting.delete(look))
-      }),
+    awaitEmpty,
     add: (member) => void members.add(member),
     remove: (member) => {
       members.delete(member)
-      for (const look of [...waiting]) look()
+      for (const wake of [...waiting]) wake()
     }
   }
 }

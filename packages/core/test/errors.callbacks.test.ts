@@ -2,7 +2,7 @@
  * A function of the user that throws is reported. It neither ends the process nor keeps a fan-out from returning.
  */
 import { assert, it } from "@effect/vitest"
-import { Attempt, Fanout, Log, Plan, Questions, Session } from "@toolscope/core"
+import { Attempt, Fanout, Log, Plan, Quarantine, Questions, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
@@ -88,5 +88,23 @@ it.effect("an answering function denies the question even if its error throws wh
     const answering = Questions.answering<never, never>(throwsUnreadable)
     const { calls } = yield* Effect.provide(reportOf(ok(1), { approval: "always" }), answering)
     assert.deepStrictEqual(calls[0]!.outcome, { _tag: "Denied", why: "something that cannot be shown" })
+  })
+)
+
+it.effect("a predicate of awaitEmpty that throws is a defect of that wait, and the other waits still end", () =>
+  Effect.gen(function* () {
+    const quarantine = Quarantine.make()
+    const stubborn = (millis: number) =>
+      Plan.settled(Plan.effect(Effect.uninterruptible(Effect.sleep(millis)), reading, { timeout: 1 }))
+    yield* Effect.provideService(
+      reportOf(Plan.all({ short: stubborn(10_000_000), long: stubborn(20_000_000) }), { drain: 1 }),
+      Quarantine.Current,
+      quarantine
+    )
+    const broken = yield* Effect.forkChild(quarantine.awaitEmpty(({ call }) => call === "/short" || throws()))
+    const sound = yield* Effect.forkChild(quarantine.awaitEmpty())
+    yield* TestClock.adjust(20_000_000)
+    assert.include(String(yield* Fiber.await(broken)), "a bug")
+    yield* Fiber.join(sound)
   })
 )

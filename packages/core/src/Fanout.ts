@@ -13,10 +13,11 @@ import type * as Scope from "effect/Scope"
 import { Current } from "./Attempt.ts"
 import type { FanoutError } from "./FanoutError.ts"
 import type { Closed } from "./internal/engine/context.ts"
-import type { LiveRun } from "./internal/engine/live.ts"
+import { callerOf, type LiveRun } from "./internal/engine/live.ts"
 import { answersOf, execute, prepare, valueComes } from "./internal/engine/open.ts"
 import type { RunOptions } from "./internal/plan/limits.ts"
 import { valueOf } from "./internal/run/run.ts"
+import { unlessRefusedBefore } from "./internal/session/receive.ts"
 import type { Journal } from "./Journal.ts"
 import * as Plan from "./Plan.ts"
 import type { PlanError } from "./PlanError.ts"
@@ -79,7 +80,7 @@ export const run = <A, E, R, O>(
 ): Effect.Effect<A, FanoutError<E> | PlanError, R> =>
   // not to be interrupted between the two: what has been reserved would never be given back
   Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(prepare(Plan.toNode(plan), options), (live) =>
+    Effect.flatMap(prepared(plan, options, false), (live) =>
       heeding(options.signal, stopOf(live), execute(live, restore))
     )
   ) as never
@@ -106,7 +107,14 @@ export const start = <A, E, R, O>(
   plan: Plan.Plan<A, E, R, O>,
   options: RunOptions = {}
 ): Effect.Effect<Handle<A, E>, PlanError, R | Scope.Scope> =>
-  inBackground(prepare(Plan.toNode(plan), options, true), options.signal) as never
+  inBackground(prepared(plan, options, true), options.signal) as never
+
+const prepared = (plan: Plan.Any, options: RunOptions, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>
+  Effect.withFiber((fiber) => {
+    const caller = callerOf(fiber)
+    const live = prepare(Plan.toNode(plan), options, hasHandle)
+    return caller?.live.engine.storage === undefined ? live : unlessRefusedBefore(caller, live)
+  })
 
 const stopOf = (live: LiveRun) => (reason: string) => {
   live.requestStop({ source: "user", reason })

@@ -3,11 +3,14 @@
  * before.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { Attempt, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { setImmediate } from "node:timers/promises"
+import { dyingLog, virtualTime } from "./process.ts"
 
 const stubborn = Plan.effect(Effect.uninterruptible(Effect.sleep("1 minute")), Contract.irreversible, { timeout: 10 })
 const act = Plan.effect(Effect.succeed("acted"), Contract.irreversible)
@@ -123,3 +126,58 @@ it.effect("a part does not receive the refusal of an earlier part that has ended
     assert.deepStrictEqual(yield* run(2, 3), ["acted", "BudgetExceeded", "acted"])
   })
 )
+
+describe("a handler that books a room after a suite was over budget", () => {
+  const tripWith = (last: Effect.Effect<unknown, unknown>, note: (what: string) => void) => {
+    const book = (name: string, usd: number) => {
+      const handler = () => Effect.sync(() => note(name))
+      return Fanout.run(Plan.call(Tool.make(name, { contract: Contract.irreversible, cost: { usd }, handler })))
+    }
+    // reserves most of the budget for a while, and spends nothing
+    const handler = () => Effect.delay(Attempt.spend({ usd: 0 }), 10)
+    const quote = Plan.call(Tool.make("quote", { contract: Contract.readOnly, cost: { usd: 8 }, handler }))
+    const booked = Effect.catchTag(book("suite", 5), "PlanError", ({ faults }) => {
+      note(faults[0]!.message)
+      return book("room", 1)
+    })
+    const agent = Plan.effect(Effect.andThen(booked, last), Contract.make({ effect: "additive", commit: "marked" }))
+    return Fanout.run(Plan.all({ quote, agent: Plan.settled(agent) }), { budget: { costs: { usd: 10 } } })
+  }
+
+  it.effect("gets the same refusal after a suspension, although the budget now suffices", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const seen: Array<string> = []
+      const trip = tripWith(Fanout.run(ask), (what) => seen.push(what))
+      for (const expected of ["Failure", "Success"]) {
+        const fiber = yield* Effect.forkChild(Session.run(trip, { id: "s", log }))
+        yield* TestClock.adjust("1 minute")
+        assert.strictEqual((yield* Fiber.await(fiber))._tag, expected)
+        for (const { id, state } of yield* Session.questions(log, "s"))
+          if (state === "open") yield* Session.answer(log, "s", id, true)
+      }
+      const refusal = "budget exceeded: 8 of 10 usd used, 5 more needed; raise the limit or plan less"
+      assert.deepStrictEqual(seen, [refusal, "room", refusal])
+      assert.lengthOf(yield* Session.runs(log, "s"), 1)
+    })
+  )
+
+  it("books at most once, after whichever ticks its processes die", async () => {
+    const play = async (crashes: ReadonlyArray<number>) => {
+      const memory = Log.memory()
+      const booked: Array<string> = []
+      for (const ticks of [...crashes, Infinity]) {
+        const { isAlive, log } = dyingLog(memory, ticks)
+        const { advance, clock } = virtualTime()
+        const trip = tripWith(Effect.sleep(20), (what) => /^(room|suite)$/.test(what) && booked.push(what))
+        const fiber = Effect.runFork(Effect.provideService(Session.run(trip, { id: "s", log }), Clock.Clock, clock))
+        for (; isAlive() && fiber.pollUnsafe() === undefined; advance())
+          for (let turns = 0; turns < 12; turns++) await setImmediate()
+        if (isAlive()) assert.isBelow(clock.currentTimeMillisUnsafe(), 5_000, `it hangs after ${crashes.join()}`)
+        if (isAlive()) assert.strictEqual(fiber.pollUnsafe()!._tag, "Success")
+      }
+      assert.isAtMost(booked.length, 1, `${booked.join()} after ${crashes.join()}`)
+    }
+    for (let first = 0; first < 16; first++) for (const second of [0, 1, 2, 4, 8]) await play([first, second])
+  })
+})

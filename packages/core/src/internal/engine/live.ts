@@ -316,17 +316,13 @@ export class LiveRun {
 
   /** The place of the attempt that began this run, or `""` for the program. */
   get ownerPlace(): string {
-    const { caller } = this
-    if (caller === undefined) return ""
-    const { live, own } = caller
-    return `${placeInside(live.run.opening, own.spec)}${live.placeNumberOf(own)}`
-  }
-
-  /** The attempt number in the places of child runs. Repeating an orphan does not increase it. */
-  placeNumberOf(attempt: Attempt): number {
-    return attempt.number - this.callOf(attempt).history.orphans
+    return this.caller === undefined ? "" : placeOfAttempt(this.caller)
   }
 }
+
+/** The places of an attempt's child runs and sessions begin with this. Repeating an orphan does not change it. */
+export const placeOfAttempt = ({ live, own }: Caller): string =>
+  `${placeInside(live.run.opening, own.spec)}${own.number - live.callOf(own).history.orphans}`
 
 /** The attempt that a fiber runs for. */
 export const callerOf = (fiber: Fiber.Fiber<unknown, unknown>): Caller | undefined => {

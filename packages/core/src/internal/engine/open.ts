@@ -24,7 +24,7 @@ import { Admission } from "../admission/admission.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, type Limits, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
 import { decodeOpening, isSamePlan, type Opened } from "../log/encode.ts"
-import { type Compiled, type Identity, type Node, type Opening, placeInside } from "../plan/node.ts"
+import { type Compiled, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { readable, Recorder, unread } from "../report/recorder.ts"
 import { approvalOf } from "../run/questions.ts"
 import { Run } from "../run/run.ts"
@@ -34,7 +34,7 @@ import { enter } from "./attempts.ts"
 import type { Closed, RunContext, SessionContext } from "./context.ts"
 import { Board } from "./board.ts"
 import { TheEngine } from "./engine.ts"
-import { type Caller, callerOf, type Engine, type Placement, LiveRun } from "./live.ts"
+import { type Caller, callerOf, type Engine, type Placement, LiveRun, placeOfAttempt } from "./live.ts"
 import { CurrentProgram } from "./program.ts"
 import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
@@ -260,26 +260,19 @@ const placeOf = ({ caller, fiber, placement, options: { runId: given } }: Reques
     return { id, place, keys: id, questionIds: place }
   }
   const number = ++caller.runs
-  const suffix = number === 1 ? "" : `~${number}`
   const parent = caller.live.run.opening
-  const inCall = `${caller.live.placeNumberOf(caller.own)}${suffix}`
+  const place = `${placeOfAttempt(caller)}${number === 1 ? "" : `~${number}`}`
   // one `~` per level of nesting, so that keys differ by the level at which the second run began
   const mark = number === 1 ? "" : `${"~".repeat(depthOf(caller))}${number}`
   // a plan without ids has its one call on the path of its caller
   const isAtCaller = calls.values().some(({ id }) => id === caller.call)
   const end = `${mark}${(isAtCaller && number === 1) || caller.call === "/" ? "/" : ""}`
   return {
-    id: given ?? `${caller.runId}${caller.call === "/" ? "" : caller.call}@${inCall}`,
-    place: `${placeInside(parent, caller.own.spec)}${inCall}`,
+    id: given ?? `${caller.runId}${caller.call === "/" ? "" : caller.call}${place.slice(place.lastIndexOf("@"))}`,
+    place,
     keys: given ?? `${parent.keys}${end}`,
     questionIds: `${parent.questionIds}${end}`
   }
-}
-
-/** The place of a session that a handler opens. */
-export const sessionPlaceOf = (caller: Caller): string => {
-  const { live, own } = caller
-  return `${placeInside(live.run.opening, own.spec)}${live.placeNumberOf(own)}~s${++caller.sessions}`
 }
 
 /** The nesting depth of the caller's run within its session, counted from 1. */

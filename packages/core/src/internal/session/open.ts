@@ -8,8 +8,8 @@ import { PlanError } from "../../PlanError.ts"
 import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { Board } from "../engine/board.ts"
-import { callerOf } from "../engine/live.ts"
-import { engineOf, newId, sessionPlaceOf } from "../engine/open.ts"
+import { callerOf, placeOfAttempt } from "../engine/live.ts"
+import { engineOf, newId } from "../engine/open.ts"
 import { readable, unread } from "../report/recorder.ts"
 import { Loops, paceOf } from "./planners.ts"
 import { CurrentProgram } from "../engine/program.ts"
@@ -30,7 +30,7 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const engine = engineOf(fiber)
     const name = options.id ?? "session"
     // a stored session needs the same id on every replay
-    const place = program?.places.session() ?? (engine.storage === undefined ? undefined : sessionPlaceOf(caller!))
+    const place = program?.places.session() ?? (engine.storage && `${placeOfAttempt(caller!)}~s${++caller!.sessions}`)
     const id = place === undefined ? newId(name, fiber) : `${name}_${place}`
     const { budget, loop, permits, retryRatio, waiting } = settings
     const loops = new Loops(loop)

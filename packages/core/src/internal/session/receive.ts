@@ -12,7 +12,7 @@ import * as Tool from "../../Tool.ts"
 import type { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { describeError } from "../data/json.ts"
-import type { Engine, Placement } from "../engine/live.ts"
+import { type Caller, type Engine, type Placement, placeOfAttempt } from "../engine/live.ts"
 import { chargeAgain } from "../engine/recovery.ts"
 import type { Past, Storage } from "../engine/storage.ts"
 import { restoreEnd, type SavedEnd } from "../log/encode.ts"
@@ -63,7 +63,7 @@ export type Refusal = NotDrained | BudgetExceeded | PlanError
 /** Stores or replays the refusal of a fan-out. Returns `undefined` if a crash lost it and it no longer applies. */
 export const refuseAgain = (
   engine: Engine,
-  placement: Placement,
+  placement: Aside,
   reason: Refusal | undefined
 ): Effect.Effect<Refusal | undefined> =>
   Effect.map(
@@ -82,6 +82,28 @@ export const refuseAgain = (
     }
   )
 
+export const isOverBudget = (error: { readonly _tag: string }): error is PlanError =>
+  error instanceof PlanError && error.faults[0]?._tag === "OverBudget"
+
+/**
+ * Prepares a fan-out of a handler, and stores its refusal if the budget is too small. More budget may be free when the
+ * handler runs again, and it would then run this plan as well as the one that it chose instead.
+ */
+export const unlessRefusedBefore = <A>(caller: Caller, prepared: Effect.Effect<A, PlanError>): typeof prepared =>
+  Effect.suspend(() => {
+    const { context, engine } = caller.live
+    const { board, epoch, id, quarantine } = context
+    // sessions are numbered from 1, so no other run has this place
+    const place = placeOfRefusal(`${placeOfAttempt(caller)}~s0`, caller.runs + 1)
+    const stored = (refusal?: PlanError): typeof prepared =>
+      Effect.flatMap(refuseAgain(engine, { board, caller, epoch, id, place, quarantine }, refusal), (known) =>
+        known === undefined ? unlessRefusedBefore(caller, prepared) : Effect.fail(known as PlanError)
+      )
+    if (engine.storage!.past.of(place) === undefined) return Effect.catchIf(prepared, isOverBudget, stored)
+    caller.runs++
+    return stored()
+  })
+
 /** The stored success of a run with one call. Skips orphans, which end without a result. */
 const resultAt = (past: Past, place: string): SavedEnd | undefined => {
   for (const { events } of past.of(place) ?? [])
@@ -92,10 +114,13 @@ const resultAt = (past: Past, place: string): SavedEnd | undefined => {
   return undefined
 }
 
+/** The place of a run that only stores an input. No budget, permit or journal applies to it. */
+type Aside = Pick<Placement, "board" | "caller" | "epoch" | "id" | "place" | "quarantine">
+
 /** Runs `found` once and stores its result. A replay reads the result from the log. */
 export const keep = <A>(
   engine: Engine,
-  placement: Placement,
+  placement: Aside,
   name: string,
   success: Schema.ConstraintCodec<A, any>,
   found: Effect.Effect<A>

@@ -34,6 +34,7 @@ import { Loops } from "./planners.ts"
 import {
   type Around,
   hasEnded,
+  isOverBudget,
   once,
   placeOfRefusal,
   receive,
@@ -290,9 +291,7 @@ export class State {
     const wasRefused = engine.storage.past.of(place) !== undefined
     // if the next fan-out is stored, it was not refused (E3)
     if (wasRefused || (reason !== undefined && !this.isPast(this.epoch + 1))) return stored(reason)
-    return Effect.catch(next(), (error) =>
-      error._tag === "PlanError" && error.faults[0]?._tag === "OverBudget" ? stored(error) : Effect.fail(error)
-    )
+    return Effect.catchIf(next(), isOverBudget, stored)
   }
 
   private run(

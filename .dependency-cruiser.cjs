@@ -28,8 +28,8 @@ const layers = [
   ["log", "Log"],
   ["report", "Report", "Journal", "FanoutError"],
   ["telemetry", "Telemetry"],
-  ["engine", "Fanout", "Quarantine"],
-  ["session", "Session", "SessionError"]
+  ["engine", "Quarantine"],
+  ["session", "Fanout", "Session", "SessionError"]
 ]
 const pathOf = ([folder, ...modules]) => `^packages/core/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`
 

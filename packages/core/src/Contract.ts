@@ -9,7 +9,7 @@ import type * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { ContractData, FailureMeaning } from "./Format.ts"
-import { text } from "./internal/data/json.ts"
+import { defined, text } from "./internal/data/json.ts"
 
 export type { FailureMeaning } from "./Format.ts"
 
@@ -288,16 +288,13 @@ export type Data = ContractData
  */
 export const toData = (contract: Contract): Data => {
   const { resource, ...others } = contract
-  const named = resource === undefined ? {} : { resource: typeof resource === "function" ? "custom" : resource }
+  const named = defined({ resource: shown(resource) })
   if (others.effect === "none") return { ...others, ...named }
   const { compensate, probe, ...rest } = others
-  return {
-    ...rest,
-    ...named,
-    ...(compensate === undefined ? {} : { compensate: compensate === "atCommit" ? compensate : "custom" }),
-    ...(probe === undefined ? {} : { probe: "custom" })
-  }
+  return { ...rest, ...named, ...defined({ compensate: shown(compensate), probe: shown(probe) }) }
 }
+
+const shown = <T>(field: T) => (typeof field === "function" ? "custom" : field) as T extends Function ? "custom" : T
 
 /** The presets that need no options. */
 const presets = { readOnly, idempotent, irreversible } as const
@@ -328,10 +325,6 @@ export const Operator = Schema.Union([
 export const fromOperator = (operator: typeof Operator.Type): Contract => {
   if (typeof operator === "string") return presets[operator]
   const { effect = "destructive", ...rest } = operator
-  return make(
-    effect === "none" ? { effect, ...pick(rest, "resource"), ...pick(rest, "openWorld") } : { effect, ...rest }
-  )
+  const { openWorld, resource } = rest
+  return make(effect === "none" ? { effect, ...defined({ resource, openWorld }) } : { effect, ...rest })
 }
-
-const pick = <T extends object, K extends keyof T>(from: T, key: K): Partial<Pick<T, K>> =>
-  key in from ? ({ [key]: from[key] } as unknown as Pick<T, K>) : {}

@@ -17,6 +17,7 @@
  * @since 0.1.0
  */
 import type { CallError } from "./CallError.ts"
+import { defined } from "./internal/data/json.ts"
 
 /**
  * The call answered with a value.
@@ -127,10 +128,9 @@ export const skipped: Outcome<never> = { _tag: "Skipped" }
 /**
  * @since 0.1.0
  */
-export const denied = (of: { readonly by?: string; readonly why?: string } = {}): Outcome<never> => ({
+export const denied = ({ by, why }: { readonly by?: string; readonly why?: string } = {}): Outcome<never> => ({
   _tag: "Denied",
-  ...(of.by === undefined ? {} : { by: of.by }),
-  ...(of.why === undefined ? {} : { why: of.why })
+  ...defined({ by, why })
 })
 
 /**

@@ -5,6 +5,7 @@
  * - **B2 Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
  */
 import type { Amounts, Shortage, Usage } from "../../Budget.ts"
+import { defined } from "../data/json.ts"
 
 /** We ignore differences below this fraction of a limit, because ten times 0.1 is not exactly 1. */
 const tolerance = 1e-9
@@ -134,10 +135,7 @@ export const ceiling = (reserved: Amounts, said: ReadonlyMap<string, number> | u
 }
 
 /** The part that every attempt costs, however it ends. */
-export const counted = ({ attempts, calls }: Amounts): Amounts => ({
-  ...(calls === undefined ? {} : { calls }),
-  ...(attempts === undefined ? {} : { attempts })
-})
+export const counted = ({ attempts, calls }: Amounts): Amounts => defined({ calls, attempts })
 
 /** The prefix of the shortage that `retryRatio` causes. The name of the tool follows. */
 export const furtherAttempts = "further attempts of "

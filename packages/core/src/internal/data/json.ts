@@ -167,5 +167,9 @@ export const show = (u: unknown): string => {
 export const fromPath = (path: ReadonlyArray<PropertyKey>): string =>
   path.map((token) => `/${JsonPointer.escapeToken(String(token))}`).join("")
 
+/** Omits the fields that are `undefined`. Our formats leave an absent field out. */
+export const defined = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } =>
+  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never
+
 export const isRecord = (u: unknown): u is { readonly [key: string]: unknown } =>
   typeof u === "object" && u !== null && !Array.isArray(u)

@@ -16,9 +16,8 @@ import * as Scope from "effect/Scope"
 import { type Attempt as AttemptInfo, Current } from "../../Attempt.ts"
 import { CallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
-import type { LeftBehind } from "../../Quarantine.ts"
 import type { StopReason } from "../../Report.ts"
-import { describeCause } from "../data/json.ts"
+import { defined, describeCause } from "../data/json.ts"
 import { mustBe, wrongAmounts } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
 import { attemptEnded } from "../report/recorder.ts"
@@ -364,7 +363,7 @@ const warnOfDefect = (
 const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   if (attempt.isOver) return
   const { answer, guards, number, spec } = attempt
-  const { context, engine, run } = live
+  const { engine } = live
   const call = live.callOf(attempt)
   const isSuspended = attempt.signal.reason === suspension && call.stop === undefined
   if (attempt.phase === "starting") {
@@ -378,20 +377,8 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
     (guards === 0 && Contract.actsAtStart(spec.contract)) || attempt.passing > 0 || live.childrenOf(attempt).size > 0
   attempt.phase = "leftBehind"
   live.leftBehind.add(attempt)
-  const member: LeftBehind = {
-    id: `${run.id}${spec.id}#${number}`,
-    runId: run.id,
-    call: spec.id,
-    tool: spec.tool.name,
-    attempt: number,
-    mayAct,
-    since: engine.clock.currentTimeMillisUnsafe()
-  }
-  context.quarantine.add(member)
+  live.keepInQuarantine(spec, { attempt: number, mayAct }, attempt.fiber!)
   live.warn(spec, `did not end in time, and was left behind${mayAct ? ": it may still change something" : ""}`)
-  attempt.fiber?.addObserver(() => {
-    context.quarantine.remove(member)
-  })
   if (isSuspended) {
     // the fence keeps the attempt from the gate; its call stays open, and runs again when the run resumes
     live.member?.end(spec.index, charge(live, attempt, { _tag: "noAnswer" }))
@@ -514,8 +501,7 @@ class InHandler implements Caller {
       const { live, own } = this
       if (own.isOver) return
       showLife(live, own)
-      const rest = { ...(total === undefined ? {} : { total }), ...(message === undefined ? {} : { message }) }
-      live.recorder.progress(own.spec.id, own.number, { done, ...rest })
+      live.recorder.progress(own.spec.id, own.number, { done, ...defined({ total, message }) })
     }
   }
 

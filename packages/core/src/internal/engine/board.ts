@@ -26,7 +26,7 @@ import {
 } from "../../QuestionError.ts"
 import type { Answers } from "../../Questions.ts"
 import { encodedBy, noMask, type Codec } from "../data/codec.ts"
-import { sanitize } from "../data/json.ts"
+import { defined, sanitize } from "../data/json.ts"
 import { ByCaller, type CallSpec, type Identity, placeInside } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
 import { whyClosed, withdrawn } from "../run/questions.ts"
@@ -221,10 +221,10 @@ export class Board implements Answers {
   }
 
   readonly answer: Answers["answer"] = (id, answer, { by } = {}) =>
-    this.reply(id, by === undefined ? { answer: answer as Json } : { answer: answer as Json, by }, this.onReply)
+    this.reply(id, { answer: answer as Json, ...defined({ by }) }, this.onReply)
 
   readonly deny: Answers["deny"] = (id, { by, reason: denied = "" } = {}) =>
-    this.reply(id, by === undefined ? { denied } : { denied, by }, this.onReply)
+    this.reply(id, { denied, ...defined({ by }) }, this.onReply)
 
   /** Checks a reply (Q1, Q2) and delivers it, through `first` if that is given. */
   reply(id: string, mail: Mail["reply"], first?: Board["onReply"]): Effect.Effect<void, QuestionError> {
@@ -232,7 +232,7 @@ export class Board implements Answers {
       const found = this.find(id)
       if (Result.isFailure(found)) return refuse(found.failure)
       const entry = found.success
-      const by = mail.by === undefined ? {} : { by: mail.by }
+      const by = defined({ by: mail.by })
       const close = (reply: Reply, value?: unknown): Effect.Effect<void, QuestionError> => {
         if (first !== undefined)
           return Effect.flatMap(first(entry.question(), mail), (isFirst) =>
@@ -325,5 +325,5 @@ const refusalIn = (answer: unknown): { readonly reason?: string } | undefined =>
   if (answer === true) return undefined
   if (answer === false) return {}
   const { approved, reason } = answer as { readonly approved: boolean; readonly reason?: string }
-  return approved ? undefined : reason === undefined ? {} : { reason }
+  return approved ? undefined : defined({ reason })
 }

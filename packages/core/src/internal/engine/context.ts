@@ -68,7 +68,7 @@ export interface Undoing {
 /** The code that waits for a run. */
 export interface Owner {
   /** The plan has succeeded; calls that it no longer needs may still run. */
-  readonly succeeded?: () => void
+  readonly succeeded: (() => void) | undefined
   readonly closed: () => void
 }
 

@@ -10,6 +10,7 @@ import type { Amounts, Shortage } from "../../Budget.ts"
 import type { CallError } from "../../CallError.ts"
 import * as Decision from "../../Decision.ts"
 import { ceiling, counted } from "../admission/account.ts"
+import { defined } from "../data/json.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
 import { type AttemptEnd, mayHaveActed, timedOut } from "../run/ending.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
@@ -90,20 +91,9 @@ export const refuse = (
   // an attempt that never reached its handler does not count
   const isTakenBack = call.isRunning && !live.asleep.has(node)
   const attempt = call.attempts + (isTakenBack ? 0 : 1)
-  const end = { _tag: "refused", ...(error === undefined ? {} : { error }) } as const
-  const acted = live.actedOf(node)
-  const why = shortage === undefined ? {} : { shortage }
-  live.pushEnd(live.attempts[node], {
-    type: "ended",
-    node,
-    attempt,
-    end,
-    refusal,
-    result: "failure",
-    acted,
-    ...why,
-    ...(hasReserved ? { charged: {} } : {})
-  })
+  const end = { _tag: "refused", ...defined({ error }) } as const
+  const event = { type: "ended", node, attempt, end, refusal, result: "failure", acted: live.actedOf(node) } as const
+  live.pushEnd(live.attempts[node], { ...event, ...defined({ shortage, charged: hasReserved ? {} : undefined }) })
 }
 
 /** Ends the wait of a call that is over, and withdraws its questions. */

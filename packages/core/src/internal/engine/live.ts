@@ -15,6 +15,7 @@ import type { Clock } from "effect/Clock"
 import type * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
 import type { Acted } from "../../Decision.ts"
+import type { LeftBehind } from "../../Quarantine.ts"
 import type { Policy } from "../../Questions.ts"
 import type { StopReason } from "../../Report.ts"
 import { Member } from "../admission/admission.ts"
@@ -290,6 +291,19 @@ export class LiveRun {
       telemetry !== undefined,
       cause
     )
+  }
+
+  /** Lists an attempt or an undo in the quarantine until `fiber` ends. */
+  keepInQuarantine(
+    { id: call, tool }: CallSpec,
+    what: Pick<LeftBehind, "attempt" | "mayAct" | "undo">,
+    fiber: Fiber.Fiber<unknown, unknown>
+  ): void {
+    const { context, engine, run } = this
+    const since = engine.clock.currentTimeMillisUnsafe()
+    const member = { id: `${run.id}${call}#${what.attempt}`, runId: run.id, call, tool: tool.name, ...what, since }
+    context.quarantine.add(member)
+    fiber.addObserver(() => context.quarantine.remove(member))
   }
 
   // ---- child runs

@@ -384,12 +384,7 @@ const waitFor = (
 ): Effect.Effect<void> =>
   Effect.callback<void>((resume) => {
     const { caller, engine } = live
-    const owner = {
-      closed: () => {
-        closed(resume)
-      },
-      ...(succeeded === undefined ? {} : { succeeded })
-    }
+    const owner = { closed: () => closed(resume), succeeded }
     live.owner = owner
     if (live.isOver) return owner.closed()
     if (live.phase !== "new") return

@@ -11,7 +11,7 @@ import { CallError, ContractViolation, Denied } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { Question } from "../../Question.ts"
 import * as codec from "../data/codec.ts"
-import { sanitize } from "../data/json.ts"
+import { defined, sanitize } from "../data/json.ts"
 import { toMillis } from "../plan/limits.ts"
 import type { CallSpec } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
@@ -137,9 +137,7 @@ export const approve = (live: LiveRun, spec: CallSpec): void => {
   live.note({ type: "question", node, attempt: 0, ordinal: -1, question })
   opened(live, node, question.id)
   context.board.ask(
-    askerOf(live, question, codec.of(Answer), (reply) => {
-      decideApproval(live, spec, question.id, reply)
-    })
+    askerOf(live, question, codec.of(Answer), (reply) => decideApproval(live, spec, question.id, reply))
   )
 }
 
@@ -153,8 +151,7 @@ export const decideApproval = (live: LiveRun, spec: CallSpec, id: string, reply:
 
 /** Refuses a call whose stored approval was denied, expired or withdrawn. */
 export const refuseDenied = (live: LiveRun, spec: CallSpec, { by, reason, state }: Question): void => {
-  const reply = { ...(by === undefined ? {} : { by }), ...(reason === undefined ? {} : { reason }) }
-  const why = denied({ _tag: "denied", expired: state === "expired", ...reply })
+  const why = new Denied({ expired: state === "expired", ...defined({ by, why: reason }) })
   refuse(live, spec, "denied", new CallError({ reason: why }))
 }
 
@@ -194,8 +191,7 @@ const questionOf = (
   if (expiresAt !== undefined) expireAt(live, id, expiresAt)
   // a reply identifies its question by id and time, so a reused id needs a later time
   const asked = isAgain ? before.askedAt : Math.max(askedAt, 1 + (context.board.askedAt(id) ?? 0))
-  const time = { askedAt: asked, ...(expiresAt === undefined ? {} : { expiresAt }) }
-  return { id, runId: run.id, call, tool: tool.name, ...rest, state: "open", ...time }
+  return { id, runId: run.id, call, tool: tool.name, ...rest, state: "open", askedAt: asked, ...defined({ expiresAt }) }
 }
 
 /** Puts an open question back on the board after a restart. Its schema is unknown until its handler asks (Q3). */
@@ -206,15 +202,12 @@ export const restoreQuestion = (
   wake?: Asker["wake"]
 ): void => {
   const answers = codec.of(question.kind === "approval" ? Answer : Schema.Unknown)
-  live.context.board.ask({ ...askerOf(live, question, answers, replied), ...(wake === undefined ? {} : { wake }) })
+  live.context.board.ask({ ...askerOf(live, question, answers, replied), ...defined({ wake }) })
   if (question.expiresAt !== undefined) expireAt(live, question.id, question.expiresAt)
 }
 
 const expireAt = ({ context, engine }: LiveRun, question: string, at: number): void => {
-  const expire = () => {
-    context.board.expire(question, at)
-  }
-  engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), expire)
+  engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), () => context.board.expire(question, at))
 }
 
 /** Whether this handler or an ancestor commits at start, and so cannot be suspended and run again. */
@@ -222,7 +215,7 @@ const isInsideActing = (caller: Caller | undefined): boolean =>
   caller !== undefined && (Contract.actsAtStart(caller.own.spec.contract) || isInsideActing(caller.live.caller))
 
 const denied = ({ by, expired, reason }: Extract<Reply, { readonly _tag: "denied" }>): Denied =>
-  new Denied({ expired, ...(by === undefined ? {} : { by }), ...(reason === undefined ? {} : { why: reason }) })
+  new Denied({ expired, ...defined({ by, why: reason }) })
 
 const reactionTo = (reply: Reply, value: unknown): Reaction =>
   reply._tag === "answer" ? Result.succeed(value) : Result.fail(denied(reply))

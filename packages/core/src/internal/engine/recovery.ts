@@ -10,13 +10,12 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import type { Amounts } from "../../Budget.ts"
 import { CallError, ProcessEnded } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
-import type { Account } from "../admission/account.ts"
-import { amountsOf } from "../admission/account.ts"
-import { decodeEvent, decodeOpening, isSamePlan, type PastPart } from "../log/encode.ts"
+import { type Account, amountsOf } from "../admission/account.ts"
+import { defined } from "../data/json.ts"
+import { costsIn, decodeEvent, decodeOpening, isSamePlan, type PastPart } from "../log/encode.ts"
 import { keyOf } from "../plan/node.ts"
 import type { EffectFact, Event, Note, ProbeAnswer, Reply } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
@@ -77,29 +76,10 @@ export const replayPart = (
   return { starts: [], settled: run.note(first, now) }
 }
 
-/** Charges the stored costs of a run to an account and those above it, except `known` and those above that. */
-const chargeEnded = (account: Account, past: ReadonlyArray<PastPart>, known?: Account): void => {
-  for (const { events } of past)
-    for (const event of events) {
-      const { charged } = event as { readonly charged?: Amounts }
-      if (charged !== undefined) account.settle({}, charged, known)
-    }
-}
-
-/** The reservations of the attempts that have no stored end. */
-const reservedIn = (past: ReadonlyArray<PastPart>): Iterable<Amounts> => {
-  const reserved = new Map<number, Amounts>()
-  for (const { events } of past)
-    for (const event of events as unknown as ReadonlyArray<Event>)
-      if (event.type === "granted" && event.reserved !== undefined) reserved.set(event.node, event.reserved)
-      else if (event.type === "ended" || event.type === "leftBehind") reserved.delete(event.node)
-  return reserved.values()
-}
-
 /** Charges a run that may never reopen. Until it does, each of its orphans costs the maximum. */
 export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>, known?: Account): void => {
-  chargeEnded(account, past, known)
-  for (const amounts of reservedIn(past)) account.settle({}, amounts, known)
+  const { charged, reserved } = costsIn(past)
+  for (const amounts of [...charged, ...reserved]) account.settle({}, amounts, known)
 }
 
 /** Restores the spending of a run in its budget and those above. Time without a process does not count. */
@@ -109,9 +89,10 @@ const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   // charge all child runs now, or another call could spend the same money before their handlers reopen them
   const stored = live.engine.storage!.past
   const known = live.caller?.live.context.account
-  chargeEnded(account, past, known)
+  const { charged, reserved } = costsIn(past)
+  for (const amounts of charged) account.settle({}, amounts, known)
   // from now on this run charges or repeats its own orphans
-  if (known !== undefined) for (const amounts of reservedIn(past)) known.refund(amounts)
+  if (known !== undefined) for (const amounts of reserved) known.refund(amounts)
   for (const spec of live.run.compiled.calls.values())
     for (const place of stored.placesInside(live.run.opening, spec)) chargeAgain(account, stored.of(place)!, known)
   // the time of the parent run already includes that of its child runs
@@ -266,7 +247,7 @@ const conclude = (
   if (!actsAtStart)
     doubtful.forEach(({ order }, i) => {
       const answer = answers[i]
-      const probed = answer === undefined ? {} : { probed: answer }
+      const probed = defined({ probed: answer })
       const state = answer === "yes" ? "committed" : answer === "no" ? "absent" : "unknown"
       live.note({ type: "effect", node, attempt: call.attempts, order, state, ...probed, why: "probe" })
     })
@@ -286,7 +267,7 @@ const conclude = (
     ? mayHaveActed && answer !== "yes"
     : doubtful.some((_, i) => (answers[i] ?? "unknown") === "unknown")
   if (isUnknown && !canRepeat && canUndo(contract)) {
-    live.note({ type: "undoingOrphan", node, ...(effect === undefined ? {} : { effect }) })
+    live.note({ type: "undoingOrphan", node, ...defined({ effect }) })
     return endAfterUndo(live, call)
   }
   end(live, call, isStillWanted(live, call) && (!isInDoubt || canRepeat) ? "retry" : "failure", effect)
@@ -343,8 +324,7 @@ const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", ef
         : { _tag: "noAnswer" },
     result,
     acted: actedOf(effects, ({ order }) => live.engine.undos.has(order), false),
-    ...(effect === undefined ? {} : { effect }),
-    ...(charged === undefined ? {} : { charged }),
+    ...defined({ effect, charged }),
     delay: 0,
     isOrphan: true
   })

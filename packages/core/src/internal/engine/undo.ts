@@ -14,7 +14,6 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
-import type { LeftBehind } from "../../Quarantine.ts"
 import { describeCause, messageOf } from "../data/json.ts"
 import type { CallFacts, KnownEffect } from "../run/facts.ts"
 import { Attempt } from "./attempt.ts"
@@ -116,10 +115,11 @@ class Undo implements Undoing {
     if (live.isOver) return
     live.note({ type: "strayed", node })
     live.leftBehind.add(this)
-    keepInQuarantine(live, current.call, this.fiber!, () => {
+    this.fiber!.addObserver(() => {
       live.leftBehind.delete(this)
       live.note({ type: "late", node, attempt: current.call.attempts, answer: "noAnswer", isUndo: true })
     })
+    keepInQuarantine(live, current.call, this.fiber!)
   }
 
   /** Leaves the remaining effects to the next owner of the session. */
@@ -291,31 +291,7 @@ export const undoLate = (live: LiveRun, call: CallFacts): void => {
     caller.live.lateUndos.push({ node: caller.own.spec.index, fiber: late.fiber })
 }
 
-/** Lists the undo of a call in the quarantine until `fiber` ends. */
-const keepInQuarantine = (
-  live: LiveRun,
-  call: CallFacts,
-  fiber: Fiber.Fiber<unknown, unknown>,
-  onEnd?: () => void
-): void => {
-  const { quarantine } = live.context
-  const member = memberOf(live, call)
-  quarantine.add(member)
-  fiber.addObserver(() => {
-    onEnd?.()
-    quarantine.remove(member)
-  })
-}
-
-const memberOf = ({ engine, run }: LiveRun, { attempts, spec: { id, tool } }: CallFacts): LeftBehind => ({
-  id: `${run.id}${id}#${attempts}`,
-  runId: run.id,
-  call: id,
-  tool: tool.name,
-  attempt: attempts,
-  undo: true,
-  mayAct: true,
-  since: engine.clock.currentTimeMillisUnsafe()
-})
+const keepInQuarantine = (live: LiveRun, { attempts, spec }: CallFacts, undo: Fiber.Fiber<unknown, unknown>): void =>
+  live.keepInQuarantine(spec, { attempt: attempts, undo: true, mayAct: true }, undo)
 
 const messageIn = (cause: Cause.Cause<unknown>): string => messageOf(Cause.squash(cause)) ?? describeCause(cause)

@@ -3,11 +3,12 @@
  */
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
+import type { Amounts } from "../../Budget.ts"
 import * as CallErrors from "../../CallError.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
-import { canonical, isJson, sanitize, sanitizeWhole, text } from "../data/json.ts"
+import { canonical, defined, isJson, sanitize, sanitizeWhole, text } from "../data/json.ts"
 import { type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
@@ -76,6 +77,20 @@ export const highestOrder = (ticks: ReadonlyArray<Tick>): number => {
   return highest
 }
 
+/** The stored costs of a run: the charges of its attempts, and the reservations of those that have no stored end. */
+export const costsIn = (parts: ReadonlyArray<Part>): Record<"charged" | "reserved", ReadonlyArray<Amounts>> => {
+  const charged: Array<Amounts> = []
+  const reserved = new Map<number, Amounts>()
+  for (const { events } of parts)
+    for (const event of events as unknown as ReadonlyArray<Event>) {
+      if (event.type === "granted" && event.reserved !== undefined) reserved.set(event.node, event.reserved)
+      if (event.type !== "ended" && event.type !== "leftBehind") continue
+      reserved.delete(event.node)
+      if (event.charged !== undefined) charged.push(event.charged)
+    }
+  return { charged, reserved: [...reserved.values()] }
+}
+
 export const encodePart = (
   run: Run,
   events: ReadonlyArray<Event | Note>,
@@ -83,7 +98,7 @@ export const encodePart = (
   isFirst = false
 ): Part => ({
   run: run.opening.place,
-  events: events.map((event) => encodeEvent(event, run.compiled)),
+  events: events.map((event) => encodeEvent(event, run.compiled) as Json),
   starts,
   ...(run.agreed === undefined ? {} : { agreed: [...run.takeAgreed()!] }),
   ...(isFirst ? { opened: encodeOpening(run) } : {})
@@ -111,22 +126,14 @@ export interface Opened {
   readonly opening: Opening
 }
 
+interface SavedOpening extends Pick<Opened, "contracts" | "names" | "plan"> {
+  readonly shown?: Json
+  readonly settings: Partial<Opening>
+  readonly approvals: ReadonlyArray<readonly [number, string]>
+}
+
 export const decodeOpening = (opened: Json): Opened => {
-  const {
-    approvals,
-    contracts,
-    names,
-    plan,
-    settings,
-    shown = plan
-  } = opened as unknown as {
-    readonly plan: Json
-    readonly shown?: Json
-    readonly contracts: Opened["contracts"]
-    readonly names: Opened["names"]
-    readonly settings: Partial<Opening>
-    readonly approvals: ReadonlyArray<readonly [number, string]>
-  }
+  const { approvals, contracts, names, plan, settings, shown = plan } = opened as unknown as SavedOpening
   const endless = { concurrency: Infinity, timeout: Infinity, drain: Infinity, undo: Infinity }
   const opening = { ...endless, ...settings, approvals: new Map(approvals) } as Opening
   return { plan, shown, contracts, names, opening }
@@ -135,33 +142,25 @@ export const decodeOpening = (opened: Json): Opened => {
 export const isSamePlan = (compiled: Compiled, plan: Json): boolean =>
   JSON.stringify(canonical(encodeNode(compiled).json)) === JSON.stringify(canonical(plan))
 
-const encodeEvent = (event: Event | Note, { calls }: Compiled): Json => {
-  const encoded = (): object => {
-    switch (event.type) {
-      case "ended":
-      case "leftBehind": {
-        const { effect, end, inside } = event
-        return {
-          ...event,
-          end: saveEnd(end, calls.get(event.node)!.tool),
-          // `end` already holds the value, so do not store it twice
-          ...(effect === undefined
-            ? {}
-            : { effect: encodeEffect(end._tag === "success" ? { ...effect, hasValue: false } : effect) }),
-          ...(inside === undefined ? {} : { inside: inside.map(encodeEffect) })
-        }
-      }
-      case "gaveUp":
-        return event.end === undefined ? event : { ...event, end: saveEnd(event.end, calls.get(event.node)!.tool) }
-      case "childClosed":
-        return { ...event, effects: event.effects.map(encodeEffect) }
-      case "effect":
-        return "value" in event && !isJson(event.value) ? { ...event, value: null, hasNoValue: true } : event
-      default:
-        return event
+const encodeEvent = (event: Event | Note, { calls }: Compiled): object => {
+  switch (event.type) {
+    case "ended":
+    case "leftBehind": {
+      const { effect, end, inside } = event
+      // `end` already holds the value, so do not store it twice
+      const own = effect && encodeEffect(end._tag === "success" ? { ...effect, hasValue: false } : effect)
+      const saved = saveEnd(end, calls.get(event.node)!.tool)
+      return { ...event, end: saved, ...defined({ effect: own, inside: inside?.map(encodeEffect) }) }
     }
+    case "gaveUp":
+      return event.end === undefined ? event : { ...event, end: saveEnd(event.end, calls.get(event.node)!.tool) }
+    case "childClosed":
+      return { ...event, effects: event.effects.map(encodeEffect) }
+    case "effect":
+      return "value" in event && !isJson(event.value) ? { ...event, value: null, hasNoValue: true } : event
+    default:
+      return event
   }
-  return encoded() as Json
 }
 
 const encodeEffect = ({ hasValue, value, ...effect }: EffectFact) =>
@@ -263,20 +262,9 @@ const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
 }
 
 export const restoreEnd = (saved: SavedEnd, tool: Tool.Any): AttemptEnd => {
-  if (saved.end !== "success")
-    return {
-      _tag: saved.end,
-      ...(saved.error === undefined ? {} : { error: restoreError(saved.error, tool) })
-    } as AttemptEnd
+  const { end, error, json, shown } = saved
+  if (end !== "success") return { _tag: end, ...defined({ error: error && restoreError(error, tool) }) } as AttemptEnd
   // a one-way schema was already applied, so the JSON is the value
-  const decoded = codec.isEffectSchema(tool.success)
-    ? codec.of(tool.success).decode(saved.json)
-    : Result.succeed(saved.json)
-  const { json, shown } = saved
-  return {
-    _tag: "success",
-    value: Result.isSuccess(decoded) ? decoded.success : json,
-    json,
-    ...(shown === undefined ? {} : { shown })
-  }
+  const decoded = codec.isEffectSchema(tool.success) ? codec.of(tool.success).decode(json) : Result.succeed(json)
+  return { _tag: end, value: Result.getOrElse(decoded, () => json), json, ...defined({ shown }) }
 }

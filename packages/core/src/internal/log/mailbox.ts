@@ -37,18 +37,26 @@ const messageIn = ({ question, reply }: Mail): ReadonlyArray<Message> => {
 /** The place of the run that stores a message. */
 export const placeOfMessage = (around: string, number: number): string => `${around}~message${number}`
 
+const messageAt = (place: string): { readonly around: string; readonly number: number } | undefined => {
+  const [, around, number] = /^(.*)~message(\d+)$/s.exec(place) ?? []
+  return around === undefined ? undefined : { around, number: Number(number) }
+}
+
 /** The numbers of the stored messages, by the place where the program took them. */
 const takenIn = (ticks: ReadonlyArray<Json>): Map<string, Array<number>> => {
   const taken = new Map<string, Array<number>>()
   for (const { parts } of ticks as unknown as ReadonlyArray<Tick>)
     for (const { opened, run } of parts) {
-      const [, around, number] = (opened === undefined ? undefined : /^(.*)~message(\d+)$/.exec(run)) ?? []
-      if (around !== undefined) taken.set(around, [...(taken.get(around) ?? []), Number(number)])
+      const message = opened === undefined ? undefined : messageAt(run)
+      if (message === undefined) continue
+      if (!taken.has(message.around)) taken.set(message.around, [])
+      taken.get(message.around)!.push(message.number)
     }
   return taken
 }
 
-const lastOf = (taken: ReadonlyMap<string, ReadonlyArray<number>>): number => Math.max(0, ...[...taken.values()].flat())
+const lastOf = (taken: ReadonlyMap<string, ReadonlyArray<number>>): number =>
+  [...taken.values()].flat().reduce((a, b) => Math.max(a, b), 0)
 
 /** How many sessions `sent` remembers per log. */
 const maxRemembered = 10_000
@@ -122,10 +130,9 @@ export class Mailbox {
 
   /** Skips the messages of runs that will not be replayed. */
   forget(runs: ReadonlyArray<string>): void {
-    for (const run of runs) {
-      const [, around, number] = /^(.*)~message(\d+)$/.exec(run) ?? []
-      const past = this.past.get(around ?? "")
-      past?.splice(past.indexOf(Number(number)), 1)
+    for (const { around, number } of runs.flatMap((run) => messageAt(run) ?? [])) {
+      const past = this.past.get(around)
+      past?.splice(past.indexOf(number), 1)
     }
   }
 

@@ -268,12 +268,8 @@ export const callsAmong = (nodes: Compiled["nodes"]): Compiled["calls"] => {
 
 /** The contracts of a plan: by the name of the tool, or by the id of the call if that is an inline Effect. */
 export const contractsOf = ({ typical }: Compiled): Readonly<Record<string, Contract.Data>> => {
-  const contracts: Record<string, Contract.Data> = {}
-  for (const call of typical) {
-    const name = call.node.inline ? call.id : call.tool.name
-    if (!Object.hasOwn(contracts, name)) contracts[name] = Contract.toData(call.contract)
-  }
-  return contracts
+  const byName = new Map(typical.map((call) => [call.node.inline ? call.id : call.tool.name, call.contract]))
+  return Object.fromEntries(Array.from(byName, ([name, contract]) => [name, Contract.toData(contract)]))
 }
 
 /** The names of inline Effects, by the id of their call. */

@@ -5,6 +5,7 @@
  */
 import * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
+import { defined } from "../data/json.ts"
 import { hoistAll, type JsonSchema } from "../tool/parametersSchema.ts"
 
 const ref = (name: string): JsonSchema => ({ $ref: `#/$defs/${name}` })
@@ -27,16 +28,9 @@ export const planSchemaOf = (tools: ReadonlyArray<Tool.Any>): object => {
     required: Object.keys(required),
     additionalProperties: false
   })
-  const whole = (minimum: number, description?: string): JsonSchema => ({
-    type: "integer",
-    minimum,
-    ...(description === undefined ? {} : { description })
-  })
-  const list = (items: JsonSchema, minItems = 0): JsonSchema => ({
-    type: "array",
-    items,
-    ...(minItems === 0 ? {} : { minItems })
-  })
+  const whole = (minimum: number, description?: string): JsonSchema =>
+    defined({ type: "integer", minimum, description })
+  const list = (items: JsonSchema, minItems?: number): JsonSchema => defined({ type: "array", items, minItems })
   const duration = ref("Duration")
   const undoable = tools.filter(({ contract }) => Contract.canUndo(contract))
   // a second family is needed only if some calls can be undone and others cannot

@@ -16,7 +16,7 @@ import type { Report, StopReason } from "../../Report.ts"
 import { toJson } from "../../Report.ts"
 import { shownOf } from "../data/codec.ts"
 import { shownPlan } from "../plan/encode.ts"
-import { messageOf, text } from "../data/json.ts"
+import { defined, messageOf, text } from "../data/json.ts"
 import type { Limits } from "../plan/limits.ts"
 import { contractsOf, keyOf } from "../plan/node.ts"
 import { type AttemptEnd, isInduced } from "../run/ending.ts"
@@ -65,7 +65,8 @@ const builtWhenRead = {
   }
 }
 
-export const placeOf = ({ attempt, call, runId }: Place) => ({ run: runId, call, attempt })
+export const insideOf = (caller: Place | undefined) =>
+  caller === undefined ? {} : { inside: { run: caller.runId, call: caller.call, attempt: caller.attempt } }
 
 /** The events that nearly every node has. They follow from the state of the run, so a journal can build them later. */
 const usual = { queued: 0, started: 1, succeeded: 2, settled: 3, decided: 4 } as const
@@ -159,20 +160,13 @@ export class Recorder implements Trace, Builder {
   opened({ budget: _, ...limits }: Limits, budget: object | undefined, plan?: Json): void {
     if (!this.isRead) return
     const { compiled } = this.run
-    const { inside } = this.source
-    const fields = () => ({
-      type: "fanout.opened",
-      contracts: contractsOf(compiled),
-      limits,
-      ...(budget === undefined ? {} : { budget }),
-      ...(inside === undefined ? {} : { inside: placeOf(inside) })
-    })
+    const more = { ...(budget === undefined ? {} : { budget }), ...insideOf(this.source.inside) }
+    const fields = () => ({ type: "fanout.opened", contracts: contractsOf(compiled), limits, ...more })
     this.writeLazily(fields, "plan", () => plan ?? shownPlan(compiled))
   }
 
   resumed(): void {
-    const { inside } = this.source
-    this.writeNow({ type: "fanout.resumed", ...(inside === undefined ? {} : { inside: placeOf(inside) }) })
+    this.writeNow({ type: "fanout.resumed", ...insideOf(this.source.inside) })
   }
 
   abandoned({ reason }: StopReason): void {
@@ -259,41 +253,22 @@ export class Recorder implements Trace, Builder {
         return this.write({ type: "effect.compensating", call: id, key: call.effectOf(note.order)!.key })
       case "question": {
         const { expiresAt, id: question, kind, params, prompt, schema } = note.question
-        return this.write({
-          type: "question.asked",
-          call: id,
-          attempt: note.attempt,
-          question,
-          kind,
-          prompt,
-          schema,
-          ...(params === undefined ? {} : { params }),
-          ...(expiresAt === undefined ? {} : { expiresAt })
-        })
+        const asked = { question, kind, prompt, schema, ...defined({ params, expiresAt }) }
+        return this.write({ type: "question.asked", call: id, attempt: note.attempt, ...asked })
       }
       case "reply": {
         const { question, reply } = note
-        const by = reply.by === undefined ? {} : { by: reply.by }
         const rest =
           reply._tag === "answer"
-            ? { reply: "answer" as const, answer: shownOf(reply) as never }
-            : {
-                reply: reply.expired ? ("expired" as const) : ("denied" as const),
-                ...(reply.reason === undefined ? {} : { reason: reply.reason })
-              }
-        return this.write({ type: "question.answered", call: id, question, ...rest, ...by })
+            ? { reply: reply._tag, answer: shownOf(reply) as never }
+            : { reply: reply.expired ? ("expired" as const) : reply._tag, ...defined({ reason: reply.reason }) }
+        return this.write({ type: "question.answered", call: id, question, ...rest, ...defined({ by: reply.by }) })
       }
       case "withdrawn":
         return this.write({ type: "question.withdrawn", call: id, question: note.question, reason: note.reason })
       case "late": {
-        const { answer, attempt, isUndo } = note
-        return this.write({
-          type: "response.late",
-          call: id,
-          attempt,
-          answer,
-          ...(isUndo === true ? { undo: true } : {})
-        })
+        const { answer, attempt, isUndo: undo } = note
+        return this.write({ type: "response.late", call: id, attempt, answer, ...defined({ undo }) })
       }
     }
   }

@@ -8,16 +8,15 @@ import type { Question } from "../../Question.ts"
 import { AlreadyAnswered, type Reason, Withdrawn } from "../../QuestionError.ts"
 import type { Approval } from "../../Tool.ts"
 import { shownOf } from "../data/codec.ts"
-import { describeError } from "../data/json.ts"
+import { defined, describeError } from "../data/json.ts"
 import type { CallSpec } from "../plan/node.ts"
 import type { Reply } from "./event.ts"
 
 export const withReply = (question: Question, reply: Reply): Question => {
-  const { by } = reply
-  const replied = by === undefined ? question : { ...question, by }
+  const replied = { ...question, ...defined({ by: reply.by }) }
   if (reply._tag === "answer") return { ...replied, state: "answered", answer: shownOf(reply) as Json }
   const { expired, reason } = reply
-  return { ...replied, state: expired ? "expired" : "denied", ...(reason === undefined ? {} : { reason }) }
+  return { ...replied, state: expired ? "expired" : "denied", ...defined({ reason }) }
 }
 
 export const withdrawn = (question: Question, reason: string): Question => ({ ...question, state: "withdrawn", reason })
@@ -29,7 +28,7 @@ export const whyClosed = ({ by, id, reason, state }: Question): Reason | undefin
       return undefined
     case "answered":
     case "denied":
-      return new AlreadyAnswered({ id, ...(by === undefined ? {} : { by }) })
+      return new AlreadyAnswered({ id, ...defined({ by }) })
     case "expired":
       return new Withdrawn({ id, why: "it expired" })
     case "withdrawn":

@@ -26,7 +26,7 @@ import type { Engine, Placement, LiveRun } from "../engine/live.ts"
 import { answersOf, execute, prepare, tracerOf } from "../engine/open.ts"
 import type { SharedContext } from "../engine/program.ts"
 import type { Mailbox } from "../log/mailbox.ts"
-import { placeOf } from "../report/recorder.ts"
+import { insideOf } from "../report/recorder.ts"
 import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
@@ -105,8 +105,7 @@ export class State {
   opened(fiber: Fiber.Fiber<unknown, unknown>): void {
     const { caller, id } = this.shared
     this.span = SessionSpan.start(tracerOf(fiber), fiber, id, this.engine.clock)
-    const inside = caller === undefined ? {} : { inside: placeOf(caller) }
-    this.write({ type: "session.opened", budget: this.usage(), limits: this.settings.limits, ...inside })
+    this.write({ type: "session.opened", budget: this.usage(), limits: this.settings.limits, ...insideOf(caller) })
   }
 
   close(ownsBoard: boolean): Effect.Effect<void> {

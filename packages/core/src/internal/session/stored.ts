@@ -5,7 +5,6 @@
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import type { Amounts } from "../../Budget.ts"
 import type * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { Suspended } from "../../FanoutError.ts"
@@ -21,7 +20,7 @@ import { isPause } from "../engine/program.ts"
 import { replayPart } from "../engine/recovery.ts"
 import type { Past, PastTurn } from "../engine/storage.ts"
 import { Faults } from "../plan/limits.ts"
-import { decodeOpening, isSamePlan, type Opened, partsByRun, type PastPart, type Tick } from "../log/encode.ts"
+import { costsIn, decodeOpening, isSamePlan, type Opened, partsByRun, type PastPart, type Tick } from "../log/encode.ts"
 import {
   ByCaller,
   callerIn,
@@ -33,7 +32,6 @@ import {
 } from "../plan/node.ts"
 import { type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
-import type { Event } from "../run/event.ts"
 import { Run } from "../run/run.ts"
 import { questionsOf } from "./mail.ts"
 import type { StoredRun } from "./types.ts"
@@ -46,13 +44,11 @@ interface Replayed {
   readonly startedAt: number
   readonly plan: Schema.Json
   readonly account: Account
-  /** The reservations of attempts that have not ended, by call. */
-  readonly reserved: Map<number, Amounts>
   /** Built for the first child run. */
   byId?: ReadonlyMap<string, number>
   state: StoredRun["state"]
   /** Built when the run closes, so late ends do not change it. */
-  report: Report.Report | undefined
+  report?: Report.Report
 }
 
 /** The fan-outs of the program in the order in which they began, without child runs and pauses. */
@@ -109,17 +105,7 @@ const replayAll = (
     }
     const recorder = new Recorder(source, run)
     const account = new Account(new Map(opening.budget), caller?.account, age)
-    const replayed: Replayed = {
-      run,
-      of,
-      recorder,
-      account,
-      reserved: new Map(),
-      startedAt: now,
-      plan,
-      state: "unfinished",
-      report: undefined
-    }
+    const replayed: Replayed = { run, of, recorder, account, startedAt: now, plan, state: "unfinished" }
     if (recorder.isRead) run.trace = recorder
     runs.set(place, replayed)
     const { concurrency, drain, timeout, undo } = opening
@@ -149,13 +135,13 @@ const replayAll = (
     for (const part of parts) {
       const replayed = part.opened === undefined ? runs.get(part.run)! : open(part.run, part.opened, age)
       replayPart(replayed.run, { ...part, age, time })
-      for (const event of part.events) charge(replayed, event as Event)
+      for (const amounts of costsIn([part]).charged) replayed.account.settle({}, amounts)
       if (replayed.run.isClosed && replayed.state === "unfinished") close(replayed, questionsIn(replayed.run))
     }
   }
   // an attempt without an end counts with the most that it may cost
-  for (const { account, reserved } of runs.values())
-    for (const amounts of reserved.values()) account.settle({}, amounts)
+  for (const [place, { account }] of runs)
+    for (const amounts of costsIn(past.of(place)!).reserved) account.settle({}, amounts)
   for (const replayed of runs.values()) {
     const { run, state } = replayed
     if (state !== "unfinished") continue
@@ -165,13 +151,6 @@ const replayAll = (
     else replayed.report = reportIn(replayed, asked)
   }
   return [...runs.values()]
-}
-
-const charge = ({ account, reserved }: Replayed, event: Event): void => {
-  if (event.type === "granted" && event.reserved !== undefined) reserved.set(event.node, event.reserved)
-  if (event.type !== "ended" && event.type !== "leftBehind") return
-  reserved.delete(event.node)
-  account.settle({}, event.charged ?? {})
 }
 
 /** The attempt that began a child run. */
@@ -290,12 +269,8 @@ const toolsOf = (contracts: Opened["contracts"], names: Opened["names"]) => {
     let tool = tools.get(name)
     if (tool === undefined) {
       const contract = contractOf(contracts[name]!)
-      tool = Tool.make(inline ? (names[name] ?? "custom") : name, {
-        parameters: Schema.Unknown,
-        contract,
-        handler: () => Effect.never
-      })
-      tools.set(name, tool)
+      const stub = { parameters: Schema.Unknown, contract, handler: () => Effect.never }
+      tools.set(name, (tool = Tool.make(inline ? (names[name] ?? "custom") : name, stub)))
     }
     return tool
   }

@@ -17,7 +17,7 @@ import { callerOf, type LiveRun } from "./internal/engine/live.ts"
 import { answersOf, execute, prepare, valueComes } from "./internal/engine/open.ts"
 import type { RunOptions } from "./internal/plan/limits.ts"
 import { valueOf } from "./internal/run/run.ts"
-import { unlessRefusedBefore } from "./internal/session/receive.ts"
+import { inHandler } from "./internal/session/receive.ts"
 import type { Journal } from "./Journal.ts"
 import * as Plan from "./Plan.ts"
 import type { PlanError } from "./PlanError.ts"
@@ -112,8 +112,8 @@ export const start = <A, E, R, O>(
 const prepared = (plan: Plan.Any, options: RunOptions, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>
   Effect.withFiber((fiber) => {
     const caller = callerOf(fiber)
-    const live = prepare(Plan.toNode(plan), options, hasHandle)
-    return caller?.live.engine.storage === undefined ? live : unlessRefusedBefore(caller, live)
+    const request = () => prepare(fiber, Plan.toNode(plan), options, hasHandle)
+    return caller?.live.engine.storage === undefined ? request() : inHandler(caller, request)
   })
 
 const stopOf = (live: LiveRun) => (reason: string) => {

@@ -32,14 +32,14 @@ export class Stopping extends Data.TaggedClass("Stopping")<{ readonly runId: str
 }
 
 /**
- * A handler tried to start a fan-out in its own session, where it would have waited for itself. Call `Fanout.run` in
- * the handler instead.
+ * A handler tried to start a fan-out in its own session, where it would have waited for itself. Under `Session.run`,
+ * a handler or a step may use only the sessions that it has opened. Call `Fanout.run` in the handler instead.
  *
  * @since 0.1.0
  */
 export class InsideHandler extends Data.TaggedClass("InsideHandler") {
   get message(): string {
-    return "a handler cannot start a fan-out in its own session: call Fanout.run inside the handler, or let the planner replan"
+    return "a handler cannot start a fan-out in a session around it: call Fanout.run inside the handler, or let the planner replan"
   }
 }
 
@@ -52,7 +52,7 @@ export class InsideHandler extends Data.TaggedClass("InsideHandler") {
  */
 export class OutsideProgram extends Data.TaggedClass("OutsideProgram")<{ readonly session: string }> {
   get message(): string {
-    return `session ${this.session} was opened outside this program, so the log of the program would not have its fan-outs: call Session.make inside the program, or use the session in a Session.step`
+    return `session ${this.session} was opened outside this program, so the log would not store its fan-outs: call Session.make inside the program, or use the session in a Session.step`
   }
 }
 

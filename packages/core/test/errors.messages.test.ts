@@ -79,11 +79,11 @@ const ofSessions: ReadonlyArray<readonly [reason: SessionError.Reason, message: 
   [new SessionError.Stopping({ runId: "s.1" }), "s.1 is still stopping: await drained"],
   [
     new SessionError.InsideHandler(),
-    "a handler cannot start a fan-out in its own session: call Fanout.run inside the handler, or let the planner replan"
+    "a handler cannot start a fan-out in a session around it: call Fanout.run inside the handler, or let the planner replan"
   ],
   [
     new SessionError.OutsideProgram({ session: "s" }),
-    "session s was opened outside this program, so the log of the program would not have its fan-outs: call Session.make inside the program, or use the session in a Session.step"
+    "session s was opened outside this program, so the log would not store its fan-outs: call Session.make inside the program, or use the session in a Session.step"
   ],
   [new SessionError.Closed(), "the session is closed: open a new one"],
   [new SessionError.Superseded({ by: "replan" }), "replaced by a later replan before it started"],

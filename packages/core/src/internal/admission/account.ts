@@ -1,11 +1,13 @@
 /**
- * An `Account` owns the used and reserved amounts of one budget. Callers pass the time, so this module is pure.
+ * An `Account` owns the used and reserved amounts of one budget. Callers pass the age of the session as the
+ * time, so this module is pure, and time without a process does not count.
  *
  * - **B1 All or nothing.** A reservation succeeds in every account from a fan-out up to its session, or in none.
  * - **B2 Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
  */
 import type { Amounts, Shortage, Usage } from "../../Budget.ts"
 import { defined } from "../data/json.ts"
+import type { CallSpec } from "../plan/node.ts"
 
 /** We ignore differences below this fraction of a limit, because ten times 0.1 is not exactly 1. */
 const tolerance = 1e-9
@@ -23,7 +25,7 @@ export class Account {
   /** This account and its ancestors. */
   readonly chain: ReadonlyArray<Account>
   private readonly wallClock: number
-  private openedAt: number
+  readonly openedAt: number
 
   constructor(limits: ReadonlyMap<string, number>, parent: Account | undefined, openedAt: number) {
     this.limits = limits
@@ -41,11 +43,6 @@ export class Account {
     }
     this.change(amounts, 1)
     return undefined
-  }
-
-  /** Counts time that an earlier process has used. */
-  addTime(millis: number): void {
-    this.openedAt -= millis
   }
 
   /** Replaces a reservation by the amounts that were really used (B2). `known` and its ancestors already count them. */
@@ -121,11 +118,8 @@ const add = (map: Map<string, number>, name: string, amount: number): void => {
 }
 
 /** The amounts that an attempt reserves before it starts. */
-export const amountsOf = ({ cost }: { readonly cost: Amounts }, isFirst: boolean): Amounts => ({
-  ...cost,
-  ...(isFirst ? { calls: 1 } : {}),
-  attempts: 1
-})
+export const amountsOf = ({ node, terms }: CallSpec, isFirst: boolean): Amounts =>
+  node.options.isStep === true ? {} : { ...terms.cost, ...(isFirst ? { calls: 1 } : {}), attempts: 1 }
 
 /** The charge for an attempt whose final cost is unknown: the greater of its reservation and its reported cost. */
 export const ceiling = (reserved: Amounts, said: ReadonlyMap<string, number> | undefined): Amounts => {

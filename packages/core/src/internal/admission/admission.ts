@@ -112,7 +112,7 @@ export class Member {
     for (const spec of calls.values()) {
       const { index } = spec
       if (!isUnconditional(nodes, index) || !isNeeded(index)) continue
-      const reservation = amountsOf(spec.terms, true)
+      const reservation = amountsOf(spec, true)
       const shortage = account.reserve(reservation, now)
       if (shortage === undefined) this.tickets.set(index, makeTicket(this, spec, reservation))
       else {
@@ -270,7 +270,7 @@ export class Admission {
     if (tooFast !== undefined || account === undefined) return tooFast
     // a reservation from the opening of the run holds until time is up
     if (reservation !== undefined) return account.timeIsUp(now)
-    const amounts = amountsOf(spec.terms, isFirstAttempt)
+    const amounts = amountsOf(spec, isFirstAttempt)
     const shortage = account.reserve(amounts, now)
     if (shortage === undefined) ticket.reservation = amounts
     return shortage

@@ -9,9 +9,11 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import { describe } from "../../CallError.ts"
+import type { Question } from "../../Question.ts"
 import type { Answers, Policy } from "../../Questions.ts"
 import { messageOf } from "../data/json.ts"
-import type { Board } from "./board.ts"
+import type { Listener } from "./board.ts"
+import type { RunContext } from "./context.ts"
 
 interface Asked {
   /** The callback is replying, so the close of its question must not interrupt it (W2). */
@@ -19,55 +21,54 @@ interface Asked {
   fiber: Fiber.Fiber<unknown, unknown> | undefined
 }
 
-export class Answering {
-  private readonly board: Board
-  private readonly fork: <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
+export class Answering implements Listener {
+  private readonly context: RunContext
+  private readonly ask: NonNullable<Policy["asked"]>
   private readonly scheduleWake: () => void
-  /** The hook that this run installed on the board. */
-  private onAsked: Board["onAsked"]
+  private readonly asking = new Map<string, Asked>()
   private readonly fibers = new Set<Fiber.Fiber<unknown, unknown>>()
 
-  constructor(board: Board, fork: Answering["fork"], scheduleWake: () => void) {
-    this.board = board
-    this.fork = fork
+  /** Listens to the questions of an outermost run and its child runs. */
+  constructor(context: RunContext, ask: Answering["ask"], scheduleWake: () => void) {
+    this.context = context
+    this.ask = ask
     this.scheduleWake = scheduleWake
+    context.board.listeners.set(context.top, this)
   }
 
   get isAnybodyAsked(): boolean {
     return this.fibers.size > 0
   }
 
-  answerBy(ask: NonNullable<Policy["asked"]>): void {
-    const { board } = this
-    const asking = new Map<string, Asked>()
-    this.onAsked = board.onAsked = (question) => {
-      const one: Asked = { replies: false, fiber: undefined }
-      const failed = (cause: unknown) =>
-        Effect.ignore(board.deny(question.id, { reason: messageOf(cause) ?? describe(cause) }))
-      asking.set(question.id, one)
-      const answered = Effect.suspend(() => ask(question, this.answersOf(one)))
-      const asked = Effect.flatMap(answered, () =>
-        board.needsReply(question.id) ? failed("nobody answered, and the call cannot be suspended") : Effect.void
-      )
-      // a callback that fails denies (W1)
-      const fiber = this.fork(Effect.catchCause(asked, (cause) => failed(Cause.squash(cause))))
-      one.fiber = fiber
-      this.fibers.add(fiber)
-      fiber.addObserver(() => {
-        this.fibers.delete(fiber)
-        if (asking.get(question.id) === one) asking.delete(question.id)
-        // if the callback left its question open, the run may now have to suspend
-        this.scheduleWake()
-      })
-    }
-    board.onClosed = (id) => {
-      const one = asking.get(id)
-      if (one?.replies === false) one.fiber?.interruptUnsafe()
-    }
+  asked(question: Question): void {
+    const { asking, context, fibers } = this
+    const { board, services } = context
+    const one: Asked = { replies: false, fiber: undefined }
+    const failed = (cause: unknown) =>
+      Effect.ignore(board.deny(question.id, { reason: messageOf(cause) ?? describe(cause) }))
+    asking.set(question.id, one)
+    const answered = Effect.suspend(() => this.ask(question, this.answersOf(one)))
+    const asked = Effect.flatMap(answered, () =>
+      board.needsReply(question.id) ? failed("nobody answered, and the call cannot be suspended") : Effect.void
+    )
+    // a callback that fails denies (W1)
+    const fiber = Effect.runForkWith(services)(Effect.catchCause(asked, (cause) => failed(Cause.squash(cause))))
+    fibers.add((one.fiber = fiber))
+    fiber.addObserver(() => {
+      fibers.delete(fiber)
+      if (asking.get(question.id) === one) asking.delete(question.id)
+      // if the callback left its question open, the run may now have to suspend
+      this.scheduleWake()
+    })
+  }
+
+  closed(id: string): void {
+    const one = this.asking.get(id)
+    if (one?.replies === false) one.fiber?.interruptUnsafe()
   }
 
   private answersOf(one: Asked): Answers {
-    const { board } = this
+    const { board } = this.context
     const own = <A, E>(reply: Effect.Effect<A, E>): Effect.Effect<A, E> =>
       Effect.suspend(() => {
         one.replies = true
@@ -81,8 +82,6 @@ export class Answering {
 
   close(): void {
     for (const fiber of this.fibers) fiber.interruptUnsafe()
-    // the next fan-out of the session may have installed its own hooks
-    if (this.onAsked !== undefined && this.board.onAsked === this.onAsked)
-      this.board.onAsked = this.board.onClosed = undefined
+    this.context.board.listeners.delete(this.context.top)
   }
 }

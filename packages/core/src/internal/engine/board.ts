@@ -50,6 +50,12 @@ export interface Asker {
   readonly wake?: () => boolean
 }
 
+export interface Listener {
+  readonly asked: (question: Question) => void
+  /** Called when a question closes for any reason. */
+  readonly closed: (id: string) => void
+}
+
 interface Entry extends Asker {
   /** A handler that runs again may ask something else under the same id. */
   readonly prompt: string
@@ -75,9 +81,8 @@ export class Board implements Answers {
   onReady: ((question: Question) => boolean) | undefined
   /** Routes a reply through the mailbox, where other processes reply too. Returns whether it was the first. */
   onReply: ((question: Question, reply: Mail["reply"]) => Effect.Effect<boolean, QuestionError>) | undefined
-  /** Called when a question is announced, and when it closes for any reason. */
-  onAsked: ((question: Question) => void) | undefined
-  onClosed: ((id: string) => void) | undefined
+  /** By the place of an outermost run. A stored program may have several, each with its own callback. */
+  readonly listeners = new Map<string, Listener>()
 
   ask(asker: Asker): void {
     const question = { ...asker.question() }
@@ -93,7 +98,7 @@ export class Board implements Answers {
     entry.isAnnounced = true
     if (isSame && before.isAnnounced) return
     this.hub.tell(() => question)
-    this.onAsked?.(question)
+    this.listeners.get(asker.of)?.asked(question)
   }
 
   /** Lists a question for which nothing in this process waits, such as one from an earlier process. */
@@ -142,7 +147,7 @@ export class Board implements Answers {
     const entry = this.entries.get(id)
     // the entry shows an old state if its run is suspended, or has not asked again since a restart
     if (entry?.question().state === "open") this.remember(withdrawn(entry.question(), reason), entry.of, entry.run)
-    this.onClosed?.(id)
+    if (entry !== undefined) this.listeners.get(entry.of)?.closed(id)
     this.read(id)
   }
 
@@ -171,7 +176,7 @@ export class Board implements Answers {
     const question = entry?.question()
     if (entry === undefined || entry.isSuspended || question?.state !== "open" || question.expiresAt !== at) return
     entry.replied({ _tag: "denied", reason: "nobody answered in time", expired: true }, undefined)
-    this.onClosed?.(id)
+    this.listeners.get(entry.of)?.closed(id)
   }
 
   /** Closes an open question whose time was up before this process could see it. */
@@ -239,7 +244,7 @@ export class Board implements Answers {
             isFirst ? Effect.void : refuse(new AlreadyAnswered({ id }))
           )
         entry.replied(reply, value)
-        this.onClosed?.(id)
+        this.listeners.get(entry.of)?.closed(id)
         return Effect.void
       }
       if ("denied" in mail) {

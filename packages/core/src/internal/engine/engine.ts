@@ -29,6 +29,7 @@ import { valueOf } from "../run/run.ts"
 import * as attempts from "./attempts.ts"
 import type { BoundUndo, Closed } from "./context.ts"
 import { refuse, withdrawAll } from "./ends.ts"
+import { doneBy } from "./inside.ts"
 import type { Caller, Engine, LiveRun } from "./live.ts"
 import { approve } from "./questions.ts"
 import { recover } from "./recovery.ts"
@@ -87,10 +88,8 @@ export class TheEngine implements Engine {
   readonly now = (): number => Number(this.clock.monotonicTimeNanosUnsafe() / 1_000n) / 1_000
   readonly running = (): number => this.timers[1].now()
   readonly nextOrder = (): number => this.order++
-  readonly instant = (): Instant => ({
-    time: this.clock.currentTimeMillisUnsafe(),
-    age: this.since.age + this.now() - this.since.now
-  })
+  readonly age = (): number => this.since.age + this.now() - this.since.now
+  readonly instant = (): Instant => ({ time: this.clock.currentTimeMillisUnsafe(), age: this.age() })
   readonly after: Engine["after"] = (millis, then) => {
     this.timers[0].arm(this.now() + millis, then)
   }
@@ -152,7 +151,7 @@ export class TheEngine implements Engine {
       if (live.run.isClosed && this.phase !== "ticking") this.tick()
       return
     }
-    live.recorder.opened(limits, ownAccount?.usage(this.now()))
+    live.recorder.opened(limits, ownAccount?.usage(this.age()))
     if (account !== undefined) waiting.watchBudget(live, account)
     const events = live.takeInbox()
     this.news.delete(live)
@@ -231,7 +230,7 @@ export class TheEngine implements Engine {
   /** Grants free permits once the rest of the instant is decided. Refusals come first (invariant A4). */
   private admit(): boolean {
     for (const admission of this.admissions) {
-      if (this.refuseAll(() => admission.serve(this.now()))) return true
+      if (this.refuseAll(() => admission.serve(this.age()))) return true
       const grants = admission.takeGrants()
       for (const { call, member, reserved } of grants)
         liveOf(member).push({ type: "granted", node: call, ...(reserved === undefined ? {} : { reserved }) })
@@ -353,10 +352,13 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   for (const call of leftBehind) undoLate(live, call)
   if (caller !== undefined) {
     const { place } = run.opening
-    const done = run.calls.values().flatMap((call) => call.effectsForCaller.filter(({ state }) => state !== "absent"))
+    const done = run.calls
+      .values()
+      .flatMap((call) => (isSuspended ? doneBy(live, run, call) : call.effectsForCaller))
+      .filter(({ state }) => state !== "absent")
     // recovery has given the caller an older state of these effects, which this one replaces
     const isRecovered = engine.storage?.past.of(place) !== undefined
-    const effects = isRecovered ? done.map((effect) => ({ origin: place, ...effect })) : done
+    const effects = isRecovered || isSuspended ? done.map((effect) => ({ origin: place, ...effect })) : done
     const { live: parent, own } = caller
     const { index: node } = own.spec
     const running = [live.leftBehind, ...[...live.leftByChildren.values()].flat()].filter(({ size }) => size > 0)
@@ -383,7 +385,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
 const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
   const { caller, context, engine, recorder, run } = live
   const { account, ownAccount, top } = context
-  const now = engine.now()
+  const now = isSuspended ? engine.age() : run.now.age
   const drained = live.hasDrained
   // a run closes in its last tick, in whichever process that was
   const drainMillis = run.decidedAt === undefined ? 0 : Math.round(run.now.age - run.decidedAt)

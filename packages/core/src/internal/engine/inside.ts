@@ -107,11 +107,15 @@ const isDiscarded = ({ core }: Run, { spec }: CallFacts): boolean =>
     (scope) => Decision.isDiscarded(core, scope) || Decision.decision(core, scope) === undefined
   )
 
-const doneBy = ({ engine }: LiveRun, run: Run, call: CallFacts): ReadonlyArray<EffectFact> => {
+/** The effects of a call in a run that has not closed. An unfinished attempt that commits at start may have acted. */
+export const doneBy = ({ engine, run: own }: LiveRun, run: Run, call: CallFacts): ReadonlyArray<EffectFact> => {
   const { effectsForCaller, history, isRunning, spec } = call
   const key = keyOf(run.opening, spec, 0)
   const mayHaveActed = isRunning && history.orphan !== "notBegun" && Contract.actsAtStart(spec.contract)
   const seen = effectsForCaller.map(asSeen)
   if (!mayHaveActed || seen.some((effect) => effect.key === key)) return seen
-  return [{ ordinal: 0, key, order: engine.nextOrder(), state: "unknown", hasValue: false }, ...seen]
+  const order = engine.nextOrder()
+  const undo = run === own ? undoByContract(spec, key) : undefined
+  if (undo !== undefined) engine.undos.set(order, undo)
+  return [{ ordinal: 0, key, order, state: "unknown", hasValue: false }, ...seen]
 }

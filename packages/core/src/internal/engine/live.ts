@@ -56,9 +56,9 @@ export interface Engine {
   readonly clock: Clock
   /** Undos of effects, by their order. They do not outlive the process. */
   readonly undos: Map<number, BoundUndo>
-  /** Monotonic milliseconds. */
-  readonly now: () => number
-  /** Like `now`, but counts only time in which an attempt or an undo could end. */
+  /** How many milliseconds the session has been alive, in all its processes. */
+  readonly age: () => number
+  /** Monotonic milliseconds. Counts only time in which an attempt or an undo could end. */
   readonly running: () => number
   /** The wall clock time and the age of the session. */
   readonly instant: () => Instant

@@ -60,22 +60,23 @@ interface Request {
   readonly hasHandle: boolean
 }
 
+/** Synchronous, so that no parallel branch takes a place between the request and its answer. */
 export const prepare = (
+  fiber: Fiber.Fiber<unknown, unknown>,
   plan: Node,
   options: RunOptions,
   hasHandle = false,
   session?: Pick<Request, "engine" | "placement">
-): Effect.Effect<LiveRun, PlanError> =>
-  Effect.withFiber((fiber) => {
-    const caller = callerOf(fiber)
-    if (session !== undefined)
-      return open(plan, { ...session, fiber, options, hasHandle, caller: session.placement?.caller })
-    const places = caller === undefined ? fiber.getRef(CurrentProgram)?.places : undefined
-    const placement = places?.run(options.runId)
-    const opened = open(plan, { engine: engineOf(fiber), placement, fiber, options, hasHandle, caller })
-    if (Exit.isFailure(opened)) places?.release(placement!)
-    return opened
-  })
+): Exit.Exit<LiveRun, PlanError> => {
+  if (session !== undefined)
+    return open(plan, { ...session, fiber, options, hasHandle, caller: session.placement?.caller })
+  const caller = callerOf(fiber)
+  const places = caller === undefined ? fiber.getRef(CurrentProgram)?.places : undefined
+  const placement = places?.run(options.runId)
+  const opened = open(plan, { engine: engineOf(fiber), placement, fiber, options, hasHandle, caller })
+  if (Exit.isFailure(opened)) places?.release(placement!)
+  return opened
+}
 
 const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const { caller, engine, fiber, placement, options } = request
@@ -86,9 +87,9 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const permits = ownPermits(options, program, caller !== undefined, faults)
   if (program === undefined || faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   const place = placeOf(request, program)
-  const context = new Surroundings(request, place, program, limits, permits)
   const past = engine.storage?.past.of(place.place)
   const stored = past && decodeOpening(past[0]!.opened!)
+  const context = new Surroundings(request, place, program, limits, permits, stored?.opening.budgetSince)
   const opening = stored?.opening ?? openingOf(place, program, context, placement)
   const run = new Run(program, opening)
   const tracer = tracerOf(fiber)
@@ -110,7 +111,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   // a child run starts nothing if its handler has ended or is stopping
   const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
   const wasAdmitted = stored !== undefined && !mayHaveBeenRefused(request, program, limits, stored)
-  const shortages = wasAdmitted || startsNothing ? [] : (live.member?.reserveEssential(program, engine.now()) ?? [])
+  const shortages = wasAdmitted || startsNothing ? [] : (live.member?.reserveEssential(program, engine.age()) ?? [])
   // recovery reserves what a stored run still needs
   if (stored !== undefined) live.member?.close()
   if (shortages.length > 0) return Exit.fail(new PlanError({ faults: shortages }))
@@ -152,7 +153,14 @@ class Surroundings implements RunContext {
   private knownBoard
   private isClosed = false
 
-  constructor(request: Request, { id, place }: Identity, { typical }: Compiled, limits: Limits, permits?: Permits) {
+  constructor(
+    request: Request,
+    { id, place }: Identity,
+    { typical }: Compiled,
+    limits: Limits,
+    permits?: Permits,
+    budgetSince?: number
+  ) {
     const { caller, engine, fiber, hasHandle, placement, options } = request
     const parent = caller?.live.context
     const session = placement ?? parent
@@ -162,7 +170,7 @@ class Surroundings implements RunContext {
     this.journal = hasHandle ? readable(journal) : journal
     this.hasHandle = hasHandle
     this.quarantine = session?.quarantine ?? fiber.getRef(Quarantine.Current)
-    this.ownAccount = limits.budget && new Account(limits.budget, session?.account, engine.now())
+    this.ownAccount = limits.budget && new Account(limits.budget, session?.account, budgetSince ?? engine.age())
     this.account = this.ownAccount ?? session?.account
     this.pace = session?.pace
     this.onSettled = placement?.onSettled
@@ -229,12 +237,12 @@ const openingOf = (
   context: RunContext,
   placement: Placement | undefined
 ): Opening => {
-  const { isLimited: isShared, limits, top } = context
+  const { isLimited: isShared, limits, ownAccount, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
   const own = { id, place, keys, questionIds, top, drain, undo, timeout, concurrency, approvals, isShared }
   const opening = placement?.session === undefined ? own : { ...own, session: placement.session }
-  return budget === undefined ? opening : { ...opening, budget: [...budget] }
+  return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
 }
 
 const approvalsOf = (
@@ -337,7 +345,9 @@ export const execute = (
 const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   const { place } = live.run.opening
   // a result that was delivered before is stored, and waiting for the log could let a parallel branch overtake it
-  const saved = Effect.suspend(() => (turns.isStored(place) ? Effect.void : Effect.andThen(stored(live), kept(live))))
+  const saved = Effect.suspend(() =>
+    turns.isStored(place) ? Effect.void : live.engine.storage!.whileBusy(Effect.andThen(stored(live), kept(live)))
+  )
   let hasCome = false
   const turn = turns.take(place, () => {
     hasCome = true
@@ -418,12 +428,8 @@ const forget = (live: LiveRun): void => {
 const begin = (live: LiveRun): void => {
   const { caller, context, engine } = live
   const asked = context.questions?.asked
-  if (caller === undefined && asked !== undefined) {
-    live.answering = new Answering(context.board, Effect.runForkWith(context.services), () => {
-      engine.hasChanged(live)
-    })
-    live.answering.answerBy(asked)
-  }
+  if (caller === undefined && asked !== undefined)
+    live.answering = new Answering(context, asked, () => engine.hasChanged(live))
   engine.begin(live)
 }
 

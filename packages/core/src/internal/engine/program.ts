@@ -3,9 +3,10 @@
  *
  * - **N1 Same order, same places.** Places depend only on the program's requests, so a replay finds its runs again.
  * - **N2 Ids may repeat.** A run that reuses a run id still gets a new place.
+ * - **N3 Any id is safe.** A run id that the program chooses never looks like the place of another run.
  */
 import * as Context from "effect/Context"
-import { escape } from "../plan/node.ts"
+import type { Identity } from "../plan/node.ts"
 import { unread } from "../report/recorder.ts"
 import type { Engine, Placement } from "./live.ts"
 
@@ -17,11 +18,6 @@ export interface StoredProgram {
   readonly engine: Engine
   readonly session: SharedContext
   readonly places: Places
-  /** The program has ended in this process. */
-  readonly hasEnded: boolean
-  /** Called when a nested stored program begins and ends. */
-  readonly innerBegins: () => void
-  readonly innerEnded: () => void
 }
 
 /** The program that a fiber runs, if it runs one under `Session.run`. */
@@ -37,38 +33,48 @@ export class Places {
   private pauses = 0
   private readonly named = new Map<string, number>()
   private readonly shared: SharedContext
+  private readonly part: string | undefined
 
-  constructor(shared: SharedContext) {
+  /** `part` is the place of a `session.once`. A part numbers its runs itself, because a replay may skip them. */
+  constructor(shared: SharedContext, part?: string) {
     this.shared = shared
+    this.part = part
+  }
+
+  private get prefix(): string {
+    return this.part ?? this.shared.id
   }
 
   /** `given` is the run id that the program chose, and may have used before (N2). */
   run(given: string | undefined): Placement {
     const epoch = ++this.runs
-    const runId = given ?? `${this.shared.id}.${epoch}`
-    const name = given === undefined ? runId : escape(given)
-    const times = (this.named.get(runId) ?? 0) + 1
-    this.named.set(runId, times)
-    return { ...this.shared, epoch, runId, place: times === 1 ? name : `${name}~${times}` }
+    const runId = given ?? `${this.prefix}.${epoch}`
+    const name = given === undefined ? runId : `${this.part === undefined ? "" : `${this.part}.`}${escape(given)}`
+    const times = (this.named.get(name) ?? 0) + 1
+    this.named.set(name, times)
+    return { ...this.shared, epoch, runId, place: times === 1 ? name : `${name}~again${times}` }
   }
 
   /** Takes back the latest place. A refused plan has no turn, so a replay could give its number to another branch. */
-  release({ runId }: Placement): void {
+  release({ place }: Placement): void {
+    const name = place.replace(/~again\d+$/, "")
     this.runs--
-    this.named.set(runId, this.named.get(runId)! - 1)
+    this.named.set(name, this.named.get(name)! - 1)
   }
 
   /** Pauses do not appear in the journal. */
   pause(): Placement {
-    const runId = `${this.shared.id}${pauseSuffix}`
+    const runId = `${this.prefix}~pause`
     return { ...this.shared, journal: unread, epoch: this.runs, runId, place: `${runId}${++this.pauses}` }
   }
 
   session(): string {
-    return `${this.shared.id}~${++this.sessions}`
+    return `${this.prefix}~${++this.sessions}`
   }
 }
 
-const pauseSuffix = "~pause"
+/** Escapes the characters that separate the parts of places and turns (N3). */
+const escape = (runId: string): string =>
+  runId.replace(/[%/~=!]|@(?=\d)/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
 
-export const isPause = (runId: string): boolean => runId.endsWith(pauseSuffix)
+export const isPause = ({ place }: Identity): boolean => /~pause\d+$/.test(place)

@@ -82,9 +82,9 @@ export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>, kno
   for (const amounts of [...charged, ...reserved]) account.settle({}, amounts, known)
 }
 
-/** Restores the spending of a run in its budget and those above. Time without a process does not count. */
+/** Restores the spending of a run in its budget and those above. */
 const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
-  const { account, ownAccount } = live.context
+  const { account } = live.context
   if (account === undefined) return
   // charge all child runs now, or another call could spend the same money before their handlers reopen them
   const stored = live.engine.storage!.past
@@ -95,9 +95,6 @@ const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   if (known !== undefined) for (const amounts of reserved) known.refund(amounts)
   for (const spec of live.run.compiled.calls.values())
     for (const place of stored.placesInside(live.run.opening, spec)) chargeAgain(account, stored.of(place)!, known)
-  // the time of the parent run already includes that of its child runs
-  const accounts = live.caller === undefined ? account.chain : ownAccount === undefined ? [] : [ownAccount]
-  for (const each of accounts) each.addTime(past.at(-1)!.age - past[0]!.age)
   watchBudget(live, account)
 }
 
@@ -155,7 +152,7 @@ const revive = (live: LiveRun): void => {
   const { engine, member, run } = live
   member?.reserveEssential(
     run.compiled,
-    engine.now(),
+    engine.age(),
     (call) => run.calls.get(call)!.attempts === 0 && Decision.decision(run.core, call) === undefined
   )
   for (const call of run.calls.values()) restoreUndos(live, call)
@@ -311,7 +308,7 @@ const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", ef
   if (effect !== undefined) restoreUndos(live, call, [effect])
   const { account } = live.context
   // the real cost is unknown, so charge the maximum; a repeated attempt is charged when it ends
-  const charged = account === undefined || result === "retry" ? undefined : amountsOf(call.spec.terms, call.tries === 1)
+  const charged = account === undefined || result === "retry" ? undefined : amountsOf(call.spec, call.tries === 1)
   if (charged !== undefined) account!.settle({}, charged)
   live.push({
     type: "ended",

@@ -70,6 +70,10 @@ export interface Storage<Live> {
   readonly mailbox: Mailbox
   /** The program has ended because it cannot store anything more. Its effects are left to the next process, which may rely on them. */
   readonly isHalted: boolean
+  /** The program has ended in this process. */
+  readonly hasEnded: boolean
+  /** Keeps the program from being suspended until this effect ends, because a branch of the program may wait for it. */
+  readonly whileBusy: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
   /** No further run begins: the program has ended in this process, or ends soon, and continues when it runs again. */
   readonly isEnding: boolean
   /** The next owner of the session begins whatever has not begun yet: attempts, effects and undos. */
@@ -149,7 +153,7 @@ export class Turns {
         }
       }
       this.waiting.push(waiting)
-      this.release()
+      this.release(waiting)
       return Effect.sync(() => {
         this.waiting = this.waiting.filter((one) => one !== waiting)
         this.watchOver()
@@ -205,7 +209,7 @@ export class Turns {
     if (this.waiting.length > 0) queueMicrotask(this.release)
   }
 
-  private readonly release = (): void => {
+  private readonly release = (taking?: Waiting): void => {
     for (let one = this.free; one !== undefined; one = this.free) {
       const { place, resume } = one
       this.waiting.splice(this.waiting.indexOf(one), 1)
@@ -213,6 +217,10 @@ export class Turns {
       if (this.next.shift() === undefined) this.came.push(place)
       resume()
       this.moved()
+      if (one !== taking) continue
+      // its fiber continues only when `take` returns, and the next result must not overtake it
+      this.releaseSoon()
+      break
     }
     this.watchOver()
   }

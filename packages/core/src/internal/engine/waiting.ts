@@ -65,8 +65,8 @@ const returnIfDone = (live: LiveRun, node: number): void => {
 }
 
 const comeBack = (live: LiveRun, node: number): void => {
-  const waits = live.waitsOf(node)
-  if (waits.state !== "waiting") return
+  const waits = live.waits.get(node)
+  if (waits?.state !== "waiting") return
   waits.state = "returning"
   live.push({ type: "answered", node })
 }
@@ -101,17 +101,17 @@ export const arm = (live: LiveRun, due: Due): void => {
     // the timer may have been paused or armed again (T2)
     if (run.due.get(due.node) === due && !live.isOver) live.push({ type: due.type, node: due.node })
   }
-  engine.after(Math.max(0, due.at - engine.instant().age), elapsed)
+  engine.after(Math.max(0, due.at - engine.age()), elapsed)
 }
 
 /** Stops the run when the wall clock limit of its budget, or of one above, has passed. */
 export const watchBudget = (live: LiveRun, account: Account): void => {
   const { engine } = live
   const elapsed = () => {
-    const shortage = account.timeIsUp(engine.now())
+    const shortage = account.timeIsUp(engine.age())
     if (shortage !== undefined) live.requestStop({ source: "budget", reason: describeShortage(shortage) })
   }
-  engine.after(account.timeLeft(engine.now()), elapsed)
+  engine.after(account.timeLeft(engine.age()), elapsed)
 }
 
 /** `isPaused`: the handler waits for people already. */
@@ -156,6 +156,8 @@ export const showLife = ({ caller, engine, run }: LiveRun, { spec, timeouts }: A
 export const childHasBegun = (live: LiveRun, { spec: { index } }: Attempt): void => {
   // if the handler was queued for that permit, it can continue now
   if (live.member?.pause(index) === true) resume(live, index)
+  // a handler that has asked a question is busy again, and must not be suspended
+  else comeBack(live, index)
 }
 
 /** Marks a child run as idle, which may make its caller wait. */

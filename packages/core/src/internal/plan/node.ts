@@ -14,6 +14,8 @@ export interface CallOptions {
   readonly totalTimeout?: Duration.Input
   readonly retry?: Tool.Retry<never>
   readonly idempotencyKey?: string
+  /** The call only stores a result, as `Session.step` does. It needs no approval, and no budget counts it. */
+  readonly isStep?: true
 }
 
 export interface CallNode {
@@ -297,7 +299,7 @@ export interface Opening extends Identity {
   /** The place of the outermost run, which may be this one. */
   readonly top: string
   /** Only for runs that a session has begun. `"internal"`: the run only stores an input, such as a message, and readers omit it. */
-  readonly session?: { readonly id: string; readonly epoch: number } | "internal"
+  readonly session?: { readonly id: string; readonly epoch: number; readonly budgetSince?: number } | "internal"
   readonly concurrency: number
   /** The timeout of an attempt, where neither the call nor its tool says otherwise; milliseconds. */
   readonly timeout: number
@@ -306,6 +308,8 @@ export interface Opening extends Identity {
   readonly undo: number
   /** The finite limits of its own budget. Only reports that are read from the log use them. */
   readonly budget?: ReadonlyArray<readonly [name: string, limit: number]>
+  /** The age of the session when that budget was opened. `session` has the same for its budget. */
+  readonly budgetSince?: number
   /** The prompt for each call that needs an approval. */
   readonly approvals: ReadonlyMap<number, string>
   /** Does every attempt need a grant of the session, because its permits or budgets are limited? */
@@ -319,7 +323,7 @@ export const keyOf = ({ keys }: Identity, { id, idempotencyKey }: CallSpec, ordi
 }
 
 /** Escapes an id for a place. There, "@" and a digit always separate a call from the number of its attempt. */
-export const escape = (id: string): string => id.replace(/@(?=\d)|%(?=25|40)/g, encodeURIComponent)
+const escape = (id: string): string => id.replace(/@(?=\d)|%(?=25|40)/g, encodeURIComponent)
 
 const unescape = (text: string): string => text.replace(/%(?:25|40)/g, decodeURIComponent)
 

@@ -49,7 +49,8 @@ export const Answer = Schema.Union([
 
 /** The approval prompt for a call, if its tool or the fan-out requires one. */
 export const approvalOf = (spec: CallSpec, ofFanout: Approval<never> | undefined): string | undefined => {
-  const { contract, tool } = spec
+  const { contract, node, tool } = spec
+  if (node.options.isStep === true) return undefined
   const asked = `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? (${contract.effect})`
   try {
     return requires(tool.approval, spec) || requires(ofFanout, spec) ? asked : undefined

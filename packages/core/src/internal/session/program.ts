@@ -2,7 +2,8 @@
  * `Program` owns the log and the open runs of a stored program while it runs in this process.
  *
  * - **X1 A halt is final.** After a log failure, a takeover or a divergence, nothing more is appended.
- * - **X2 Suspend only when idle.** Every open run except pauses must be idle, and we check the mailbox first.
+ * - **X2 Suspend only when idle.** Every open run except pauses must be idle, and no request to the log may be
+ *   pending. We check the mailbox first.
  * - **X3 A handover starts nothing.** Running work gets time to end, and the rest is left to the next owner.
  */
 import * as Clock from "effect/Clock"
@@ -58,8 +59,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private cohorts = 0
   private seq: number
   private isLookingForMail = false
-  /** How many other stored programs run inside this one. */
-  private inner = 0
+  /** How many requests to the log, and nested stored programs, are pending (X2). */
+  private busy = 0
   private later: Fiber.Fiber<void> | undefined
   /** `halted`: ended, and nothing more may be appended (X1). */
   private phase: "running" | "ended" | "halted" = "running"
@@ -89,7 +90,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     // the log needs the plain clock, because the program's clock writes every sleep to the log
     const clock = fiber.getRef(Clock.Clock)
     const guarded = <A>(effect: Effect.Effect<A, LogError>) =>
-      Effect.provideService(Effect.tapError(effect, halt), Clock.Clock, clock)
+      this.whileBusy(Effect.provideService(Effect.tapError(effect, halt), Clock.Clock, clock))
     this.overtaken = new Overtaken(stored, id, ticks.length === 0)
     this.flush = log.flush === Effect.void ? Effect.void : this.flushing.watch(guarded(this.overtaken.watch(log.flush)))
     // if the log fails, interrupt the fiber that is reading messages
@@ -260,7 +261,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     })
     const closed = Effect.onExit(this.flush, () => Effect.sync(() => void (this.phase = "halted")))
     return bounded(
-      this.until(() => ![...this.open].some((live) => !isPause(live.run.id) && isBusy(live))),
+      this.until(() => ![...this.open].some((live) => !isPause(live.run.opening) && isBusy(live))),
       millis
     ).pipe(
       Effect.andThen(left),
@@ -271,19 +272,21 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     )
   }
 
-  innerBegins(): void {
-    this.inner++
-  }
-
-  innerEnded(): void {
-    this.inner--
-    if (this.open.size > 0) this.idle()
+  whileBusy<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const ended = Effect.sync(() => {
+      if (--this.busy === 0 && this.open.size > 0) this.idle()
+    })
+    return Effect.acquireUseRelease(
+      Effect.sync(() => this.busy++),
+      () => effect,
+      () => ended
+    )
   }
 
   opened(live: LiveRun): void {
     if (this.seq === 0)
       writeEvent(this.session, this.engine.clock, 0, { type: "session.opened", program: true, budget: {}, limits: {} })
-    if (live.context.id === this.id && !isPause(live.run.id)) this.cohorts++
+    if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
     this.open.add(live)
   }
 
@@ -317,7 +320,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       this.isLookingForMail = false
       if ((exit._tag === "Success" && exit.value) || !this.isIdle) return
       if ([...this.open].some(({ isWaitedFor }) => isWaitedFor)) return this.lookLater()
-      for (const live of this.open) suspend(live, isPause(live.run.id))
+      for (const live of this.open) suspend(live, isPause(live.run.opening))
     })
   }
 
@@ -337,12 +340,12 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 
   private get isIdle(): boolean {
-    if (this.inner > 0) return false
-    const open = [...this.open].filter((live) => !isPause(live.run.id))
+    if (this.busy > 0) return false
+    const open = [...this.open].filter((live) => !isPause(live.run.opening))
     // a pause does not delay the suspension
     return (
       open.length + this.suspended.size > 0 &&
-      open.every((live) => live.phase === "open" && !hasNews(live) && Decision.isIdle(live.run.core, 0))
+      open.every((live) => live.phase === "open" && Decision.isIdle(live.run.core, 0) && !hasNews(live))
     )
   }
 }

@@ -1,21 +1,22 @@
 /**
- * Stores the inputs that a session receives between fan-outs: messages, refusals, and the results of `once`. A replay
- * receives the same inputs at the same places.
+ * Stores the inputs that a program or a handler receives between fan-outs: messages, refusals, and the results of
+ * `once`. A replay receives the same inputs at the same places.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as Contract from "../../Contract.ts"
 import { PlanError } from "../../PlanError.ts"
-import { BudgetExceeded, NotDrained } from "../../SessionError.ts"
+import { BudgetExceeded, LoopDetected, NotDrained, SessionError } from "../../SessionError.ts"
 import * as Tool from "../../Tool.ts"
 import type { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
-import { describeError } from "../data/json.ts"
+import { describeError, sanitizeWhole } from "../data/json.ts"
 import { type Caller, type Engine, type Placement, placeOfAttempt } from "../engine/live.ts"
+import { CurrentProgram, Places } from "../engine/program.ts"
 import { chargeAgain } from "../engine/recovery.ts"
 import type { Past, Storage } from "../engine/storage.ts"
-import { restoreEnd, type SavedEnd } from "../log/encode.ts"
+import { decodeOpening, restoreEnd, type SavedEnd } from "../log/encode.ts"
 import { type Mailbox, placeOfMessage } from "../log/mailbox.ts"
 import { unread } from "../report/recorder.ts"
 import type { Event } from "../run/event.ts"
@@ -55,54 +56,60 @@ export const receive = (
   return next([])
 }
 
-export const placeOfRefusal = (around: string, number: number): string => `${around}~refused${number}`
+// ---- refusals
 
-/** A refusal that depends on the moment. A `PlanError` does if the budget was too small for the plan. */
-export type Refusal = NotDrained | BudgetExceeded | PlanError
+/** The refusals that a replay would not find by itself: they depend on the moment, or on fan-outs that it skips. */
+const reasons = { NotDrained, BudgetExceeded, LoopDetected }
 
-/** Stores or replays the refusal of a fan-out. Returns `undefined` if a crash lost it and it no longer applies. */
-export const refuseAgain = (
-  engine: Engine,
-  placement: Aside,
-  reason: Refusal | undefined
-): Effect.Effect<Refusal | undefined> =>
-  Effect.map(
-    keep(
-      engine,
-      placement,
-      "refusal",
-      Schema.Json,
-      Effect.succeed(reason === undefined ? null : (Object.fromEntries(Object.entries(reason)) as Schema.Json))
-    ),
-    (json) => {
-      const known = json as unknown as Refusal | null
-      if (known === null) return undefined
-      if (known._tag === "PlanError") return new PlanError(known)
-      return known._tag === "NotDrained" ? new NotDrained(known) : new BudgetExceeded(known)
-    }
-  )
+const isStored = (error: unknown): error is PlanError | SessionError =>
+  error instanceof PlanError
+    ? error.faults[0]?._tag === "OverBudget"
+    : error instanceof SessionError && error.reason._tag in reasons
 
-export const isOverBudget = (error: { readonly _tag: string }): error is PlanError =>
-  error instanceof PlanError && error.faults[0]?._tag === "OverBudget"
+const jsonOf = (error: PlanError | SessionError): Schema.Json =>
+  sanitizeWhole(error._tag === "PlanError" ? { _tag: error._tag, faults: error.faults } : error.reason)
+
+const refusalIn = (json: Schema.Json): PlanError | SessionError => {
+  const known = json as unknown as PlanError | InstanceType<(typeof reasons)[keyof typeof reasons]>
+  if (known._tag === "PlanError") return new PlanError(known)
+  return new SessionError({ reason: new reasons[known._tag](known as never) })
+}
 
 /**
- * Prepares a fan-out of a handler, and stores its refusal if the budget is too small. More budget may be free when the
- * handler runs again, and it would then run this plan as well as the one that it chose instead.
+ * Makes a request for a fan-out, and stores its refusal. A replay gets that refusal without making the request.
+ * Otherwise it could run the refused plan as well as the one that was chosen instead.
  */
-export const unlessRefusedBefore = <A>(caller: Caller, prepared: Effect.Effect<A, PlanError>): typeof prepared =>
-  Effect.suspend(() => {
-    const { context, engine } = caller.live
-    const { board, epoch, id, quarantine } = context
-    // sessions are numbered from 1, so no other run has this place
-    const place = placeOfRefusal(`${placeOfAttempt(caller)}~s0`, caller.runs + 1)
-    const stored = (refusal?: PlanError): typeof prepared =>
-      Effect.flatMap(refuseAgain(engine, { board, caller, epoch, id, place, quarantine }, refusal), (known) =>
-        known === undefined ? unlessRefusedBefore(caller, prepared) : Effect.fail(known as PlanError)
-      )
-    if (engine.storage!.past.of(place) === undefined) return Effect.catchIf(prepared, isOverBudget, stored)
-    caller.runs++
-    return stored()
-  })
+export const storingRefusal = <A, E>(
+  engine: Engine,
+  placement: Aside,
+  request: () => Effect.Effect<A, E>
+): Effect.Effect<A, E> => {
+  // the refusal is the parameter of its run, so no crash can separate the two
+  const refuse = (refusal: Schema.Json) =>
+    Effect.andThen(
+      keep(engine, placement, "refusal", Schema.Void, Effect.void, refusal),
+      Effect.fail(refusalIn(refusal) as E)
+    )
+  const opened = engine.storage!.past.of(placement.place)?.[0]!.opened
+  if (opened !== undefined) return refuse((decodeOpening(opened).plan as { readonly params: Schema.Json }).params)
+  return Effect.catch(request(), (error) => (isStored(error) ? refuse(jsonOf(error)) : Effect.fail(error)))
+}
+
+/** Prepares a fan-out of a handler. The handler's share of the budget may differ when it runs again. */
+export const inHandler = <A>(
+  caller: Caller,
+  request: () => Effect.Effect<A, PlanError>
+): Effect.Effect<A, PlanError> => {
+  const { context, engine } = caller.live
+  const { board, epoch, id, quarantine } = context
+  // sessions are numbered from 1, so no other run has this place
+  const place = `${placeOfAttempt(caller)}~s0~refused${caller.runs + 1}`
+  // the refused plan has taken a number
+  if (engine.storage!.past.of(place) !== undefined) caller.runs++
+  return storingRefusal(engine, { board, caller, epoch, id, place, quarantine }, request)
+}
+
+// ---- runs that store an input
 
 /** The stored success of a run with one call. Skips orphans, which end without a result. */
 const resultAt = (past: Past, place: string): SavedEnd | undefined => {
@@ -118,14 +125,20 @@ const resultAt = (past: Past, place: string): SavedEnd | undefined => {
 type Aside = Pick<Placement, "board" | "caller" | "epoch" | "id" | "place" | "quarantine">
 
 /** Runs `found` once and stores its result. A replay reads the result from the log. */
-export const keep = <A>(
+const keep = <A>(
   engine: Engine,
   placement: Aside,
   name: string,
   success: Schema.ConstraintCodec<A, any>,
-  found: Effect.Effect<A>
+  found: Effect.Effect<A>,
+  params?: Schema.Json
 ): Effect.Effect<A> => {
-  const tool = Tool.make(name, { success, contract: Contract.readOnly, handler: () => found })
+  const tool = Tool.make(name, {
+    parameters: Schema.Unknown,
+    success,
+    contract: Contract.readOnly,
+    handler: () => found
+  })
   const { storage } = engine
   const known =
     storage === undefined || placement.caller !== undefined ? undefined : resultAt(storage.past, placement.place)
@@ -144,7 +157,7 @@ export const keep = <A>(
     session: "internal"
   } as const
   // if this run were stored as stopped, no replay could get past it
-  return Effect.uninterruptible(Effect.orDie(runAlone(tool, { engine, placement: aside }))) as Effect.Effect<A>
+  return Effect.uninterruptible(Effect.orDie(runAlone(tool, { engine, placement: aside }, params))) as Effect.Effect<A>
 }
 
 /** Runs a fan-out that a message may stop. A message that waits already stops it before any call starts. */
@@ -181,7 +194,7 @@ export const stoppable = <A, E>(
 
 // ---- parts of a program
 
-/** The session that runs a part. The places of its fan-outs begin with `own`. */
+/** The session that runs a part. The places of its fan-outs and parts begin with `own`. */
 export interface Around {
   readonly engine: Engine
   readonly own: string
@@ -190,10 +203,10 @@ export interface Around {
   readonly continueAfter: (counts: Counts) => void
 }
 
-/** How many fan-outs have begun, and how many were refused since the last one. Later places depend on both. */
+/** How many fan-outs have begun, and how many were requested since the last one. Later places depend on both. */
 interface Counts {
   readonly epoch: number
-  readonly refusals?: number
+  readonly requests: number
 }
 
 const results = new WeakMap<object, Schema.ConstraintCodec<any, any>>()
@@ -202,9 +215,7 @@ const results = new WeakMap<object, Schema.ConstraintCodec<any, any>>()
 const resultOf = <A>(
   success: Schema.ConstraintCodec<A, any>
 ): Schema.ConstraintCodec<Counts & { readonly value: A }, any> => {
-  const known =
-    results.get(success) ??
-    Schema.Struct({ epoch: Schema.Int, refusals: Schema.optionalKey(Schema.Int), value: success })
+  const known = results.get(success) ?? Schema.Struct({ epoch: Schema.Int, requests: Schema.Int, value: success })
   results.set(success, known)
   return known
 }
@@ -223,15 +234,19 @@ export const once = <A, E, R>(
       around.continueAfter(counts)
       return value
     })
-  if (!hasEnded(storage, placement.place))
-    return Effect.flatMap(part, (value) => result(Effect.sync(() => ({ ...around.counts(), value }))))
-  for (const top of storage.leaveOut(own, placement.place)) {
-    const places = account === undefined ? [] : storage.past.placesOf(top)
-    if (account === undefined || places.length === 0) continue
-    for (const place of places) chargeAgain(account, storage.past.of(place)!)
-    const parts = storage.past.of(top)!
-    for (const each of account.chain) each.addTime(parts.at(-1)!.age - parts[0]!.age)
+  if (!hasEnded(storage, placement.place)) {
+    const inPart = Effect.updateService(
+      part,
+      CurrentProgram,
+      (program) => program && { engine, session: program.session, places: new Places(program.session, placement.place) }
+    )
+    return Effect.flatMap(inPart, (value) => result(Effect.sync(() => ({ ...around.counts(), value }))))
   }
+  // only the session's own fan-outs count against its budget
+  const fanouts = storage.leaveOut(own, placement.place).filter((top) => /^\d+$/.test(top.slice(own.length)))
+  if (account !== undefined)
+    for (const place of fanouts.flatMap((top) => storage.past.placesOf(top)))
+      chargeAgain(account, storage.past.of(place)!)
   return result(Effect.never)
 }
 

@@ -13,7 +13,6 @@ import { isCallError } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import { type Log, memory, type Opened } from "../../Log.ts"
-import * as Plan from "../../Plan.ts"
 import * as Tool from "../../Tool.ts"
 import { suspension } from "../engine/attempt.ts"
 import { callerOf } from "../engine/live.ts"
@@ -27,7 +26,7 @@ import type { ProgramOptions } from "./types.ts"
 
 /** Runs a program to its end, or until only unanswered questions remain. */
 export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> =>
-  withUsualClock(runStored(withPauses(program), options))
+  insideParent(runStored(withPauses(program), options))
 
 const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> => {
   const { drain: time = "2 seconds", id, ifRunning = "takeOver", log = memory(), onInterrupt = "stop" } = options
@@ -65,20 +64,18 @@ const runNow = <A, E, R>(
         // detach from an enclosing handler, which has another log or none
         const own = Context.add(fiber.context as Context.Context<R>, Current, undefined)
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
-        parent?.innerBegins()
         running = Effect.runForkWith(Context.add(span?.within(own) ?? own, CurrentProgram, host))(program)
         if (end !== undefined) interrupt()
         running.addObserver((exit) => {
           if (end === undefined && exit._tag === "Success") host.hasResult()
           host.finished()
-          parent?.innerEnded()
           if (end?._tag === "Suspended") span?.end("suspended", Exit.void)
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
           resume(end === undefined ? exit : Effect.andThen(host.overtaken.ended, Effect.fail(end)))
         })
         return Effect.suspend(() => {
           // the enclosing handler or program will run this one again when it resumes
-          if (caller?.signal.reason === suspension || parent?.hasEnded === true) {
+          if (caller?.signal.reason === suspension || parent?.engine.storage!.hasEnded === true) {
             host.leave("the program around this one continues later")
             return Fiber.interrupt(running)
           }
@@ -99,17 +96,18 @@ const withMail = (opened: Opened) => Effect.map(opened.mail, (mail) => [opened, 
 
 // ---- steps and pauses
 
-/** Runs this tool as the only call of a run. */
+/** Runs this tool as a step: the only call of a run. */
 export const runAlone = (
   tool: Tool.Any,
-  place?: Parameters<typeof prepare>[3]
-): Effect.Effect<unknown, FanoutError<unknown>> =>
-  Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(
-      Effect.orDie(prepare(Plan.toNode(Plan.call(tool, {} as never)), { timeout: "Infinity" }, false, place)),
-      (live) => execute(live, restore)
-    )
+  place?: Parameters<typeof prepare>[4],
+  params: unknown = {}
+): Effect.Effect<unknown, FanoutError<unknown>> => {
+  const call = { policy: "call", tool, params, encoded: false, inline: false, options: { isStep: true } } as const
+  const prepared = Effect.withFiber((fiber) => prepare(fiber, call, { timeout: "Infinity" }, false, place))
+  return Effect.uninterruptibleMask((restore) =>
+    Effect.flatMap(Effect.orDie(prepared), (live) => execute(live, restore))
   )
+}
 
 export const step = <A, E, R>(
   name: string,
@@ -154,11 +152,11 @@ const withPauses = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, 
     return Effect.provideService(program, Clock.Clock, stored)
   })
 
-/** A nested program has its own log, so it must not store its pauses through the clock of its parent. */
-const withUsualClock = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+/** A nested program keeps its parent busy. It has its own log, so it must not store pauses through its parent's clock. */
+const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
-    const parent = fiber.getRef(CurrentProgram)
-    return parent === undefined ? effect : Effect.provideService(effect, Clock.Clock, parent.engine.clock)
+    const engine = fiber.getRef(CurrentProgram)?.engine
+    return engine?.storage!.whileBusy(Effect.provideService(effect, Clock.Clock, engine.clock)) ?? effect
   })
 
 const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>

@@ -4,8 +4,8 @@
  *
  * - **E1 Check before stopping.** A replan stops the running fan-out only after the new plan has passed `check`.
  * - **E2 Quarantine blocks.** No new fan-out starts while left-behind work may still act, unless `despite` names it.
- * - **E3 Refusals replay.** A stored session logs `NotDrained`, `BudgetExceeded` and `OverBudget`, so a replay takes the
- *   same path.
+ * - **E3 Refusals replay.** A stored session logs `NotDrained`, `BudgetExceeded`, `LoopDetected` and `OverBudget` under
+ *   the number of their request. A replay refuses the same requests, and none whose fan-out is stored.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -20,6 +20,7 @@ import type { LeftBehind } from "../../Quarantine.ts"
 import type { Report, StopReason } from "../../Report.ts"
 import * as Refused from "../../SessionError.ts"
 import { Account } from "../admission/account.ts"
+import { defined } from "../data/json.ts"
 import { suspension } from "../engine/attempt.ts"
 import { Hub } from "../engine/board.ts"
 import type { Engine, Placement, LiveRun } from "../engine/live.ts"
@@ -31,17 +32,7 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import {
-  type Around,
-  hasEnded,
-  isOverBudget,
-  once,
-  placeOfRefusal,
-  receive,
-  type Refusal,
-  refuseAgain,
-  stoppable
-} from "./receive.ts"
+import { type Around, hasEnded, once, receive, stoppable, storingRefusal } from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import { begunIn } from "./stored.ts"
@@ -62,8 +53,8 @@ export class State {
   private readonly cohorts = new Cohorts()
   private span: SessionSpan | undefined
   private epoch = 0
-  /** How many fan-outs were refused since the last one began. */
-  private refusals = 0
+  /** How many fan-outs were requested since the last one began. */
+  private requests = 0
   /** How many parts of the program have begun. */
   private parts = 0
   private isClosed = false
@@ -145,10 +136,10 @@ export class State {
         engine,
         own: `${this.place}.`,
         account: shared.account,
-        counts: () => ({ epoch: this.epoch, refusals: this.refusals }),
-        continueAfter: ({ epoch, refusals = 0 }) => {
+        counts: () => ({ epoch: this.epoch, requests: this.requests }),
+        continueAfter: ({ epoch, requests }) => {
           this.epoch = epoch
-          this.refusals = refusals
+          this.requests = requests
         }
       }
       return once(around, { ...this.placement(this.epoch), place: `${this.place}.part${++this.parts}` }, part, success)
@@ -158,10 +149,10 @@ export class State {
   private begun(plan: Plan.Any | undefined): Begun | undefined {
     const past = this.engine.storage?.past
     const [first] = past?.of(this.placement(this.epoch + 1).place) ?? []
-    const isRefused = past?.of(placeOfRefusal(this.placement(this.epoch).place, this.refusals + 1)) !== undefined
+    const isRefused = past?.of(this.refusalAt(this.request(this.requests + 1))) !== undefined
     // the session refuses the plan again
     if (first === undefined || (isRefused && plan !== undefined)) return undefined
-    const begun = begunIn(first, plan, (compiled) => this.loops.find(compiled).length > 0)
+    const begun = begunIn(first, plan)
     if (begun === undefined) return undefined
     const giveUp = (reason: string) =>
       this.traced(this.fanout(Plan.unsafeFromNode(begun.node), {}, { source: "replan", reason })) as never
@@ -181,9 +172,11 @@ export class State {
   /** Fails while the slot is taken, whereas `replan` stops the fan-out that holds it. */
   private fanout(plan: Plan.Any, options: FanoutOptions, stopped?: StopReason): Launched {
     return Effect.uninterruptibleMask((restore) =>
-      Effect.withFiber((fiber) =>
-        this.launch(plan, options, restore, () => this.refusalFor(fiber) ?? this.cohorts.refusal(this.runId), stopped)
-      )
+      Effect.withFiber((fiber) => {
+        const refusal = this.refusalFor(fiber) ?? this.cohorts.refusal(this.runId)
+        if (refusal !== undefined) return refuse(refusal)
+        return this.launch(this.request(++this.requests), plan, options, restore, stopped)
+      })
     )
   }
 
@@ -191,7 +184,7 @@ export class State {
     const { despite = [], reason = "replaced by a new plan" } = options
     return Effect.uninterruptibleMask((restore) =>
       // a plan that cannot run stops nothing (E1)
-      Effect.flatMap(this.check(plan, options), () => {
+      Effect.flatMap(this.check(plan, options), (request) => {
         if (this.isSuspended) return Effect.interrupt
         const cohort = this.cohorts.current
         const turn = this.cohorts.replan()
@@ -201,9 +194,10 @@ export class State {
           stop(cohort, { source: "replan", reason })
         }
         const drained = cohort === undefined ? Effect.void : restore(Deferred.await(cohort.over))
-        const launched = Effect.flatMap(drained, () =>
-          this.launch(plan, options, restore, () => (this.isClosed ? new Refused.Closed() : turn.refusal()))
-        )
+        const launched = Effect.flatMap(drained, () => {
+          const refusal = this.isClosed ? new Refused.Closed() : turn.refusal()
+          return refusal === undefined ? this.launch(request, plan, options, restore) : refuse(refusal)
+        })
         return Effect.ensuring(launched, Effect.sync(turn.giveUp))
       })
     )
@@ -229,68 +223,74 @@ export class State {
     return this.isClosed ? new Refused.Closed() : refusalFor(fiber, this.engine, this.shared)
   }
 
-  /** Finds the faults that are known before anything is stopped. Reserves nothing. */
-  private check(plan: Plan.Any, options: FanoutOptions): Launched {
+  /** Finds the faults that are known before anything is stopped, and reserves nothing. Returns the request's place. */
+  private check(plan: Plan.Any, options: FanoutOptions): Effect.Effect<string, Failure> {
     return Effect.withFiber((fiber) => {
       const refusal = this.refusalFor(fiber)
       if (refusal !== undefined) return refuse(refusal)
-      return Effect.flatMap(this.prepare(plan, options, { account: undefined }), ({ run: { compiled } }) => {
-        const calls = this.loops.find(compiled)
-        return calls.length > 0
-          ? refuse(new Refused.LoopDetected({ calls }))
-          : this.unlessRefused([], () => Effect.void)
+      const request = this.request(++this.requests)
+      const checked = Effect.flatMap(this.prepare(plan, options, { account: undefined }), (live) => {
+        const reason = this.loopIn(live) ?? this.hindrance([])
+        return reason === undefined ? Effect.void : refuse(reason)
       })
+      return Effect.as(
+        this.storingRefusal(request + early, () => checked),
+        request
+      )
     })
   }
 
-  /** Checks `refusal` and takes the slot in one step (P1), then runs the plan. Only the run is interruptible. */
+  /** Takes the slot at once (P1), and returns the Effect that runs the plan. Only the run is interruptible. */
   private launch(
+    request: string,
     plan: Plan.Any,
     options: FanoutOptions,
     interruptible: typeof Effect.interruptible,
-    refusal: () => Refused.Reason | undefined,
     stopped?: StopReason
   ): Launched {
-    return Effect.suspend(() => {
-      const { despite = [], stopFor } = options
-      const refused = refusal()
-      if (refused !== undefined) return refuse(refused)
+    const { despite = [], stopFor } = options
+    return this.storingRefusal(this.refusalAt(request), (): Launched => {
       const mayAct = this.shared.quarantine.list().filter((member) => member.mayAct)
-      const behind = mayAct.filter(({ id }) => !despite.includes(id))
-      return this.unlessRefused(behind, () =>
-        this.cohorts.take((cohort) =>
-          Effect.flatMap(this.prepare(plan, options), (live) => {
-            if (stopped !== undefined) stop(cohort, stopped)
-            const launched = Effect.suspend(() => this.run(cohort, live, interruptible, mayAct))
-            const { mailbox } = this
-            // if a later fan-out is stored, this one has ended
-            if (mailbox === undefined || stopFor === undefined || this.isPast(this.epoch + 2)) return launched
-            return stoppable(mailbox, stopFor, (reason) => stop(cohort, { source: "user", reason }), launched)
-          })
-        )
+      const reason = this.hindrance(mayAct.filter(({ id }) => !despite.includes(id)))
+      if (reason !== undefined) return refuse(reason)
+      return this.cohorts.take((cohort) =>
+        Effect.flatMap(this.prepare(plan, options), (live) => {
+          if (stopped !== undefined) stop(cohort, stopped)
+          const launched = Effect.suspend(() => this.run(cohort, live, interruptible, mayAct))
+          const { mailbox } = this
+          // if a later fan-out is stored, this one has ended
+          if (mailbox === undefined || stopFor === undefined || this.isPast(this.epoch + 2)) return launched
+          return stoppable(mailbox, stopFor, (reason) => stop(cohort, { source: "user", reason }), launched)
+        })
       )
     })
   }
 
   /** Refuses a fan-out if left-behind work may still act (E2), or if the session is out of time or fan-outs. */
-  private unlessRefused(leftBehind: ReadonlyArray<LeftBehind>, next: () => Launched): Launched {
-    const { engine, shortage } = this
-    const late = shortage === undefined ? undefined : new Refused.BudgetExceeded(shortage)
-    const reason = leftBehind.length > 0 ? new Refused.NotDrained({ leftBehind }) : late
-    if (engine.storage === undefined) return reason === undefined ? next() : refuse(reason)
-    const placement = this.placement(this.epoch)
-    const place = placeOfRefusal(placement.place, this.refusals + 1)
-    const stored = (refusal: Refusal | undefined): Launched => {
-      this.refusals++
-      return Effect.flatMap(refuseAgain(engine, { ...placement, place }, refusal), (known): Launched => {
-        if (known === undefined) return this.unlessRefused(leftBehind, next)
-        return known._tag === "PlanError" ? Effect.fail(known) : refuse(known)
-      })
-    }
-    const wasRefused = engine.storage.past.of(place) !== undefined
-    // if the next fan-out is stored, it was not refused (E3)
-    if (wasRefused || (reason !== undefined && !this.isPast(this.epoch + 1))) return stored(reason)
-    return Effect.catchIf(next(), isOverBudget, stored)
+  private hindrance(leftBehind: ReadonlyArray<LeftBehind>): Refused.Reason | undefined {
+    if (this.isPast(this.epoch + 1)) return undefined
+    if (leftBehind.length > 0) return new Refused.NotDrained({ leftBehind })
+    const { shortage } = this
+    return shortage && new Refused.BudgetExceeded(shortage)
+  }
+
+  private loopIn({ run }: LiveRun): Refused.Reason | undefined {
+    const calls = this.isPast(this.epoch + 1) ? [] : this.loops.find(run.compiled)
+    return calls.length === 0 ? undefined : new Refused.LoopDetected({ calls })
+  }
+
+  /** The place for the refusal of a request (E3). */
+  private request(number: number): string {
+    return `${this.place}.${this.epoch}~refused${number}`
+  }
+
+  private refusalAt(request: string): string {
+    return this.engine.storage?.past.of(request + early) === undefined ? request : request + early
+  }
+
+  private storingRefusal<A>(place: string, request: () => Effect.Effect<A, Failure>): Effect.Effect<A, Failure> {
+    const { engine, epoch, shared } = this
+    return engine.storage === undefined ? request() : storingRefusal(engine, { ...shared, epoch, place }, request)
   }
 
   private run(
@@ -299,14 +299,14 @@ export class State {
     interruptible: typeof Effect.interruptible,
     overridden: ReadonlyArray<LeftBehind>
   ): Launched {
-    const calls = this.loops.find(live.run.compiled)
-    if (calls.length > 0) {
+    const loop = this.loopIn(live)
+    if (loop !== undefined) {
       // the plan will not run, so release its reservations
       live.member?.close()
-      return refuse(new Refused.LoopDetected({ calls }))
+      return refuse(loop)
     }
     this.epoch++
-    this.refusals = 0
+    this.requests = 0
     cohort.live = live
     if (overridden.length > 0) this.write({ type: "session.overridden", leftBehind: overridden.map(({ id }) => id) })
     if (cohort.stop !== undefined) live.requestStop(cohort.stop)
@@ -325,7 +325,9 @@ export class State {
     { account }: Pick<Shared, "account"> = this.shared
   ): Effect.Effect<LiveRun, PlanError> {
     const placement = { ...this.placement(this.epoch + 1), account }
-    return prepare(Plan.toNode(plan), options, false, { engine: this.engine, placement })
+    return Effect.withFiber((fiber) =>
+      prepare(fiber, Plan.toNode(plan), options, false, { engine: this.engine, placement })
+    )
   }
 
   private placement(epoch: number): Placement {
@@ -334,7 +336,7 @@ export class State {
       this.loops.note(call)
       this.outcomes.tell(() => ({ runId, epoch, call: callReport(run, call) }))
     }
-    const session = { id: this.shared.id, epoch }
+    const session = { id: this.shared.id, epoch, ...defined({ budgetSince: this.ownAccount?.openedAt }) }
     return { ...this.shared, epoch, runId, place: `${this.place}.${epoch}`, session, onSettled }
   }
 
@@ -343,7 +345,7 @@ export class State {
   private usage(): Usage {
     const limit = this.settings.budget?.get("cohorts")
     return {
-      ...this.ownAccount?.usage(this.engine.now()),
+      ...this.ownAccount?.usage(this.engine.age()),
       ...(limit === undefined ? {} : { cohorts: { limit, used: this.epoch, reserved: 0 } })
     }
   }
@@ -352,7 +354,7 @@ export class State {
   private get shortage(): Shortage | undefined {
     const limit = this.settings.budget?.get("cohorts") ?? Infinity
     const used = this.epoch
-    const isOver = this.shared.account?.timeIsUp(this.engine.now())
+    const isOver = this.shared.account?.timeIsUp(this.engine.age())
     return isOver ?? (used < limit ? undefined : { name: "cohorts", limit, used, asked: 1 })
   }
 
@@ -361,7 +363,11 @@ export class State {
   }
 }
 
-type Launched = Effect.Effect<unknown, FanoutError<unknown> | PlanError | Refused.SessionError>
+type Failure = FanoutError<unknown> | PlanError | Refused.SessionError
+type Launched = Effect.Effect<unknown, Failure>
+
+/** Marks the refusal of a replan that has stopped nothing (E1). */
+const early = "~early"
 
 const refuse = (reason: Refused.Reason): Effect.Effect<never, Refused.SessionError> =>
   Effect.fail(new Refused.SessionError({ reason }))

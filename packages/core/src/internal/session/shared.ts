@@ -36,15 +36,20 @@ export const isInside = (fiber: Fiber.Fiber<unknown, unknown>, quarantine: Quara
   return caller !== undefined
 }
 
-/** Refuses the session's own handlers, which would wait for themselves, and programs that use another log. */
+/**
+ * Refuses programs that use another log, and two kinds of handlers. The session's own would wait for themselves. Those
+ * of a stored program may not run again, and a replay would then give their places in the session to other fan-outs.
+ */
 export const refusalFor = (
   fiber: Fiber.Fiber<unknown, unknown>,
   engine: Engine,
-  { id, quarantine }: Pick<SharedContext, "id" | "quarantine">
+  { caller: owner, id, quarantine }: Pick<SharedContext, "caller" | "id" | "quarantine">
 ): Reason | undefined => {
-  const program = callerOf(fiber) === undefined ? fiber.getRef(CurrentProgram) : undefined
+  const caller = callerOf(fiber)
+  const program = caller === undefined ? fiber.getRef(CurrentProgram) : undefined
   if (program !== undefined && program.engine !== engine) return new OutsideProgram({ session: id })
-  return isInside(fiber, quarantine) ? new InsideHandler() : undefined
+  const isStored = engine.storage !== undefined && caller?.live.engine === engine
+  return (isStored && caller !== owner) || isInside(fiber, quarantine) ? new InsideHandler() : undefined
 }
 
 /** The non-empty quarantines, by their log or parent quarantine, then by session id. */

@@ -21,15 +21,7 @@ import { replayPart } from "../engine/recovery.ts"
 import type { Past, PastTurn } from "../engine/storage.ts"
 import { Faults } from "../plan/limits.ts"
 import { costsIn, decodeOpening, isSamePlan, type Opened, partsByRun, type PastPart, type Tick } from "../log/encode.ts"
-import {
-  ByCaller,
-  callerIn,
-  type CallSpec,
-  type Compiled,
-  type Identity,
-  type Node,
-  type Opening
-} from "../plan/node.ts"
+import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
 import { Run } from "../run/run.ts"
@@ -59,7 +51,7 @@ export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredR
       : [{ state, startedAt, plan, report: Report.toJson(report!) }]
   )
 
-const isShown = ({ id, session }: Opening): boolean => session !== "internal" && !isPause(id)
+const isShown = (opening: Opening): boolean => opening.session !== "internal" && !isPause(opening)
 
 export const journalIn = (session: string, ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<Journal.Event> => {
   const journal = Journal.memory()
@@ -104,7 +96,7 @@ const replayAll = (
       isAsleep: () => false
     }
     const recorder = new Recorder(source, run)
-    const account = new Account(new Map(opening.budget), caller?.account, age)
+    const account = new Account(new Map(opening.budget), caller?.account, opening.budgetSince ?? age)
     const replayed: Replayed = { run, of, recorder, account, startedAt: now, plan, state: "unfinished" }
     if (recorder.isRead) run.trace = recorder
     runs.set(place, replayed)
@@ -232,19 +224,15 @@ const restore = ({ contracts, names, opening, shown }: Opened): Run => {
   return new Run(compile(readStored(shown, around, toolsOf(contracts, names)), new Faults(), around)!, opening)
 }
 
-/**
- * Rebuilds the plan of a stored fan-out with stub tools. Returns `undefined` if the program has not diverged: `plan` is
- * the same, or will be refused as a loop again.
- */
+/** Rebuilds the plan of a stored fan-out with stub tools. Returns `undefined` if `plan` is the same. */
 export const begunIn = (
   { opened }: PastPart,
-  plan: Plan.Any | undefined,
-  isLoop: (compiled: Compiled) => boolean
+  plan: Plan.Any | undefined
 ): { readonly node: Node; readonly shown: Schema.Json } | undefined => {
   const { contracts, names, plan: before, shown } = decodeOpening(opened!)
   const compiledOf = (node: Node | undefined) => node && compile(node, new Faults())
   const next = compiledOf(plan && Plan.toNode(plan))
-  if (next !== undefined && (isSamePlan(next, before) || isLoop(next))) return undefined
+  if (next !== undefined && isSamePlan(next, before)) return undefined
   const node = readStored(before, "", toolsOf(contracts, names))
   const compiled = compiledOf(node)
   return compiled && isSamePlan(compiled, before) ? { node, shown } : undefined

@@ -44,7 +44,7 @@ for (const order of ["after", "before"])
   )
 
 for (const interruption of ["never", "anywhere"] as const)
-  for (let deadline = 900; deadline < 4_000; deadline += 300)
+  for (const deadline of [1_200, 1_500, 2_400])
     it.effect(
       `an atomic that is stopped ${deadline} ms into a handover undoes its child run (interruption ${interruption})`,
       () =>

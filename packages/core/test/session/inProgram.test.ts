@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Question, Questions, Session } from "@toolscope/core"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { act, ask, finish, read, runOnce, step } from "./replays.ts"
@@ -150,6 +151,33 @@ describe("with parallel branches, an answering function", () => {
     Effect.gen(function* () {
       const program = Effect.forEach(["ann", "bob"], (name) => answering(name)(askAfter(1)), { concurrency: 2 })
       assert.deepStrictEqual(yield* runOnce(program, Log.memory()), ["ann", "bob"])
+    })
+  )
+})
+
+describe("code that a replay skips takes no place in the program", () => {
+  const work = Effect.orDie(Effect.all([Effect.sleep(1), step(1), Fanout.run(read(Effect.void))]))
+  const last = Fanout.run(ask("go"))
+
+  it.effect("an answering function", () =>
+    Effect.gen(function* () {
+      const slowly = Questions.answering(({ id }, { answer }) => Effect.andThen(work, answer(id, "yes")))
+      assert.strictEqual(yield* finish(Effect.andThen(Effect.provide(Fanout.run(ask("first")), slowly), last)), "go")
+    })
+  )
+
+  it.effect("an undo", () =>
+    Effect.gen(function* () {
+      const book = Plan.effect(Effect.void, Contract.compensable({ compensate: () => work }))
+      const plan = Plan.atomic(Plan.all([book, read(Effect.delay(Effect.fail("sold out"), 1))]))
+      assert.strictEqual(yield* finish(Effect.andThen(Effect.flip(Fanout.run(plan)), last)), "go")
+    })
+  )
+
+  it.effect("a handler that sleeps with the clock of the program", () =>
+    Effect.gen(function* () {
+      const sleeps = Effect.clockWith((clock) => Fanout.run(read(clock.sleep(Duration.millis(1)))))
+      assert.strictEqual(yield* finish(Effect.andThen(sleeps, last)), "go")
     })
   )
 })

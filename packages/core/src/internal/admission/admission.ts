@@ -146,6 +146,10 @@ export class Member {
     return this.tickets.get(call)?.phase === "running"
   }
 
+  isQueued(call: number): boolean {
+    return this.tickets.get(call)?.phase === "queued"
+  }
+
   reservationOf(call: number): Amounts | undefined {
     return this.tickets.get(call)?.reservation
   }

@@ -185,7 +185,8 @@ export class TheEngine implements Engine {
     // fire both sets of timers together, whichever woke first
     if (this.armed?.some(({ hasElapsed }) => hasElapsed) === true)
       for (const timers of this.armed) for (const elapsed of timers.takeDue()) elapsed()
-    return this.applyAll() || this.admit() || this.look() || this.isAwaited
+    // a caller whose child run closes asks for its permits again, before they are granted to others (invariant A2)
+    return this.applyAll() || this.look() || this.admit() || this.isAwaited
   }
 
   /** Applies all pending events, child runs first. Their callers see the results in a later round. */

@@ -132,6 +132,8 @@ export class LiveRun {
   owner: Owner | undefined
   /** Present if the application answers questions with a callback. */
   answering: Answering | undefined
+  /** Whether an earlier process has stored the end of this run. */
+  wasClosed = false
   /** The result; set when the run closes. */
   result: Closed | undefined
 

@@ -35,14 +35,14 @@ import type { Closed, RunContext, SessionContext } from "./context.ts"
 import { Board } from "./board.ts"
 import { TheEngine } from "./engine.ts"
 import { type Caller, callerOf, type Engine, type Placement, LiveRun, placeOfAttempt } from "./live.ts"
-import { CurrentProgram } from "./program.ts"
+import { IsInRun, programOf } from "./program.ts"
 import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
 import { childHasClosed } from "./waiting.ts"
 
 /** The engine of the enclosing handler or program, or a new one. */
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
-  callerOf(fiber)?.live.engine ?? fiber.getRef(CurrentProgram)?.engine ?? new TheEngine(fiber)
+  callerOf(fiber)?.live.engine ?? programOf(fiber)?.engine ?? new TheEngine(fiber)
 
 /** Returns `undefined` if nobody would see the spans. Effect's own tracer keeps them in memory, and shows them to nobody. */
 export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | undefined => {
@@ -71,7 +71,7 @@ export const prepare = (
   if (session !== undefined)
     return open(plan, { ...session, fiber, options, hasHandle, caller: session.placement?.caller })
   const caller = callerOf(fiber)
-  const places = caller === undefined ? fiber.getRef(CurrentProgram)?.places : undefined
+  const places = programOf(fiber)?.places
   const placement = places?.run(options.runId)
   const opened = open(plan, { engine: engineOf(fiber), placement, fiber, options, hasHandle, caller })
   if (Exit.isFailure(opened)) places?.release(placement!)
@@ -176,7 +176,10 @@ class Surroundings implements RunContext {
     this.onSettled = placement?.onSettled
     this.top = parent?.top ?? place
     // handlers need the plain clock, because the clock of a stored program logs every sleep
-    this.services = engine.storage === undefined ? fiber.context : Context.add(fiber.context, Clock.Clock, engine.clock)
+    this.services =
+      engine.storage === undefined
+        ? fiber.context
+        : fiber.context.pipe(Context.add(Clock.Clock, engine.clock), Context.add(IsInRun, true))
     this.limits = limits
     this.approval = options.approval ?? parent?.approval
     this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
@@ -344,9 +347,9 @@ export const execute = (
  */
 const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   const { place } = live.run.opening
-  // a result that was delivered before is stored, and waiting for the log could let a parallel branch overtake it
+  // waiting for the log although the result is stored could let a parallel branch overtake it
   const saved = Effect.suspend(() =>
-    turns.isStored(place) ? Effect.void : live.engine.storage!.whileBusy(Effect.andThen(stored(live), kept(live)))
+    live.wasClosed ? Effect.void : live.engine.storage!.whileBusy(Effect.andThen(stored(live), kept(live)))
   )
   let hasCome = false
   const turn = turns.take(place, () => {

@@ -195,6 +195,7 @@ const revive = (live: LiveRun): void => {
 
 /** A closed run still needs undos: for calls that were left behind, and for a caller that may be discarded. */
 const restoreClosed = (live: LiveRun): void => {
+  live.wasClosed = true
   for (const call of live.run.calls.values()) {
     withdrawDropped(live, call)
     if (call.history.leftBehind || live.caller !== undefined) restoreUndos(live, call)

@@ -161,11 +161,6 @@ export class Turns {
       })
     })
 
-  /** Whether an earlier process delivered this result, and its turn is the next one. */
-  isStored(place: string): boolean {
-    return this.next[0]?.place === place
-  }
-
   /** Gives up the turn of a result that nobody waits for. */
   skip(place: string): void {
     this.next = this.next.filter((one) => one.place !== place)

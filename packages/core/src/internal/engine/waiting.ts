@@ -125,7 +125,8 @@ export const startTimeouts = (live: LiveRun, attempt: Attempt, isPaused: boolean
 
 const resumeTimeouts = (live: LiveRun, attempt: Attempt): void => {
   const { timeouts } = attempt
-  if (timeouts?.pausedAt === undefined) return
+  // the attempt has waited only for permits
+  if (timeouts?.pausedAt === undefined) return showLife(live, attempt)
   const pause = live.engine.running() - timeouts.pausedAt
   // the old object stays paused, so its timer does nothing
   attempt.timeouts = new Timeouts(timeouts.silentAt + pause, timeouts.totalAt + pause)
@@ -136,12 +137,26 @@ const resumeTimeouts = (live: LiveRun, attempt: Attempt): void => {
 const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
   const due = Math.min(timeouts.silentAt, timeouts.totalAt)
   live.engine.limit(attempt, due, () => {
-    const { pausedAt, silentAt, totalAt } = timeouts
-    if (attempt.isOver || attempt.answer !== undefined || pausedAt !== undefined) return
+    if (attempt.isOver || attempt.answer !== undefined || timeouts.pausedAt !== undefined) return
+    if (lacksPermits(live, attempt)) timeouts.silentAt = due + Math.max(1, live.run.timeoutOf(attempt.spec))
+    const { silentAt, totalAt } = timeouts
     if (Math.min(silentAt, totalAt) > due) return watch(live, attempt, timeouts)
     attempt.timeouts = undefined
     live.push({ type: "timeout", node: attempt.spec.index, ...(totalAt < silentAt ? { isTotal: true } : {}) })
   })
+}
+
+/** Whether only permits hold up an attempt: its own, or those of the calls in its child runs. That is not its fault. */
+const lacksPermits = (live: LiveRun, attempt: Attempt): boolean => {
+  if (live.member?.isQueued(attempt.spec.index) === true) return true
+  const calls = [...live.childrenOf(attempt)].flatMap((child) =>
+    child.run.compiled.calls.values().flatMap(({ index }) => {
+      const running = isWaiting(child, index) ? undefined : runningAttempt(child, index)
+      if (running !== undefined) return [lacksPermits(child, running)]
+      return child.member?.isQueued(index) === true ? [true] : []
+    })
+  )
+  return calls.length > 0 && !calls.includes(false)
 }
 
 /** Restarts the `timeout` of an attempt and of all its callers. */

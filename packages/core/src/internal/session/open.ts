@@ -13,7 +13,7 @@ import { engineOf, newId } from "../engine/open.ts"
 import { decodeOpening } from "../log/encode.ts"
 import { readable, unread } from "../report/recorder.ts"
 import { Loops, paceOf } from "./planners.ts"
-import { CurrentProgram } from "../engine/program.ts"
+import { programOf } from "../engine/program.ts"
 import { Faults } from "../plan/limits.ts"
 import { settingsOf } from "./settings.ts"
 import { quarantineIn } from "./shared.ts"
@@ -26,7 +26,7 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const faults = new Faults()
     const settings = settingsOf(options, caller?.live.context.admission.hasLimits === true, faults)
     if (faults.all.length > 0) return Effect.fail(new PlanError({ faults: faults.all }))
-    const program = caller === undefined ? fiber.getRef(CurrentProgram) : undefined
+    const program = programOf(fiber)
     const parent = caller?.live.context ?? program?.session
     const engine = engineOf(fiber)
     const name = options.id ?? "session"

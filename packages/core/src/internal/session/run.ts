@@ -17,7 +17,7 @@ import * as Tool from "../../Tool.ts"
 import { suspension } from "../engine/attempt.ts"
 import { callerOf } from "../engine/live.ts"
 import { execute, prepare, tracerOf } from "../engine/open.ts"
-import { CurrentProgram } from "../engine/program.ts"
+import { CurrentProgram, IsInRun, programOf } from "../engine/program.ts"
 import { notADuration, toMillis } from "../plan/limits.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
@@ -62,7 +62,7 @@ const runNow = <A, E, R>(
         const caller = callerOf(fiber)
         const parent = fiber.getRef(CurrentProgram)
         // detach from an enclosing handler, which has another log or none
-        const own = Context.add(fiber.context as Context.Context<R>, Current, undefined)
+        const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
         running = Effect.runForkWith(Context.add(span?.within(own) ?? own, CurrentProgram, host))(program)
         if (end !== undefined) interrupt()
@@ -118,7 +118,7 @@ export const step = <A, E, R>(
   }: { readonly success: Schema.ConstraintCodec<A, any>; readonly failure?: Schema.ConstraintCodec<E, any> }
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
-    if (callerOf(fiber)?.live.engine.storage === undefined && fiber.getRef(CurrentProgram) === undefined) return effect
+    if (callerOf(fiber)?.live.engine.storage === undefined && programOf(fiber) === undefined) return effect
     const tool = Tool.make(name, {
       success,
       failure: failure ?? Schema.Never,
@@ -161,7 +161,7 @@ const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A,
 
 const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.withFiber((fiber) => {
-    const program = fiber.getRef(CurrentProgram)
+    const program = programOf(fiber)
     if (program === undefined) return sleep
     const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => sleep })
     // do not trace a pause as a fan-out

@@ -7,7 +7,7 @@ import type { Draft } from "../../Journal.ts"
 import { make as makeQuarantine, type Quarantine } from "../../Quarantine.ts"
 import { InsideHandler, OutsideProgram, type Reason } from "../../SessionError.ts"
 import { callerOf, type Engine } from "../engine/live.ts"
-import { CurrentProgram, type SharedContext } from "../engine/program.ts"
+import { programOf, type SharedContext } from "../engine/program.ts"
 
 export type SessionEvent = Draft extends infer D
   ? D extends { type: `session.${string}` }
@@ -46,7 +46,7 @@ export const refusalFor = (
   { caller: owner, id, quarantine }: Pick<SharedContext, "caller" | "id" | "quarantine">
 ): Reason | undefined => {
   const caller = callerOf(fiber)
-  const program = caller === undefined ? fiber.getRef(CurrentProgram) : undefined
+  const program = programOf(fiber)
   if (program !== undefined && program.engine !== engine) return new OutsideProgram({ session: id })
   const isStored = engine.storage !== undefined && caller?.live.engine === engine
   return (isStored && caller !== owner) || isInside(fiber, quarantine) ? new InsideHandler() : undefined

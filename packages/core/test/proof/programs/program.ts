@@ -1,11 +1,11 @@
 /**
  * Turns the shape of a scenario into a program. The program returns how each of its own fan-outs ended.
  */
-import { Contract, Fanout, Plan, Session } from "@toolscope/core"
+import { Contract, Fanout, Plan, Question, Questions, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
-import { type Caller, isPlanner, type Planner, type Policy, type Scenario, type Shape } from "./scenario.ts"
+import { type Caller, isCaller, isPlanner, type Planner, type Policy, type Scenario, type Shape } from "./scenario.ts"
 import type { Booker, Tools, World } from "./world.ts"
 
 type AnyPlan = Plan.Plan<unknown, unknown>
@@ -41,38 +41,49 @@ const policyOf = ({ ids, kind, millis }: Policy, first: AnyPlan, second: AnyPlan
   }
 }
 
+const ask = Question.ask({ prompt: "Go on?", schema: Schema.String })
+
 const callerOf = ({ kind, millis }: Caller, plan: AnyPlan): AnyPlan => {
   const child = Effect.asVoid(Fanout.run(plan))
-  switch (kind) {
-    case "child":
-      return Plan.effect(Effect.andThen(child, Effect.sleep(millis)), Contract.make(caller))
-    case "stepThenChild":
-      return Plan.effect(Effect.andThen(step(millis), child), Contract.make(caller))
-    case "retriedChild":
-      return Plan.effect(child, Contract.make({ ...caller, repeat: "keyed" }), { retry: 1 })
+  if (kind === "retriedChild") return Plan.effect(child, Contract.make({ ...caller, repeat: "keyed" }), { retry: 1 })
+  const handlers = {
+    child: Effect.andThen(child, Effect.sleep(millis)),
+    stepThenChild: Effect.andThen(step(millis), child),
+    askThenChild: Effect.andThen(ask, child),
+    childThenAsk: Effect.andThen(child, ask),
+    askBesideChild: Effect.asVoid(both(ask, child)),
+    childThenFail: Effect.andThen(child, Effect.fail("no")),
+    leftChild: Effect.andThen(Fanout.start(plan), step(millis))
   }
+  return Plan.effect(handlers[kind] as Effect.Effect<unknown, unknown>, Contract.make(caller))
 }
 
-export const programOf = ({ permits, shape: root }: Scenario, tools: Tools, { faults }: World): Program => {
+const both = <A, B, E, F>(first: Effect.Effect<A, E>, second: Effect.Effect<B, F>) =>
+  Effect.all([first, second], { concurrency: 2 })
+
+const fork = <A>(effect: Effect.Effect<A>) => Effect.forkChild(effect, { startImmediately: true })
+
+/** Answers with the prompt, as `Play` does between two processes. */
+const answering = Questions.answering(({ id, kind, prompt }, { answer }) =>
+  Effect.andThen(Effect.sleep(4), answer(id, kind === "approval" ? true : prompt))
+)
+
+export const programOf = (scenario: Scenario, tools: Tools, { faults }: World): Program => {
+  const { isAnswered, permits, shape: root } = scenario
   const limits = permits === undefined ? {} : { limits: { concurrency: permits } }
 
   const planOf = (shape: Shape, at: Booker): AnyPlan => {
-    switch (shape.kind) {
-      case "call": {
-        const { after, before, tool } = shape
-        return Plan.call(tools[tool], { ...at, path: `${at.path}/${tool}`, before, after })
-      }
-      case "child":
-      case "stepThenChild":
-      case "retriedChild": {
-        const isRetried = at.isRetried || shape.kind === "retriedChild"
-        return callerOf(shape, planOf(shape.plan, { path: `${at.path}/${shape.kind}`, isRetried }))
-      }
-      default:
-        return isPlanner(shape)
-          ? Plan.effect(Effect.asVoid(plannerOf(shape, at)), Contract.make(caller))
-          : policyOf(shape, ...plansOf(shape, at))
+    if (shape.kind === "call") {
+      const { after, before, tool } = shape
+      return Plan.call(tools[tool], { ...at, path: `${at.path}/${tool}`, before, after })
     }
+    if (isCaller(shape)) {
+      const isRetried = at.isRetried || shape.kind === "retriedChild"
+      return callerOf(shape, planOf(shape.plan, { path: `${at.path}/${shape.kind}`, isRetried }))
+    }
+    return isPlanner(shape)
+      ? Plan.effect(Effect.asVoid(plannerOf(shape, at)), Contract.make(caller))
+      : policyOf(shape, ...plansOf(shape, at))
   }
 
   const plansOf = ({ kind, plans }: Policy | Planner, at: Booker): readonly [AnyPlan, AnyPlan] => [
@@ -85,31 +96,70 @@ export const programOf = ({ permits, shape: root }: Scenario, tools: Tools, { fa
     const [first, second] = plansOf(shape, at)
     const isRoot = shape === root
     const budget = dollars === undefined ? {} : { budget: { costs: { dollars } } }
-    if (kind === "sequence")
-      return Effect.all([endOf(Fanout.run(first, budget)), Effect.delay(endOf(Fanout.run(second)), millis)])
-    if (kind === "parallel")
-      return Effect.all([endOf(Fanout.run(first)), Effect.delay(endOf(Fanout.run(second)), millis)], { concurrency: 2 })
-    if (kind === "stepInParallel")
-      return Effect.all([Effect.andThen(step(millis), endOf(Fanout.run(first))), endOf(Fanout.run(second))], {
-        concurrency: 2
-      })
-    return Effect.gen(function* () {
-      const session = yield* Effect.orDie(Session.make({ loop: Infinity, ...budget, ...(isRoot ? limits : {}) }))
-      if (kind === "replan") {
-        const old = yield* Effect.forkChild(endOf(session.fanout(first)), { startImmediately: true })
+    const run = (plan: AnyPlan, options = {}) => endOf(Fanout.run(plan, options))
+    const inSession = <A>(use: (session: Session.Session) => Effect.Effect<A>) =>
+      Effect.scoped(
+        Effect.flatMap(Effect.orDie(Session.make({ loop: Infinity, ...budget, ...(isRoot ? limits : {}) })), use)
+      )
+    switch (kind) {
+      case "sequence":
+        return Effect.all([run(first, budget), Effect.delay(run(second), millis)])
+      case "parallel":
+        return both(run(first), Effect.delay(run(second), millis))
+      case "stepInParallel":
+        return both(Effect.andThen(step(millis), run(first, budget)), run(second))
+      case "raceOfRuns":
+        return Effect.as(Effect.race(run(first), run(second)), ["raced"])
+      case "background":
+      case "earlyValue":
+        return Effect.gen(function* () {
+          const handle = yield* Fanout.start(first)
+          const early = kind === "earlyValue" ? [yield* endOf(handle.value)] : []
+          return [...early, yield* run(second), yield* endOf(handle.result)]
+        }).pipe(
+          Effect.scoped,
+          Effect.orElseSucceed(() => ["refused"])
+        )
+      case "twoSessions": {
+        const alone = (plan: AnyPlan) => inSession((session) => endOf(session.fanout(plan)))
+        return both(Effect.andThen(step(millis), alone(first)), alone(second))
+      }
+      case "parts":
+        return inSession((session) =>
+          Effect.forEach([first, second], (plan) =>
+            session.once(Effect.andThen(step(millis), endOf(session.fanout(plan))), { success: Schema.String })
+          )
+        )
+      case "session":
+        return inSession((session) =>
+          Effect.map(Effect.all([endOf(session.fanout(first)), endOf(session.fanout(second))]), (ends) => {
+            const usage = session.usage()["dollars"]
+            if (usage !== undefined && (usage.used > usage.limit || usage.reserved > 0))
+              faults.push(`the session at ${at.path}/ ends with the usage ${JSON.stringify(usage)}`)
+            return ends
+          })
+        )
+    }
+    // the remaining kinds interrupt the first plan
+    return inSession((session) =>
+      Effect.gen(function* () {
+        const forked = [yield* fork(endOf(session.fanout(first)))]
         // the log stores the pauses of a program, but not those of a handler
         yield* isRoot ? Effect.sleep(millis + 1) : step(millis + 1)
-        const replanned = yield* endOf(session.replan(second))
-        return [yield* Fiber.join(old), replanned]
-      }
-      const ends = yield* Effect.all([endOf(session.fanout(first)), endOf(session.fanout(second))])
-      const usage = session.usage()["dollars"]
-      if (usage !== undefined && (usage.used > usage.limit || usage.reserved > 0))
-        faults.push(`the session at ${at.path}/ ends with the usage ${JSON.stringify(usage)}`)
-      return ends
-    }).pipe(Effect.scoped)
+        if (kind === "leftSession") return ["left"]
+        if (kind === "cancel") yield* session.cancel()
+        if (kind === "twoReplans") {
+          forked.push(yield* fork(endOf(session.replan(Plan.effect(Effect.sleep(2), Contract.readOnly)))))
+          yield* step(3)
+        }
+        const last = yield* endOf(kind === "cancel" ? session.fanout(second) : session.replan(second))
+        return [...(yield* Fiber.joinAll(forked)), last]
+      })
+    )
   }
 
   const top = { path: "", isRetried: false }
-  return isPlanner(root) ? plannerOf(root, top) : Effect.all([endOf(Fanout.run(planOf(root, top), limits))])
+  const program = isPlanner(root) ? plannerOf(root, top) : Effect.all([endOf(Fanout.run(planOf(root, top), limits))])
+  // otherwise a fan-out in the background would wait for its answers
+  return Effect.provide(program, isAnswered ? answering : Questions.suspend)
 }

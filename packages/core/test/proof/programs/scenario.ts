@@ -37,7 +37,16 @@ export interface Policy {
   readonly plans: readonly [Shape, Shape]
 }
 
-const callers = ["child", "retriedChild", "stepThenChild"] as const
+const callers = [
+  "child",
+  "retriedChild",
+  "stepThenChild",
+  "askThenChild",
+  "childThenAsk",
+  "askBesideChild",
+  "childThenFail",
+  "leftChild"
+] as const
 /** A handler that runs one plan. */
 export interface Caller {
   readonly kind: (typeof callers)[number]
@@ -45,7 +54,21 @@ export interface Caller {
   readonly plan: Shape
 }
 
-const planners = ["sequence", "parallel", "stepInParallel", "session", "replan"] as const
+const planners = [
+  "sequence",
+  "parallel",
+  "stepInParallel",
+  "raceOfRuns",
+  "background",
+  "earlyValue",
+  "session",
+  "twoSessions",
+  "parts",
+  "replan",
+  "twoReplans",
+  "cancel",
+  "leftSession"
+] as const
 /** Code that runs two plans. At the root it is the program, and anywhere else a handler. */
 export interface Planner {
   readonly kind: (typeof planners)[number]
@@ -66,6 +89,8 @@ export interface Scenario {
   readonly session: string
   readonly shape: Shape
   readonly permits: number | undefined
+  /** Whether a function in the process answers all questions, so that the program is never suspended. */
+  readonly isAnswered: boolean
   /** From this process on, other fibers run while the log stores a tick. The first process has the number 0. */
   readonly slowLogFrom: number
   /** The fates of the first processes. Later ones survive. */
@@ -78,6 +103,7 @@ const ids = ["a", "b", "a~2", "a~s1", "a#0", "a?0", "a@", "@", "a@x.com", "a@1",
 const isOneOf = <Kind extends string>(kinds: ReadonlyArray<Kind>, kind: string): kind is Kind =>
   kinds.some((one) => one === kind)
 
+export const isCaller = (shape: Shape): shape is Caller => isOneOf(callers, shape.kind)
 export const isPlanner = (shape: Shape): shape is Planner => isOneOf(planners, shape.kind)
 
 const kinds = [...policies, ...callers, ...planners, "all", "child"] as const
@@ -101,7 +127,7 @@ const fateOf = (random: Random): Fate =>
   random.pick<Fate>([
     { kind: "survives" },
     { kind: "crashes", afterTicks: random.int(8) },
-    { kind: "crashes", afterTicks: random.int(20) },
+    { kind: "crashes", afterTicks: random.int(45) },
     { kind: "handsOver", atStep: random.int(5) }
   ])
 
@@ -113,6 +139,7 @@ export const scenarioOf = (random: Random): Scenario => {
     session: random.pick(["s", "ann@x.com", "users/1@2"]),
     shape,
     permits: random.pick([undefined, undefined, 1, 2]),
+    isAnswered: random.int(5) === 0,
     slowLogFrom,
     fates: Array.from({ length: random.int(5) }, () => fateOf(random))
   }

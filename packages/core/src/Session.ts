@@ -118,6 +118,8 @@ export const run = <A, E, R>(
  * anything that can differ between runs, such as a model call, the clock or random numbers. If the process dies during
  * a step, the step runs again. Outside {@link run}, `step` only runs the effect.
  *
+ * A step needs no approval, and a budget does not count it as a call.
+ *
  * The log stores an error too. Without a `failure` schema, an instance of a class comes back as its `_tag` and `message`.
  *
  * @since 0.1.0

@@ -181,3 +181,15 @@ describe("code that a replay skips takes no place in the program", () => {
     })
   )
 })
+
+it.effect("a part may open a session, and may have a plan refused", () =>
+  Effect.gen(function* () {
+    const part = Effect.all([Session.make(), Effect.flip(Fanout.run(Plan.quorum(3, []))), step(1)], { discard: true })
+    const program = Effect.gen(function* () {
+      const session = yield* Session.make()
+      yield* session.once(part, { success: Schema.Void })
+      return yield* session.fanout(ask("go"))
+    }).pipe(Effect.scoped)
+    assert.strictEqual(yield* finish(program), "go")
+  })
+)

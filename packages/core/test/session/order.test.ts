@@ -4,6 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import { TestClock } from "effect/testing"
 import { act, ask, finish, read, runOnce, step } from "./replays.ts"
 
@@ -80,3 +81,27 @@ for (const [name, log] of Object.entries({ memory: Log.memory, slow: slowLog }))
     })
   )
 }
+
+for (const where of ["program", "handler"])
+  it.effect(`parallel branches of a ${where} keep their sessions, even if one uses its session late`, () =>
+    Effect.gen(function* () {
+      const done: Array<string> = []
+      const branches = Effect.gen(function* () {
+        const first = Latch.makeUnsafe()
+        const early = Effect.flatMap(Effect.andThen(step(1), Session.make()), (session) =>
+          Effect.ensuring(session.fanout(act(done, "mail")), first.open)
+        )
+        const late = Effect.flatMap(Effect.andThen(Effect.yieldNow, Session.make()), (session) =>
+          Effect.andThen(first.await, session.fanout(act(done, "pay")))
+        )
+        const values = yield* Effect.all([early, late], { concurrency: 2 })
+        yield* Fanout.run(ask("go"))
+        return values
+      }).pipe(Effect.scoped)
+      assert.deepStrictEqual(yield* finish(where === "program" ? branches : Fanout.run(read(branches))), [
+        "mail",
+        "pay"
+      ])
+      assert.deepStrictEqual(done, ["mail", "pay"])
+    })
+  )

@@ -30,7 +30,7 @@ import * as attempts from "./attempts.ts"
 import type { BoundUndo, Closed } from "./context.ts"
 import { refuse, withdrawAll } from "./ends.ts"
 import { doneBy } from "./inside.ts"
-import type { Caller, Engine, LiveRun } from "./live.ts"
+import { type Caller, type Engine, type LiveRun, placeOfAttempt } from "./live.ts"
 import { approve } from "./questions.ts"
 import { recover } from "./recovery.ts"
 import type { Storage } from "./storage.ts"
@@ -143,7 +143,7 @@ export class TheEngine implements Engine {
     attempts.enter(live)
     if (caller === undefined) this.storage?.opened(live)
     else if (!caller.own.isDone) waiting.childHasBegun(caller.live, caller.own)
-    const after = this.storage?.turnsOf(live).begins()
+    const after = this.storage?.turnsOf(caller).begins()
     if (live.member !== undefined) this.admissions.add(live.member.admission)
     if (past !== undefined) {
       recover(live, past)
@@ -158,7 +158,7 @@ export class TheEngine implements Engine {
     this.changed.add(live)
     const now = this.instant()
     const commands = live.run.open(now, events)
-    const turn = after === undefined ? {} : { turn: { of: live.ownerPlace, after } }
+    const turn = after === undefined ? {} : { turn: { of: placeOfAttempt(caller), after } }
     this.storage?.append([{ ...encodePart(live.run, events, commands.starts, true), ...turn }], now)
     const isInside = this.phase === "ticking"
     this.phase = "ticking"

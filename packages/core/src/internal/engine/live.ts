@@ -329,16 +329,15 @@ export class LiveRun {
     runs?.delete(child)
     if (runs?.size === 0) this.inside.delete(attempt)
   }
-
-  /** The place of the attempt that began this run, or `""` for the program. */
-  get ownerPlace(): string {
-    return this.caller === undefined ? "" : placeOfAttempt(this.caller)
-  }
 }
 
-/** The places of an attempt's child runs and sessions begin with this. Repeating an orphan does not change it. */
-export const placeOfAttempt = ({ live, own }: Caller): string =>
-  `${placeInside(live.run.opening, own.spec)}${own.number - live.callOf(own).history.orphans}`
+/** The places of an attempt's child runs and sessions begin with this; `""` stands for the program. */
+export const placeOfAttempt = (caller: Caller | undefined): string => {
+  if (caller === undefined) return ""
+  const { live, own } = caller
+  // repeating an orphan does not change the place
+  return `${placeInside(live.run.opening, own.spec)}${own.number - live.callOf(own).history.orphans}`
+}
 
 /** The attempt that a fiber runs for. */
 export const callerOf = (fiber: Fiber.Fiber<unknown, unknown>): Caller | undefined => {

@@ -23,7 +23,7 @@ import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, type Limits, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
-import { decodeOpening, isSamePlan, type Opened } from "../log/encode.ts"
+import { decodeOpening } from "../log/encode.ts"
 import { type Compiled, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { readable, Recorder, unread } from "../report/recorder.ts"
 import { approvalOf } from "../run/questions.ts"
@@ -71,10 +71,11 @@ export const prepare = (
   if (session !== undefined)
     return open(plan, { ...session, fiber, options, hasHandle, caller: session.placement?.caller })
   const caller = callerOf(fiber)
-  const places = programOf(fiber)?.places
-  const placement = places?.run(options.runId)
-  const opened = open(plan, { engine: engineOf(fiber), placement, fiber, options, hasHandle, caller })
-  if (Exit.isFailure(opened)) places?.release(placement!)
+  const engine = engineOf(fiber)
+  const placement = programOf(fiber)?.places.run(options.runId)
+  const opened = open(plan, { engine, placement, fiber, options, hasHandle, caller })
+  if (Exit.isFailure(opened) && placement !== undefined)
+    engine.storage!.turnsOf(undefined).takenWithoutRun(placement.place)
   return opened
 }
 
@@ -110,26 +111,14 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const live: LiveRun = new LiveRun(engine, run, context, recorder, caller, telemetry)
   // a child run starts nothing if its handler has ended or is stopping
   const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
-  const wasAdmitted = stored !== undefined && !mayHaveBeenRefused(request, program, limits, stored)
-  const shortages = wasAdmitted || startsNothing ? [] : (live.member?.reserveEssential(program, engine.age()) ?? [])
+  const shortages =
+    stored !== undefined || startsNothing ? [] : (live.member?.reserveEssential(program, engine.age()) ?? [])
   // recovery reserves what a stored run still needs
   if (stored !== undefined) live.member?.close()
   if (shortages.length > 0) return Exit.fail(new PlanError({ faults: shortages }))
   if (placement === undefined) enter(live)
   return Exit.succeed(live)
 }
-
-/** A refused plan of a program leaves its place to the next run. So the stored run may belong to a later request. */
-const mayHaveBeenRefused = (
-  { caller, placement }: Request,
-  program: Compiled,
-  { budget }: Limits,
-  stored: Opened
-): boolean =>
-  budget !== undefined &&
-  caller === undefined &&
-  placement?.session === undefined &&
-  !(isSamePlan(program, stored.plan) && String([...budget]) === String(stored.opening.budget))
 
 /** A run outside of a session gets its own board and admission when it first needs them. Most runs never do. */
 class Surroundings implements RunContext {
@@ -306,7 +295,7 @@ const stored = ({ caller, engine: { storage } }: LiveRun): Effect.Effect<void> =
 
 /** Waits until the owner of a run may have its value, which can come before its result. */
 export const valueComes = (live: LiveRun): Effect.Effect<void> => {
-  const turns = live.engine.storage?.turnsOf(live)
+  const turns = live.engine.storage?.turnsOf(live.caller)
   return turns === undefined ? Effect.void : Effect.andThen(stored(live), turns.take(`${live.run.opening.place}=`))
 }
 
@@ -327,7 +316,7 @@ export const execute = (
   interruptible: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>,
   watch: Watch = {}
 ): Effect.Effect<unknown, FanoutError<unknown>> => {
-  const turns = live.engine.storage?.turnsOf(live)
+  const turns = live.engine.storage?.turnsOf(live.caller)
   const told = Effect.sync(() => {
     watch.closed?.(live.result!)
   })

@@ -69,13 +69,6 @@ export class Places {
     return { ...this.shared, epoch, runId, place: times === 1 ? name : `${name}~again${times}` }
   }
 
-  /** Takes back the latest place. A refused plan has no turn, so a replay could give its number to another branch. */
-  release({ place }: Placement): void {
-    const name = place.replace(/~again\d+$/, "")
-    this.runs--
-    this.named.set(name, this.named.get(name)! - 1)
-  }
-
   /** Pauses do not appear in the journal. */
   pause(): Placement {
     const runId = `${this.prefix}~pause`
@@ -89,6 +82,6 @@ export class Places {
 
 /** Escapes the characters that separate the parts of places and turns (N3). */
 const escape = (runId: string): string =>
-  runId.replace(/[%/~=!]|@(?=\d)/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
+  runId.replace(/[%/~=!+]|@(?=\d)/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
 
 export const isPause = ({ place }: Identity): boolean => /~pause\d+$/.test(place)

@@ -2,7 +2,8 @@
  * `Storage` is the engine's view of the log. `Turns` owns the order in which one program or handler receives results.
  * Parallel branches number their runs as they reach them, so a replay finds its runs only if that order is the same.
  *
- * - **R1 Same order.** A replay delivers each result after the same runs have begun and the same results have arrived.
+ * - **R1 Same order.** A replay delivers each result after the same places were taken and the same results have
+ *   arrived.
  * - **R2 New results last.** A result without a stored turn waits until every stored run has begun again.
  * - **R3 No silent hang.** A changed program may omit a stored run. We call `onStuck` after 30 seconds without
  *   progress.
@@ -51,7 +52,7 @@ export interface Late {
   fiber?: Fiber.Fiber<void>
 }
 
-export interface Storage<Live> {
+export interface Storage<Live extends { readonly caller: unknown }> {
   /** Collects effects that the undo of a later owner may have overtaken. */
   readonly overtaken: {
     readonly add: (acted: Acted<Live>) => void
@@ -85,8 +86,8 @@ export interface Storage<Live> {
   /** Somebody has interrupted the program as a whole. */
   readonly isInterrupted: boolean
   readonly past: Past
-  /** The `Turns` of the program or handler that began this run. */
-  readonly turnsOf: (live: Live) => Turns
+  /** The `Turns` of a handler, or of the program. */
+  readonly turnsOf: (caller: Live["caller"]) => Turns
   /** Skips the replay of the runs before `next` whose places begin with `own`. Returns their places. */
   readonly leaveOut: (own: string, next: string) => ReadonlyArray<string>
   /** Waits for the turn of a stored result, without replaying its run. */
@@ -112,7 +113,7 @@ interface Waiting {
 
 export class Turns {
   /** The stored order of results, each with the number of runs that must begin first. */
-  private next: Array<{ readonly place: string; readonly begun: number }>
+  private readonly next: Array<{ readonly place: string; readonly begun: number }>
   private begun = 0
   private came: Array<string> = []
   private waiting: Array<Waiting> = []
@@ -161,10 +162,17 @@ export class Turns {
       })
     })
 
-  /** Gives up the turn of a result that nobody waits for. */
-  skip(place: string): void {
-    this.next = this.next.filter((one) => one.place !== place)
+  /** Counts a place that was taken without a run, by a session or a refused plan (R1). */
+  takenWithoutRun(place: string): void {
+    if (!this.skip(`${place}+`)) this.came.push(`${place}+`)
+  }
+
+  /** Gives up the turn of a result that nobody waits for. Returns whether that turn was stored. */
+  skip(place: string): boolean {
+    const index = this.next.findIndex((one) => one.place === place)
+    if (index !== -1) this.next.splice(index, 1)
     this.releaseSoon()
+    return index !== -1
   }
 
   /** Skips the runs before `next` that match `isOwn`. Returns their places. */
@@ -185,8 +193,8 @@ export class Turns {
     const later = this.next.findIndex(({ begun }) => begun > end)
     const results = this.next.splice(0, later === -1 ? this.next.length : later)
     const others = results.flatMap(({ begun, place }) => {
-      // the suffix `=` marks an early value, and `!` an interruption
-      if (left.has(place.replace(/[=!]$/, ""))) return []
+      // the suffix `=` marks an early value, and `!` an interruption, and `+` a place without a run
+      if (place.endsWith("+") ? isOwn(place) : left.has(place.replace(/[=!]$/, ""))) return []
       return [{ place, begun: begun <= from ? begun : begun + count - (before[begun - from] ?? count) }]
     })
     this.next.unshift(...others)

@@ -31,7 +31,8 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const engine = engineOf(fiber)
     const name = options.id ?? "session"
     // a stored session needs the same id on every replay
-    const place = program?.places.session() ?? (engine.storage && `${placeOfAttempt(caller!)}~s${++caller!.sessions}`)
+    const place = program?.places.session() ?? (engine.storage && `${placeOfAttempt(caller)}~s${++caller!.sessions}`)
+    if (place !== undefined) engine.storage!.turnsOf(caller).takenWithoutRun(place)
     const id = place === undefined ? newId(name, fiber) : `${name}_${place}`
     const { budget, loop, permits, retryRatio, waiting } = settings
     const loops = new Loops(loop)

@@ -21,7 +21,7 @@ import { bounded } from "../engine/timers.ts"
 import { Board } from "../engine/board.ts"
 import { TheEngine } from "../engine/engine.ts"
 import { hasNews, isBusy, suspend } from "../engine/attempts.ts"
-import { callerOf, type LiveRun } from "../engine/live.ts"
+import { type Caller, callerOf, type LiveRun, placeOfAttempt } from "../engine/live.ts"
 import { isPause, Places, type SharedContext, type StoredProgram } from "../engine/program.ts"
 import { Flushing, type Storage, Turns } from "../engine/storage.ts"
 import { leaveUndos } from "../engine/undo.ts"
@@ -169,10 +169,11 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 
   private get ownTurns(): Turns {
-    return this.turnsOf({ caller: undefined, ownerPlace: "" })
+    return this.turnsOf(undefined)
   }
 
-  turnsOf({ caller, ownerPlace }: Pick<LiveRun, "caller" | "ownerPlace">): Turns {
+  turnsOf(caller: Caller | undefined): Turns {
+    const ownerPlace = placeOfAttempt(caller)
     const known = this.turns.get(ownerPlace)
     if (known !== undefined) return known
     // no watchdog for a handler: it has a timeout, and its code is allowed to change

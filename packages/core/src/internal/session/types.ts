@@ -184,8 +184,8 @@ export interface Session extends Questions {
   readonly waiting: Effect.Effect<ReadonlyArray<Message>>
   /**
    * Runs a part of a program, such as the answer to one message, and stores its result. A replay returns that result
-   * and skips the fan-outs of the part, so their plans and tools may change afterwards. Run one part at a time, and let
-   * only this session run fan-outs in it.
+   * and skips everything in the part, so their plans and tools may change afterwards. Run one part at a time, and use
+   * no other session in it that was opened outside it.
    */
   readonly once: <A, E, R>(
     part: Effect.Effect<A, E, R>,

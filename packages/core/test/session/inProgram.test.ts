@@ -2,10 +2,11 @@
  * A session in a stored program behaves the same with and without suspensions.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Question, Questions, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session } from "@toolscope/core"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
 import { act, ask, finish, read, runOnce, step } from "./replays.ts"
 
 for (const where of ["program", "handler"])
@@ -193,3 +194,88 @@ it.effect("a part may open a session, and may have a plan refused", () =>
     assert.strictEqual(yield* finish(program), "go")
   })
 )
+
+it.effect("a part that follows nested parts returns its own result", () =>
+  Effect.gen(function* () {
+    const done: Array<string> = []
+    const program = Effect.gen(function* () {
+      const session = yield* Session.make()
+      const part = (effect: Effect.Effect<string, unknown>) => session.once(effect, { success: Schema.String })
+      yield* part(part(session.fanout(act(done, "mail"))))
+      const paid = yield* part(session.fanout(act(done, "pay")))
+      yield* session.fanout(ask("go"))
+      return paid
+    }).pipe(Effect.scoped)
+    assert.deepStrictEqual({ end: yield* finish(program), done }, { end: "pay", done: ["mail", "pay"] })
+  })
+)
+
+it.effect("the wallClock of a session counts the time before its first fan-out", () =>
+  Effect.gen(function* () {
+    const program = Effect.gen(function* () {
+      const session = yield* Session.make({ budget: { wallClock: "10 seconds" } })
+      yield* step(20_000)
+      yield* Fanout.run(ask("go"))
+      return yield* Effect.orElseSucceed(session.fanout(read(Effect.succeed("ran"))), () => "out of time")
+    }).pipe(Effect.scoped)
+    assert.strictEqual(yield* finish(program), "out of time")
+  })
+)
+
+describe("a session refuses to be used where a replay could not repeat that", () => {
+  const success = Schema.Void
+  const pay = (done: Array<string>, session: Session.Session) => Effect.asVoid(session.fanout(act(done, "pay")))
+  const both = (...branches: Array<Effect.Effect<unknown, unknown>>) => Effect.all(branches, { concurrency: 2 })
+  type Misuse = (session: Session.Session, done: Array<string>) => Effect.Effect<unknown, unknown, Scope.Scope>
+  const misuses: Record<string, Misuse> = {
+    "beside a part": (session, done) => both(session.once(step(10), { success }), pay(done, session)),
+    "for two parts at once": (session) => both(session.once(step(10), { success }), session.once(step(1), { success })),
+    "in a part of another session": (session, done) =>
+      Effect.flatMap(Session.make(), (other) => other.once(pay(done, session), { success })),
+    "to receive messages in a step": (session) => Session.step("read", Effect.asVoid(session.receive), { success }),
+    "in an answering function": (session, done) =>
+      Effect.provide(
+        Fanout.run(Plan.settled(ask("go"))),
+        Questions.answering(() => pay(done, session))
+      )
+  }
+  it.effect.each(Object.keys(misuses))("%s", (name) =>
+    Effect.gen(function* () {
+      const done: Array<string> = []
+      const misuse = Effect.scoped(Effect.flatMap(Session.make(), (session) => misuses[name]!(session, done)))
+      assert.include(yield* finish(Effect.map(Effect.exit(misuse), String)), "cannot be used here")
+      assert.isEmpty(done)
+    })
+  )
+})
+
+describe("a handler keeps its places, although its replay skips", () => {
+  const marked = Contract.compensable({ compensate: "atCommit" })
+  const doomed = (plan: Plan.Plan<unknown, unknown>) =>
+    Effect.flip(Fanout.run(Plan.atomic(Plan.all([plan, read(Effect.delay(Effect.fail("sold out"), 1))]))))
+  const compensate = () => Effect.void
+  const skipped: Record<string, (work: Effect.Effect<unknown>) => Effect.Effect<unknown, unknown>> = {
+    "the undo of a contract": (work) =>
+      doomed(Plan.effect(Effect.void, Contract.compensable({ compensate: () => work }))),
+    "the undo of a commit": (work) => doomed(Plan.effect(Commit.run(Effect.void, { compensate: () => work }), marked)),
+    "a commit": (work) => Commit.run(work, { compensate }),
+    "a probe": (work) =>
+      Effect.ignore(Commit.run(Effect.fail("lost"), { compensate, probe: () => Effect.as(work, true) }))
+  }
+  it.effect.each(Object.keys(skipped))("%s that runs a plan", (name) =>
+    Effect.gen(function* () {
+      const done: Array<string> = []
+      const handler = Effect.gen(function* () {
+        yield* skipped[name]!(Effect.orDie(Fanout.run(act(done, "mail"))))
+        yield* Question.ask({ prompt: "go", schema: Schema.String })
+        return yield* Fanout.run(act(done, "pay"))
+      })
+      const log = Log.memory()
+      assert.deepStrictEqual(
+        [yield* finish(Fanout.run(Plan.effect(handler, marked)), log), done],
+        ["pay", ["mail", "pay"]]
+      )
+      assert.isNotEmpty(yield* Session.journal(log, "s"))
+    })
+  )
+})

@@ -5,6 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
+import type * as Scope from "effect/Scope"
 import { TestClock } from "effect/testing"
 import { act, ask, finish, read, runOnce, step } from "./replays.ts"
 
@@ -105,3 +106,34 @@ for (const where of ["program", "handler"])
       assert.deepStrictEqual(done, ["mail", "pay"])
     })
   )
+
+for (const [name, makeLog] of Object.entries({ memory: Log.memory, slow: slowLog })) {
+  const twice = (program: Effect.Effect<unknown, unknown, Scope.Scope>) =>
+    Effect.replicateEffect(runOnce(Effect.scoped(program), makeLog()), 2)
+
+  it.effect(`of two replans in one instant, only the last runs, also on replay (${name} log)`, () =>
+    Effect.gen(function* () {
+      const done: Array<string> = []
+      const program = Effect.gen(function* () {
+        const session = yield* Session.make()
+        yield* fork(session.fanout(read(Effect.sleep(1500))))
+        yield* fork(session.replan(act(done, "old")))
+        return yield* session.replan(act(done, "pay"))
+      })
+      assert.deepStrictEqual([yield* twice(program), done], [["pay", "pay"], ["pay"]])
+    })
+  )
+
+  it.effect(`a request that found the session busy is refused again (${name} log)`, () =>
+    Effect.gen(function* () {
+      const done: Array<string> = []
+      const program = Effect.gen(function* () {
+        const session = yield* Session.make()
+        const second = Effect.orElseSucceed(session.fanout(act(done, "refused")), () => "busy")
+        const [, result] = yield* Effect.all([session.fanout(read(Effect.sleep(100))), second], { concurrency: 2 })
+        return result
+      })
+      assert.deepStrictEqual([yield* twice(program), done], [["busy", "busy"], []])
+    })
+  )
+}

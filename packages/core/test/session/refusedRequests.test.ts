@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { ask, finish, read, step } from "./replays.ts"
+import { act, ask, finish, read, step } from "./replays.ts"
 
 const two = Plan.all([read(Effect.void), read(Effect.void)])
 
@@ -69,3 +69,16 @@ for (const where of ["program", "handler"])
       assert.deepStrictEqual({ end, paid }, { end: "go", paid: 1 })
     })
   )
+
+it.effect("in a handler, a faulty plan does not receive the refusal of the next plan", () =>
+  Effect.gen(function* () {
+    const done: Array<string> = []
+    const handler = Effect.gen(function* () {
+      yield* Effect.flip(Fanout.run(Plan.quorum(3, [])))
+      yield* Effect.flip(Fanout.run(two, { budget: { calls: 1 } }))
+      yield* Fanout.run(act(done, "pay"))
+      return yield* Fanout.run(ask("go"))
+    })
+    assert.deepStrictEqual({ end: yield* finish(Fanout.run(read(handler))), done }, { end: "go", done: ["pay"] })
+  })
+)

@@ -33,7 +33,7 @@ const StepAnswer = Schema.Struct({ value: Schema.optionalKey(Schema.Json) })
  * `TypeError` if an option is wrong, with the reason of `signal` if that was aborted, and otherwise with what the program throws.
  *
  * The program runs again from the top each time, so it must ask for the same runs and steps in the same order. Put everything that may
- * differ into `step`.
+ * differ into `step`. Do not call `run` or `step` inside a step: the program would not ask for them when it runs again.
  *
  * @example
  * ```ts

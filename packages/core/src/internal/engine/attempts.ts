@@ -437,6 +437,9 @@ class InHandler implements Caller {
     this.own = own
   }
 
+  get inCommit(): string {
+    return ""
+  }
   get runId(): string {
     return this.live.run.id
   }

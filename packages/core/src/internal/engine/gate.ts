@@ -15,6 +15,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
+import { Current } from "../../Attempt.ts"
 import { CallError, ContractViolation, NotRepeated, TimedOut } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import { keyOf } from "../plan/node.ts"
@@ -29,13 +30,10 @@ import { undoOrphan } from "./undo.ts"
 type AnyOptions = CommitOptions<any, any, any>
 
 /** Gives the exit of the effect, once its state is known and stored. If a stop came first, the handler is interrupted here. */
-export const commit = (
-  { live, own: attempt }: Caller,
-  forward: Forward,
-  options: AnyOptions
-): Effect.Effect<unknown, unknown> =>
+export const commit = (caller: Caller, forward: Forward, options: AnyOptions): Effect.Effect<unknown, unknown> =>
   Effect.uninterruptibleMask((restore) =>
     Effect.withFiber(({ context }) => {
+      const { live, own: attempt } = caller
       const { number, spec } = attempt
       const { engine, recorder, run } = live
       const { index: node } = spec
@@ -97,7 +95,7 @@ export const commit = (
           if (undo !== undefined) engine.undos.set(order, undo(context))
           gate.hasPassed = true
           gate.passing++
-          const own = Effect.runForkWith(Context.add(context, IsAtGate, true))(begin(forward, key))
+          const own = Effect.runForkWith(atGate(context, caller, ordinal))(begin(forward, key))
           return Effect.ensuring(
             Effect.flatMap(ended(live, own, options.timeout), (exit) => {
               if (undo !== undefined)
@@ -114,6 +112,12 @@ export const commit = (
       )
     })
   )
+
+const atGate = (context: Context.Context<never>, caller: Caller, ordinal: number): Context.Context<never> => {
+  const inside = Object.create(caller, { inCommit: { value: `~c${ordinal}` } }) as Caller
+  inside.runs = inside.sessions = 0
+  return context.pipe(Context.add(IsAtGate, true), Context.add(Current, inside))
+}
 
 const undone = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
   Effect.callback((resume) => {
@@ -162,10 +166,17 @@ const stateBy = {
   unknown: { state: "unknown" }
 } as const
 
-/** Asks a probe whether an effect happened. */
+/** Asks a probe whether an effect happened. Like an undo, a probe is no part of the attempt. */
 export const asks = (probe: Contract.Probe, done: Contract.Done): Effect.Effect<ProbeAnswer> =>
-  Effect.map(Effect.exit(Effect.suspend(() => probe(done))), (exit) =>
-    exit._tag === "Failure" ? "unknown" : exit.value ? "yes" : "no"
+  Effect.map(
+    Effect.exit(
+      Effect.provideService(
+        Effect.suspend(() => probe(done)),
+        Current,
+        undefined
+      )
+    ),
+    (exit) => (exit._tag === "Failure" ? "unknown" : exit.value ? "yes" : "no")
   )
 
 const violationOf = (attempt: Attempt, options: AnyOptions): ContractViolation["rule"] | undefined => {
@@ -197,7 +208,7 @@ const undoOf = (
     Effect.updateContext(
       Effect.suspend(() => undo({ key, params, value })),
       (own: Context.Context<Scope.Scope>) =>
-        Context.add(Context.merge(own, context), Scope.Scope, Context.get(own, Scope.Scope))
+        Context.add(Context.merge(own, Context.omit(Current)(context)), Scope.Scope, Context.get(own, Scope.Scope))
     )
 }
 

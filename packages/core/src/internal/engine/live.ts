@@ -45,6 +45,8 @@ export interface Placement extends SessionContext {
 export interface Caller extends Running {
   readonly live: LiveRun
   readonly own: Attempt
+  /** `~c0` inside the first commit, and so on. A commit numbers its runs itself, because a replay may skip it. */
+  readonly inCommit: string
   /** How many child runs, sessions and questions the handler has opened. */
   runs: number
   sessions: number
@@ -336,7 +338,7 @@ export const placeOfAttempt = (caller: Caller | undefined): string => {
   if (caller === undefined) return ""
   const { live, own } = caller
   // repeating an orphan does not change the place
-  return `${placeInside(live.run.opening, own.spec)}${own.number - live.callOf(own).history.orphans}`
+  return `${placeInside(live.run.opening, own.spec)}${own.number - live.callOf(own).history.orphans}${caller.inCommit}`
 }
 
 /** The attempt that a fiber runs for. */

@@ -14,6 +14,7 @@ import * as Random from "effect/Random"
 import * as References from "effect/References"
 import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
+import { Current } from "../../Attempt.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import * as Journal from "../../Journal.ts"
 import { PlanError } from "../../PlanError.ts"
@@ -23,7 +24,7 @@ import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, type Limits, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
-import { decodeOpening } from "../log/encode.ts"
+import { decodeOpening, isSamePlan } from "../log/encode.ts"
 import { type Compiled, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { readable, Recorder, unread } from "../report/recorder.ts"
 import { approvalOf } from "../run/questions.ts"
@@ -73,6 +74,7 @@ export const prepare = (
   const caller = callerOf(fiber)
   const engine = engineOf(fiber)
   const placement = programOf(fiber)?.places.run(options.runId)
+  if (caller !== undefined) caller.runs++
   const opened = open(plan, { engine, placement, fiber, options, hasHandle, caller })
   if (Exit.isFailure(opened) && placement !== undefined)
     engine.storage!.turnsOf(undefined).takenWithoutRun(placement.place)
@@ -87,7 +89,16 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const program = compile(plan, faults, prefix)
   const permits = ownPermits(options, program, caller !== undefined, faults)
   if (program === undefined || faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
-  const place = placeOf(request, program)
+  // a child run starts nothing if its handler has ended or is stopping
+  const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
+  let place = placeOf(request, program)
+  // such a handler gets its results in any order, so this place may belong to another branch
+  for (
+    ;
+    startsNothing && placement === undefined && hasOtherPlan(engine, place, program);
+    place = placeOf(request, program)
+  )
+    caller.runs++
   const past = engine.storage?.past.of(place.place)
   const stored = past && decodeOpening(past[0]!.opened!)
   const context = new Surroundings(request, place, program, limits, permits, stored?.opening.budgetSince)
@@ -109,8 +120,6 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   )
   if (past === undefined && recorder.isRead) run.trace = recorder
   const live: LiveRun = new LiveRun(engine, run, context, recorder, caller, telemetry)
-  // a child run starts nothing if its handler has ended or is stopping
-  const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
   const shortages =
     stored !== undefined || startsNothing ? [] : (live.member?.reserveEssential(program, engine.age()) ?? [])
   // recovery reserves what a stored run still needs
@@ -118,6 +127,11 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   if (shortages.length > 0) return Exit.fail(new PlanError({ faults: shortages }))
   if (placement === undefined) enter(live)
   return Exit.succeed(live)
+}
+
+const hasOtherPlan = ({ storage }: Engine, { place }: Identity, program: Compiled): boolean => {
+  const opened = storage?.past.of(place)?.[0]!.opened
+  return opened !== undefined && !isSamePlan(program, decodeOpening(opened).plan)
 }
 
 /** A run outside of a session gets its own board and admission when it first needs them. Most runs never do. */
@@ -164,11 +178,13 @@ class Surroundings implements RunContext {
     this.pace = session?.pace
     this.onSettled = placement?.onSettled
     this.top = parent?.top ?? place
+    // an undo or a probe is no part of the calling attempt, which may have ended
+    const services = caller === undefined ? fiber.context : Context.omit(Current)(fiber.context)
     // handlers need the plain clock, because the clock of a stored program logs every sleep
     this.services =
       engine.storage === undefined
-        ? fiber.context
-        : fiber.context.pipe(Context.add(Clock.Clock, engine.clock), Context.add(IsInRun, true))
+        ? services
+        : services.pipe(Context.add(Clock.Clock, engine.clock), Context.add(IsInRun, true))
     this.limits = limits
     this.approval = options.approval ?? parent?.approval
     this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
@@ -259,14 +275,14 @@ const placeOf = ({ caller, fiber, placement, options: { runId: given } }: Reques
     const place = given === undefined ? id : newId(given, fiber)
     return { id, place, keys: id, questionIds: place }
   }
-  const number = ++caller.runs
+  const { inCommit, runs: number } = caller
   const parent = caller.live.run.opening
   const place = `${placeOfAttempt(caller)}${number === 1 ? "" : `~${number}`}`
   // one `~` per level of nesting, so that keys differ by the level at which the second run began
-  const mark = number === 1 ? "" : `${"~".repeat(depthOf(caller))}${number}`
+  const mark = number === 1 && inCommit === "" ? "" : `${"~".repeat(depthOf(caller))}${number}${inCommit.slice(1)}`
   // a plan without ids has its one call on the path of its caller
   const isAtCaller = calls.values().some(({ id }) => id === caller.call)
-  const end = `${mark}${(isAtCaller && number === 1) || caller.call === "/" ? "/" : ""}`
+  const end = `${mark}${(isAtCaller && mark === "") || caller.call === "/" ? "/" : ""}`
   return {
     id: given ?? `${caller.runId}${caller.call === "/" ? "" : caller.call}${place.slice(place.lastIndexOf("@"))}`,
     place,

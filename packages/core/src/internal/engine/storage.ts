@@ -162,17 +162,22 @@ export class Turns {
       })
     })
 
-  /** Counts a place that was taken without a run, by a session or a refused plan (R1). */
-  takenWithoutRun(place: string): void {
-    if (!this.skip(`${place}+`)) this.came.push(`${place}+`)
+  /**
+   * Counts a place that was taken without a run, by a session or a refused plan (R1). Returns the age of the session at
+   * which it was first taken.
+   */
+  takenWithoutRun(place: string, age = 0): number {
+    const turn = this.next.find((one) => one.place.startsWith(`${place}+`))?.place
+    if (turn === undefined) this.came.push(`${place}+${age}`)
+    else this.skip(turn)
+    return turn === undefined ? age : Number(turn.slice(place.length + 1))
   }
 
-  /** Gives up the turn of a result that nobody waits for. Returns whether that turn was stored. */
-  skip(place: string): boolean {
+  /** Gives up the turn of a result that nobody waits for. */
+  skip(place: string): void {
     const index = this.next.findIndex((one) => one.place === place)
     if (index !== -1) this.next.splice(index, 1)
     this.releaseSoon()
-    return index !== -1
   }
 
   /** Skips the runs before `next` that match `isOwn`. Returns their places. */
@@ -193,8 +198,8 @@ export class Turns {
     const later = this.next.findIndex(({ begun }) => begun > end)
     const results = this.next.splice(0, later === -1 ? this.next.length : later)
     const others = results.flatMap(({ begun, place }) => {
-      // the suffix `=` marks an early value, and `!` an interruption, and `+` a place without a run
-      if (place.endsWith("+") ? isOwn(place) : left.has(place.replace(/[=!]$/, ""))) return []
+      // the suffix `=` marks an early value, and `!` an interruption, and `+AGE` a place without a run
+      if (/\+[\d.e-]+$/.test(place) ? isOwn(place) : left.has(place.replace(/[=!]$/, ""))) return []
       return [{ place, begun: begun <= from ? begun : begun + count - (before[begun - from] ?? count) }]
     })
     this.next.unshift(...others)

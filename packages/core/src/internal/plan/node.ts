@@ -299,7 +299,7 @@ export interface Opening extends Identity {
   /** The place of the outermost run, which may be this one. */
   readonly top: string
   /** Only for runs that a session has begun. `"internal"`: the run only stores an input, such as a message, and readers omit it. */
-  readonly session?: { readonly id: string; readonly epoch: number; readonly budgetSince?: number } | "internal"
+  readonly session?: { readonly id: string; readonly epoch: number } | "internal"
   readonly concurrency: number
   /** The timeout of an attempt, where neither the call nor its tool says otherwise; milliseconds. */
   readonly timeout: number
@@ -308,7 +308,7 @@ export interface Opening extends Identity {
   readonly undo: number
   /** The finite limits of its own budget. Only reports that are read from the log use them. */
   readonly budget?: ReadonlyArray<readonly [name: string, limit: number]>
-  /** The age of the session when that budget was opened. `session` has the same for its budget. */
+  /** The age of the session when that budget was opened. */
   readonly budgetSince?: number
   /** The prompt for each call that needs an approval. */
   readonly approvals: ReadonlyMap<number, string>
@@ -354,8 +354,8 @@ export const callerIn = ({
   place,
   top
 }: Opening): { readonly place: string; readonly call: string; readonly isSession: boolean } | undefined => {
-  // each step is the path of a call, "@", and the numbers of its attempt and its run
-  const steps = [...place.slice(top.length).matchAll(/(.*?)@\d+(~s\d[^/@]*|~\d+)?/gs)]
+  // each step is the path of a call, "@", and the numbers of its attempt, its commit and its run
+  const steps = [...place.slice(top.length).matchAll(/(.*?)@\d+(?:~c\d+)?(~s\d[^/@]*|~\d+)?/gs)]
   const last = steps.at(-1)
   if (last === undefined) return undefined
   const [, path = "", run = ""] = last

@@ -8,9 +8,8 @@ import { PlanError } from "../../PlanError.ts"
 import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { Board } from "../engine/board.ts"
-import { callerOf, type Engine, placeOfAttempt } from "../engine/live.ts"
+import { callerOf, placeOfAttempt } from "../engine/live.ts"
 import { engineOf, newId } from "../engine/open.ts"
-import { decodeOpening } from "../log/encode.ts"
 import { readable, unread } from "../report/recorder.ts"
 import { Loops, paceOf } from "./planners.ts"
 import { programOf } from "../engine/program.ts"
@@ -32,11 +31,11 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const name = options.id ?? "session"
     // a stored session needs the same id on every replay
     const place = program?.places.session() ?? (engine.storage && `${placeOfAttempt(caller)}~s${++caller!.sessions}`)
-    if (place !== undefined) engine.storage!.turnsOf(caller).takenWithoutRun(place)
+    const since = engine.storage?.turnsOf(caller).takenWithoutRun(place!, engine.age()) ?? engine.age()
     const id = place === undefined ? newId(name, fiber) : `${name}_${place}`
     const { budget, loop, permits, retryRatio, waiting } = settings
     const loops = new Loops(loop)
-    const ownAccount = budget && new Account(budget, parent?.account, budgetSince(engine, `${place}.1`))
+    const ownAccount = budget && new Account(budget, parent?.account, since)
     const shared: Shared = {
       id,
       journal: readable(fiber.getRef(Journal.Current) ?? parent?.journal ?? unread),
@@ -56,10 +55,3 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
       state.session
     )
   })
-
-/** A stored budget continues from the age at which it was first opened. The session's first fan-out has stored that. */
-const budgetSince = (engine: Engine, first: string): number => {
-  const opened = engine.storage?.past.of(first)?.[0]!.opened
-  const session = opened === undefined ? undefined : decodeOpening(opened).opening.session
-  return (typeof session === "object" ? session.budgetSince : undefined) ?? engine.age()
-}

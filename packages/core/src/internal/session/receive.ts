@@ -2,18 +2,27 @@
  * Stores the inputs that a program or a handler receives between fan-outs: messages, refusals, and the results of
  * `once`. A replay receives the same inputs at the same places.
  */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as Contract from "../../Contract.ts"
 import { PlanError } from "../../PlanError.ts"
-import { BudgetExceeded, LoopDetected, NotDrained, SessionError } from "../../SessionError.ts"
+import {
+  BudgetExceeded,
+  Busy,
+  LoopDetected,
+  NotDrained,
+  SessionError,
+  Stopping,
+  Superseded
+} from "../../SessionError.ts"
 import * as Tool from "../../Tool.ts"
 import type { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { describeError, sanitizeWhole } from "../data/json.ts"
 import { type Caller, type Engine, type Placement, placeOfAttempt } from "../engine/live.ts"
-import { CurrentProgram, Places } from "../engine/program.ts"
 import { chargeAgain } from "../engine/recovery.ts"
 import type { Past, Storage } from "../engine/storage.ts"
 import { decodeOpening, restoreEnd, type SavedEnd } from "../log/encode.ts"
@@ -59,7 +68,7 @@ export const receive = (
 // ---- refusals
 
 /** The refusals that a replay would not find by itself: they depend on the moment, or on fan-outs that it skips. */
-const reasons = { NotDrained, BudgetExceeded, LoopDetected }
+const reasons = { Busy, Stopping, Superseded, NotDrained, BudgetExceeded, LoopDetected }
 
 const isStored = (error: unknown): error is PlanError | SessionError =>
   error instanceof PlanError
@@ -84,10 +93,10 @@ export const storingRefusal = <A, E>(
   placement: Aside,
   request: () => Effect.Effect<A, E>
 ): Effect.Effect<A, E> => {
-  // the refusal is the parameter of its run, so no crash can separate the two
+  // the refusal is the parameter of its run, so it is stored even if that run is stopped
   const refuse = (refusal: Schema.Json) =>
     Effect.andThen(
-      keep(engine, placement, "refusal", Schema.Void, Effect.void, refusal),
+      Effect.exit(keep(engine, placement, "refusal", Schema.Void, Effect.void, refusal)),
       Effect.fail(refusalIn(refusal) as E)
     )
   const opened = engine.storage!.past.of(placement.place)?.[0]!.opened
@@ -96,17 +105,19 @@ export const storingRefusal = <A, E>(
 }
 
 /** Prepares a fan-out of a handler. The handler's share of the budget may differ when it runs again. */
-export const inHandler = <A>(
-  caller: Caller,
-  request: () => Effect.Effect<A, PlanError>
-): Effect.Effect<A, PlanError> => {
+export const inHandler = <A>(caller: Caller, request: () => Exit.Exit<A, PlanError>): Effect.Effect<A, PlanError> => {
   const { context, engine } = caller.live
   const { board, epoch, id, quarantine } = context
   // sessions are numbered from 1, so no other run has this place
   const place = `${placeOfAttempt(caller)}~s0~refused${caller.runs + 1}`
-  // the refused plan has taken a number
+  // a refused plan takes a number too
   if (engine.storage!.past.of(place) !== undefined) caller.runs++
-  return storingRefusal(engine, { board, caller, epoch, id, place, quarantine }, request)
+  return storingRefusal(engine, { board, caller, epoch, id, place, quarantine }, () => {
+    const prepared = request()
+    if (Exit.isFailure(prepared) && !isStored(Cause.squash(prepared.cause)))
+      engine.storage!.turnsOf(caller).takenWithoutRun(place)
+    return prepared
+  })
 }
 
 // ---- runs that store an input
@@ -203,9 +214,10 @@ export interface Around {
   readonly continueAfter: (counts: Counts) => void
 }
 
-/** How many fan-outs have begun, and how many were requested since the last one. Later places depend on both. */
+/** How many fan-outs and parts have begun, and how many fan-outs were requested since the last. Places depend on these. */
 interface Counts {
   readonly epoch: number
+  readonly parts: number
   readonly requests: number
 }
 
@@ -215,7 +227,9 @@ const results = new WeakMap<object, Schema.ConstraintCodec<any, any>>()
 const resultOf = <A>(
   success: Schema.ConstraintCodec<A, any>
 ): Schema.ConstraintCodec<Counts & { readonly value: A }, any> => {
-  const known = results.get(success) ?? Schema.Struct({ epoch: Schema.Int, requests: Schema.Int, value: success })
+  const known =
+    results.get(success) ??
+    Schema.Struct({ epoch: Schema.Int, parts: Schema.Int, requests: Schema.Int, value: success })
   results.set(success, known)
   return known
 }
@@ -234,14 +248,8 @@ export const once = <A, E, R>(
       around.continueAfter(counts)
       return value
     })
-  if (!hasEnded(storage, placement.place)) {
-    const inPart = Effect.updateService(
-      part,
-      CurrentProgram,
-      (program) => program && { engine, session: program.session, places: new Places(program.session, placement.place) }
-    )
-    return Effect.flatMap(inPart, (value) => result(Effect.sync(() => ({ ...around.counts(), value }))))
-  }
+  if (!hasEnded(storage, placement.place))
+    return Effect.flatMap(part, (value) => result(Effect.sync(() => ({ ...around.counts(), value }))))
   // only the session's own fan-outs count against its budget
   const fanouts = storage.leaveOut(own, placement.place).filter((top) => /^\d+$/.test(top.slice(own.length)))
   if (account !== undefined)

@@ -4,8 +4,10 @@
  *
  * - **E1 Check before stopping.** A replan stops the running fan-out only after the new plan has passed `check`.
  * - **E2 Quarantine blocks.** No new fan-out starts while left-behind work may still act, unless `despite` names it.
- * - **E3 Refusals replay.** A stored session logs `NotDrained`, `BudgetExceeded`, `LoopDetected` and `OverBudget` under
- *   the number of their request. A replay refuses the same requests, and none whose fan-out is stored.
+ * - **E3 Refusals replay.** A stored session logs each refusal that depends on the moment, under the number of its
+ *   request. A replay refuses the same requests, and none whose fan-out is stored.
+ * - **E4 One user.** Only the program uses its session, and only the part does while one runs. A replay skips all other
+ *   code, or skips the session's fan-outs along with the part.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -20,12 +22,11 @@ import type { LeftBehind } from "../../Quarantine.ts"
 import type { Report, StopReason } from "../../Report.ts"
 import * as Refused from "../../SessionError.ts"
 import { Account } from "../admission/account.ts"
-import { defined } from "../data/json.ts"
 import { suspension } from "../engine/attempt.ts"
 import { Hub } from "../engine/board.ts"
 import type { Engine, Placement, LiveRun } from "../engine/live.ts"
 import { answersOf, execute, prepare, tracerOf } from "../engine/open.ts"
-import type { SharedContext } from "../engine/program.ts"
+import { CurrentProgram, Places, programOf, type SharedContext } from "../engine/program.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import { insideOf } from "../report/recorder.ts"
 import { callReport } from "../report/summary.ts"
@@ -57,6 +58,8 @@ export class State {
   private requests = 0
   /** How many parts of the program have begun. */
   private parts = 0
+  /** The places of the program or part that may use the session now (E4). Absent outside a stored program. */
+  private places: Places | undefined
   private isClosed = false
 
   constructor(
@@ -95,6 +98,7 @@ export class State {
 
   opened(fiber: Fiber.Fiber<unknown, unknown>): void {
     const { caller, id } = this.shared
+    this.places = programOf(fiber)?.places
     this.span = SessionSpan.start(tracerOf(fiber), fiber, id, this.engine.clock)
     this.write({ type: "session.opened", budget: this.usage(), limits: this.settings.limits, ...insideOf(caller) })
   }
@@ -118,9 +122,10 @@ export class State {
     return this.engine.storage?.mailbox
   }
 
-  private readonly receive: Effect.Effect<ReadonlyArray<Message>> = Effect.suspend(() => {
+  private readonly receive: Effect.Effect<ReadonlyArray<Message>> = Effect.withFiber((fiber) => {
     const { engine, mailbox } = this
     if (mailbox === undefined) return Effect.succeed([])
+    this.mustBeReplayed(fiber)
     const placement = this.placement(this.epoch)
     // a part may end without a fan-out, for example because the budget is used up
     const isFollowed = this.isPast(this.epoch + 1) || hasEnded(engine.storage!, `${this.place}.part${this.parts + 1}`)
@@ -128,22 +133,43 @@ export class State {
   })
 
   private once<A, E, R>(part: Effect.Effect<A, E, R>, success: Schema.ConstraintCodec<A, any>): Effect.Effect<A, E, R> {
-    return Effect.suspend(() => {
-      const { engine, shared } = this
+    return Effect.withFiber((fiber) => {
+      const { engine, places, shared } = this
+      const program = programOf(fiber)
       // a handler that has ended does not run again, and neither do its parts
-      if (engine.storage === undefined || shared.caller !== undefined) return part
+      if (places === undefined || program === undefined) return part
+      this.mustBeReplayed(fiber)
       const around: Around = {
         engine,
         own: `${this.place}.`,
         account: shared.account,
-        counts: () => ({ epoch: this.epoch, requests: this.requests }),
-        continueAfter: ({ epoch, requests }) => {
-          this.epoch = epoch
-          this.requests = requests
-        }
+        counts: () => ({ epoch: this.epoch, parts: this.parts, requests: this.requests }),
+        continueAfter: (counts) => Object.assign(this, counts)
       }
-      return once(around, { ...this.placement(this.epoch), place: `${this.place}.part${++this.parts}` }, part, success)
+      const place = `${this.place}.part${++this.parts}`
+      const inside = { engine, session: program.session, places: new Places(program.session, place) }
+      const stored = Effect.suspend(() =>
+        once(
+          around,
+          { ...this.placement(this.epoch), place },
+          Effect.provideService(part, CurrentProgram, inside),
+          success
+        )
+      )
+      return Effect.acquireUseRelease(
+        Effect.sync(() => (this.places = inside.places)),
+        () => stored,
+        () => Effect.sync(() => (this.places = places))
+      )
     })
+  }
+
+  /** Throws if a replay would skip the code of this fiber, or skip the session's requests around it (E4). */
+  private mustBeReplayed(fiber: Fiber.Fiber<unknown, unknown>): void {
+    if (this.places !== undefined && programOf(fiber)?.places !== this.places)
+      throw new Error(
+        `session ${this.shared.id} cannot be used here, because a replay could not repeat that: use it only in the program itself, and only inside its own session.once while a part runs`
+      )
   }
 
   private begun(plan: Plan.Any | undefined): Begun | undefined {
@@ -173,9 +199,16 @@ export class State {
   private fanout(plan: Plan.Any, options: FanoutOptions, stopped?: StopReason): Launched {
     return Effect.uninterruptibleMask((restore) =>
       Effect.withFiber((fiber) => {
-        const refusal = this.refusalFor(fiber) ?? this.cohorts.refusal(this.runId)
+        const refusal = this.refusalFor(fiber)
         if (refusal !== undefined) return refuse(refusal)
-        return this.launch(this.request(++this.requests), plan, options, restore, stopped)
+        return this.launch(
+          this.request(++this.requests),
+          this.cohorts.refusal(this.runId),
+          plan,
+          options,
+          restore,
+          stopped
+        )
       })
     )
   }
@@ -194,10 +227,9 @@ export class State {
           stop(cohort, { source: "replan", reason })
         }
         const drained = cohort === undefined ? Effect.void : restore(Deferred.await(cohort.over))
-        const launched = Effect.flatMap(drained, () => {
-          const refusal = this.isClosed ? new Refused.Closed() : turn.refusal()
-          return refusal === undefined ? this.launch(request, plan, options, restore) : refuse(refusal)
-        })
+        const launched = Effect.flatMap(drained, () =>
+          this.isClosed ? refuse(new Refused.Closed()) : this.launch(request, turn.refusal(), plan, options, restore)
+        )
         return Effect.ensuring(launched, Effect.sync(turn.giveUp))
       })
     )
@@ -220,7 +252,9 @@ export class State {
   }
 
   private refusalFor(fiber: Fiber.Fiber<unknown, unknown>): Refused.Reason | undefined {
-    return this.isClosed ? new Refused.Closed() : refusalFor(fiber, this.engine, this.shared)
+    const refusal = this.isClosed ? new Refused.Closed() : refusalFor(fiber, this.engine, this.shared)
+    if (refusal === undefined) this.mustBeReplayed(fiber)
+    return refusal
   }
 
   /** Finds the faults that are known before anything is stopped, and reserves nothing. Returns the request's place. */
@@ -243,6 +277,7 @@ export class State {
   /** Takes the slot at once (P1), and returns the Effect that runs the plan. Only the run is interruptible. */
   private launch(
     request: string,
+    slotRefusal: Refused.Reason | undefined,
     plan: Plan.Any,
     options: FanoutOptions,
     interruptible: typeof Effect.interruptible,
@@ -251,7 +286,7 @@ export class State {
     const { despite = [], stopFor } = options
     return this.storingRefusal(this.refusalAt(request), (): Launched => {
       const mayAct = this.shared.quarantine.list().filter((member) => member.mayAct)
-      const reason = this.hindrance(mayAct.filter(({ id }) => !despite.includes(id)))
+      const reason = slotRefusal ?? this.hindrance(mayAct.filter(({ id }) => !despite.includes(id)))
       if (reason !== undefined) return refuse(reason)
       return this.cohorts.take((cohort) =>
         Effect.flatMap(this.prepare(plan, options), (live) => {
@@ -336,7 +371,7 @@ export class State {
       this.loops.note(call)
       this.outcomes.tell(() => ({ runId, epoch, call: callReport(run, call) }))
     }
-    const session = { id: this.shared.id, epoch, ...defined({ budgetSince: this.ownAccount?.openedAt }) }
+    const session = { id: this.shared.id, epoch }
     return { ...this.shared, epoch, runId, place: `${this.place}.${epoch}`, session, onSettled }
   }
 

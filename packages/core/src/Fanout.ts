@@ -12,10 +12,12 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Current } from "./Attempt.ts"
 import type { FanoutError } from "./FanoutError.ts"
+import { questionsOf } from "./internal/engine/answering.ts"
 import type { Closed } from "./internal/engine/context.ts"
 import { callerOf, type LiveRun } from "./internal/engine/live.ts"
-import { answersOf, execute, prepare, valueComes } from "./internal/engine/open.ts"
+import { execute, prepare, valueComes } from "./internal/engine/open.ts"
 import type { RunOptions } from "./internal/plan/limits.ts"
+import { isAtOrInside } from "./internal/plan/node.ts"
 import { valueOf } from "./internal/run/run.ts"
 import { inHandler } from "./internal/session/receive.ts"
 import type { Journal } from "./Journal.ts"
@@ -131,6 +133,7 @@ const inBackground = (
     const report = Effect.map(Deferred.await(closed), (c) => c.report())
     const result = Effect.flatMap(Deferred.await(closed), (c) => c.exit)
     let hasValue = false
+    let waits = 0
     const driver = (interruptible: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>) =>
       heeding(
         signal,
@@ -147,13 +150,16 @@ const inBackground = (
     const handle: Handle<unknown, unknown> = {
       runId: live.run.id,
       result,
-      value: Effect.flatMap(Effect.andThen(Deferred.await(decided), valueComes(live)), () => {
-        // the scope may have closed while the value was being stored
-        if (live.isOver) return live.result!.exit
-        if (live.stopping !== undefined) return result
-        hasValue = true
-        return Effect.succeed(valueOf(live.run, 0))
-      }),
+      value: Effect.flatMap(
+        Effect.suspend(() => Effect.andThen(Deferred.await(decided), valueComes(live, ++waits))),
+        () => {
+          // the scope may have closed while the value was being stored
+          if (live.isOver) return live.result!.exit
+          if (live.stopping !== undefined) return result
+          hasValue = true
+          return Effect.succeed(valueOf(live.run, 0))
+        }
+      ),
       report,
       stop: (reason = "stop requested") =>
         Effect.suspend(() => {
@@ -161,7 +167,15 @@ const inBackground = (
           return report
         }),
       journal: live.context.journal,
-      ...answersOf(live.context)
+      ...questionsOf({
+        context: live.context,
+        isOwn: (run) => isAtOrInside(run, live.run.opening.place),
+        ended: Deferred.await(closed),
+        listens: (change) => {
+          live.listeners += change
+          if (!live.isOver) live.engine.hasChanged(live)
+        }
+      })
     }
     // uninterruptible but for its wait: a scope that closes before the first step still gets its report
     const fork = Effect.forkScoped(driver(Effect.interruptible), { startImmediately: true, uninterruptible: true })

@@ -34,7 +34,8 @@ export interface Answers {
 }
 
 /**
- * The questions of a fan-out or a session, including those of fan-outs inside handlers.
+ * The questions of a fan-out or a session, including those of fan-outs inside its handlers. Any other question is
+ * unknown here.
  *
  * @since 0.1.0
  */

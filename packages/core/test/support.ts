@@ -42,6 +42,9 @@ export const reportOf = <A, E, R>(
     return yield* Fiber.join(fiber)
   })
 
+/** Lets all fibers run until they wait. A replay of parallel branches takes a few turns of the scheduler. */
+export const untilQuiet: Effect.Effect<void> = Effect.replicateEffect(Effect.yieldNow, 20, { discard: true })
+
 /** The outcome of each call, by its path. */
 export const outcomes = (report: Report.Report): Record<string, string> =>
   Object.fromEntries(report.calls.map((call) => [call.id, call.outcome._tag]))

@@ -22,7 +22,7 @@ import type { StandardSchemaV1 } from "effect/StandardSchema"
 import type * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
 import { inSession, reply, resume, resumeAndPause, suspend } from "./stored.ts"
-import { knownIds } from "../support.ts"
+import { knownIds, untilQuiet } from "../support.ts"
 
 const [r, s] = knownIds("r", "s")
 
@@ -41,7 +41,7 @@ const tick = Effect.andThen(Effect.yieldNow, TestClock.adjust(0))
 const within = <A, E>(millis: number, effect: Effect.Effect<A, E>) =>
   Effect.gen(function* () {
     const fiber = yield* Effect.forkChild(Effect.exit(effect), { startImmediately: true })
-    yield* TestClock.adjust(millis)
+    yield* Effect.andThen(untilQuiet, TestClock.adjust(millis))
     const exit = fiber.pollUnsafe()
     if (exit === undefined) yield* Effect.forkDetach(Fiber.interrupt(fiber))
     return exit?._tag === "Success" ? exit.value : undefined

@@ -6,6 +6,7 @@ import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
+import { untilQuiet } from "../support.ts"
 
 const works = (millis: number) => Fanout.run(Plan.effect(Effect.sleep(millis), Contract.readOnly))
 
@@ -17,7 +18,7 @@ const changed = <A, B, E1, E2>(before: Effect.Effect<A, E1>, after: Effect.Effec
     yield* TestClock.adjust("1 hour")
     yield* Fiber.join(first)
     const second = yield* Effect.forkChild(Effect.flip(Session.run(after, { id: "p", log })))
-    yield* TestClock.adjust(within)
+    yield* Effect.andThen(untilQuiet, TestClock.adjust(within))
     const error = second.pollUnsafe()
     assert(error?._tag === "Success" && typeof error.value === "object" && error.value !== null, "no error in time")
     return "run" in error.value ? error.value.run : error.value

@@ -126,6 +126,11 @@ export class Board implements Answers {
     return this.entries.get(id)?.question().askedAt
   }
 
+  /** The place of the run that asked a question. */
+  runOf(id: string): string | undefined {
+    return this.entries.get(id)?.run
+  }
+
   get isEmpty(): boolean {
     return this.entries.size === 0
   }

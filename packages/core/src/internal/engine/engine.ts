@@ -101,8 +101,12 @@ export class TheEngine implements Engine {
     this.isAwaited = true
     if (this.phase !== "idle") return
     this.phase = "scheduled"
-    // run after every task that is ready now, so that the ends of one instant are decided together (I3)
-    this.dispatcher.scheduleTask(this.tick, 10)
+    // the ends of one instant are decided together (I3)
+    this.later(this.tick)
+  }
+
+  later(task: () => void): void {
+    this.dispatcher.scheduleTask(task, 10)
   }
 
   readonly hasNews = (live: LiveRun): void => {
@@ -138,6 +142,8 @@ export class TheEngine implements Engine {
     const { caller, context } = live
     const { account, limits, ownAccount } = context
     const past = this.storage?.past.of(live.run.opening.place)
+    // a tick inside this fiber must resume no sibling, or Effect's bounded `forEach` would run an item twice
+    const advance = this.open === 0 && this.phase !== "ticking" ? this.tick : this.schedule
     live.phase = "open"
     this.opened()
     attempts.enter(live)
@@ -148,7 +154,7 @@ export class TheEngine implements Engine {
     if (past !== undefined) {
       recover(live, past)
       // the result may have come at once the first time, before a parallel branch began its run (R1)
-      if (live.run.isClosed && this.phase !== "ticking") this.tick()
+      if (live.run.isClosed) advance()
       return
     }
     live.recorder.opened(limits, ownAccount?.usage(this.age()))
@@ -160,10 +166,11 @@ export class TheEngine implements Engine {
     const commands = live.run.open(now, events)
     const turn = after === undefined ? {} : { turn: { of: placeOfAttempt(caller), after } }
     this.storage?.append([{ ...encodePart(live.run, events, commands.starts, true), ...turn }], now)
-    const isInside = this.phase === "ticking"
+    const { phase } = this
     this.phase = "ticking"
     this.carryOut([{ live, commands }])
-    if (!isInside) this.tick()
+    this.phase = phase
+    advance()
   }
 
   private readonly tick = (): void => {
@@ -271,7 +278,7 @@ export class TheEngine implements Engine {
       else if (isIdle(live) && !this.news.has(live)) {
         if (live.caller !== undefined) waiting.childIsIdle(live)
         else if (this.storage !== undefined) this.storage.idle()
-        else attempts.suspend(live)
+        else if (!live.hasListener) attempts.suspend(live)
       }
     }
     return this.news.size + this.changed.size > 0

@@ -69,6 +69,8 @@ export interface Engine {
   readonly nextOrder: () => number
   /** Effects with a lower order happened before this process opened the log. */
   readonly firstOrder: number
+  /** Runs a task after all fibers that are ready now. */
+  readonly later: (task: () => void) => void
   /** Calls `then` in a tick, after `millis`. */
   readonly after: (millis: number, then: () => void) => void
   /** Calls `then` in a tick when {@link running} has reached `at`. The timer may be dropped once its attempt or undo is over. */
@@ -134,6 +136,8 @@ export class LiveRun {
   owner: Owner | undefined
   /** Present if the application answers questions with a callback. */
   answering: Answering | undefined
+  /** How many readers stream the questions of its handle. */
+  listeners = 0
   /** Whether an earlier process has stored the end of this run. */
   wasClosed = false
   /** The result; set when the run closes. */
@@ -282,6 +286,11 @@ export class LiveRun {
   /** Will somebody answer its questions in this process? */
   get isWaitedFor(): boolean {
     return this.whenOnlyQuestionsRemain === "wait" || this.answering?.isAnybodyAsked === true
+  }
+
+  /** Whether somebody waits for questions on the handle of this run, or of a run inside it. */
+  get hasListener(): boolean {
+    return (this.listeners > 0 && this.isWaitedFor) || this.children.some(({ hasListener }) => hasListener)
   }
 
   /** Logs a warning, because the application may never read the report. */

@@ -12,7 +12,6 @@ import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
 import * as References from "effect/References"
-import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
 import { Current } from "../../Attempt.ts"
 import type { FanoutError } from "../../FanoutError.ts"
@@ -32,7 +31,7 @@ import { Run } from "../run/run.ts"
 import { Telemetry } from "../telemetry/spans.ts"
 import { Answering } from "./answering.ts"
 import { enter } from "./attempts.ts"
-import type { Closed, RunContext, SessionContext } from "./context.ts"
+import type { Closed, RunContext } from "./context.ts"
 import { Board } from "./board.ts"
 import { TheEngine } from "./engine.ts"
 import { type Caller, callerOf, type Engine, type Placement, LiveRun, placeOfAttempt } from "./live.ts"
@@ -309,10 +308,12 @@ export const newId = (name: string, fiber: Fiber.Fiber<unknown, unknown>): strin
 const stored = ({ caller, engine: { storage } }: LiveRun): Effect.Effect<void> =>
   storage === undefined || caller !== undefined ? Effect.void : Effect.ignore(storage.flush)
 
-/** Waits until the owner of a run may have its value, which can come before its result. */
-export const valueComes = (live: LiveRun): Effect.Effect<void> => {
+/** Waits until the owner of a run may have its value, which can come before its result. `number` counts these waits. */
+export const valueComes = (live: LiveRun, number: number): Effect.Effect<void> => {
   const turns = live.engine.storage?.turnsOf(live.caller)
-  return turns === undefined ? Effect.void : Effect.andThen(stored(live), turns.take(`${live.run.opening.place}=`))
+  return turns === undefined
+    ? Effect.void
+    : Effect.andThen(stored(live), turns.take(`${live.run.opening.place}=${number}`))
 }
 
 /** Callbacks between a run and its owner, beside the result. */
@@ -439,20 +440,4 @@ const begin = (live: LiveRun): void => {
   if (caller === undefined && asked !== undefined)
     live.answering = new Answering(context, asked, () => engine.hasChanged(live))
   engine.begin(live)
-}
-
-/** Lets the owner of a fan-out, or of a session, see its questions and answer them. */
-export const answersOf = (context: Pick<SessionContext, "board">): Questions.Questions => {
-  const questionStream = Effect.suspend(() => context.board.observe)
-  return {
-    answer: (...args) => context.board.answer(...args),
-    deny: (...args) => context.board.deny(...args),
-    questions: () => context.board.list(),
-    questionStream,
-    onQuestion: (asked) =>
-      Effect.flatMap(questionStream, (stream) => {
-        const each = Stream.runForEach(stream, (question) => Effect.forkScoped(Effect.exit(asked(question))))
-        return Effect.asVoid(Effect.forkScoped(each, { startImmediately: true }))
-      })
-  }
 }

@@ -5,8 +5,9 @@
  * - **R1 Same order.** A replay delivers each result after the same places were taken and the same results have
  *   arrived.
  * - **R2 New results last.** A result without a stored turn waits until every stored run has begun again.
- * - **R3 No silent hang.** A changed program may omit a stored run. We call `onStuck` after 30 seconds without
- *   progress.
+ * - **R3 No silent hang.** A changed program may omit a stored run. We call `stuck` after 30 seconds without progress.
+ * - **R4 One at a time.** Between the results of parallel runs, the scheduler gets a turn. So the fibers that one result
+ *   wakes, for example through a semaphore, run before the next result arrives, however fast the log is.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -103,63 +104,66 @@ export interface Storage<Live extends { readonly caller: unknown }> {
 
 const patience = Duration.seconds(30)
 
-/** A stored turn, with the place of its run. */
-export type PastTurn = Turn & { readonly run: string }
+/** A stored turn, with the place of the run that began after it, if one did. */
+export type PastTurn = Turn & { readonly run?: string }
 
-interface Waiting {
-  readonly place: string
-  readonly resume: () => void
+/** The services that `Turns` needs from its program. */
+export interface Host {
+  readonly clock: Clock.Clock
+  /** Runs a task after all fibers that are ready now. */
+  readonly later: (task: () => void) => void
+  /** Stores the order of results, without waiting for the next run to begin. */
+  readonly store: (after: ReadonlyArray<string>) => void
+  /** Receives the place of the run that the replay is waiting for (R3). */
+  readonly stuck: ((run: string) => void) | undefined
 }
 
 export class Turns {
   /** The stored order of results, each with the number of runs that must begin first. */
-  private readonly next: Array<{ readonly place: string; readonly begun: number }>
+  private readonly next: Array<{ readonly place: string; readonly begun: number }> = []
+  /** The places of the stored runs, in the order in which they began. */
+  private readonly past: Array<string> = []
   private begun = 0
-  private came: Array<string> = []
-  private waiting: Array<Waiting> = []
-  private isOver = false
+  /** How many runs have begun whose results are not delivered. */
+  private open = 0
+  /** The turns that are not stored yet. */
+  private readonly came: Array<string> = []
+  private readonly waiting = new Map<string, () => void>()
+  /** `busy`: a result is about to be delivered, or the next one has to wait (R4). */
+  private phase: "idle" | "busy" | "over" = "idle"
   private watch: Fiber.Fiber<void> | undefined
-  private readonly past: Array<PastTurn>
-  private readonly clock: Clock.Clock
-  private readonly onStuck: ((run: string) => void) | undefined
+  private readonly host: Host
 
-  /** `onStuck` receives the place of the run that the replay is waiting for. */
-  constructor(past: ReadonlyArray<PastTurn>, clock: Clock.Clock, onStuck?: (run: string) => void) {
-    this.past = [...past]
-    this.clock = clock
-    this.onStuck = onStuck
-    this.next = past.flatMap(({ after }, begun) => after.map((place) => ({ place, begun })))
+  constructor(past: ReadonlyArray<PastTurn>, host: Host) {
+    this.host = host
+    for (const { after, run } of past) {
+      for (const place of after) this.next.push({ place, begun: this.past.length })
+      if (run !== undefined) this.past.push(run)
+    }
   }
 
   /** Counts a new run. Returns the results delivered since the previous one, or `undefined` after `end`. */
   begins(): ReadonlyArray<string> | undefined {
-    if (this.isOver) return undefined
-    const { came } = this
+    if (this.phase === "over") return undefined
     this.begun++
-    this.came = []
-    this.moved()
-    // not synchronously: the opening of the run must be appended first
-    this.releaseSoon()
-    return came
+    this.open++
+    this.stopWatching()
+    this.schedule()
+    return this.came.splice(0)
   }
 
   /** Waits for the turn of a result. Calls `came` on delivery, even if the waiter is interrupted at that moment. */
   readonly take = (place: string, came?: () => void): Effect.Effect<void> =>
     Effect.callback((resume) => {
-      const waiting: Waiting = {
-        place,
-        resume: () => {
-          came?.()
-          resume(Effect.void)
-        }
+      const deliver = () => {
+        came?.()
+        resume(Effect.void)
       }
-      this.waiting.push(waiting)
-      this.release(waiting)
-      return Effect.sync(() => {
-        this.waiting = this.waiting.filter((one) => one !== waiting)
-        this.watchOver()
-        this.skip(place)
-      })
+      if (this.phase === "over") return deliver()
+      this.waiting.set(place, deliver)
+      if (this.phase === "idle" && this.free === place) this.deliver()
+      else this.schedule()
+      return Effect.sync(() => this.skip(place))
     })
 
   /**
@@ -177,89 +181,102 @@ export class Turns {
   skip(place: string): void {
     const index = this.next.findIndex((one) => one.place === place)
     if (index !== -1) this.next.splice(index, 1)
-    this.releaseSoon()
+    this.waiting.delete(place)
+    this.schedule()
   }
 
   /** Skips the runs before `next` that match `isOwn`. Returns their places. */
   leaveOut(isOwn: (run: string) => boolean, next: string): ReadonlyArray<string> {
     const from = this.begun
     let end = from
-    while (end < this.past.length && this.past[end]!.run !== next) end++
+    while (end < this.past.length && this.past[end] !== next) end++
     const between = this.past.slice(from, end)
-    const own = between.filter(({ run }) => isOwn(run))
-    const rest = between.filter(({ run }) => !isOwn(run))
-    const left = new Set(own.map(({ run }) => run))
+    const own = between.filter(isOwn)
+    const rest = between.filter((run) => !isOwn(run))
+    const left = new Set(own)
     // how many skipped runs precede each index
     let count = 0
-    const before = between.map(({ run }) => (left.has(run) ? count++ : count))
+    const before = between.map((run) => (left.has(run) ? count++ : count))
     // skipped runs count as begun, ahead of the others
     this.begun += count
     if (rest.length > 0) this.past.splice(from, between.length, ...own, ...rest)
     const later = this.next.findIndex(({ begun }) => begun > end)
     const results = this.next.splice(0, later === -1 ? this.next.length : later)
     const others = results.flatMap(({ begun, place }) => {
-      // the suffix `=` marks an early value, and `!` an interruption, and `+AGE` a place without a run
-      if (/\+[\d.e-]+$/.test(place) ? isOwn(place) : left.has(place.replace(/[=!]$/, ""))) return []
+      // the suffix `=NUMBER` marks an early value, `!` an interruption, and `+AGE` a place without a run
+      if (/\+[\d.e-]+$/.test(place) ? isOwn(place) : left.has(place.replace(/(=\d+|!)$/, ""))) return []
       return [{ place, begun: begun <= from ? begun : begun + count - (before[begun - from] ?? count) }]
     })
     this.next.unshift(...others)
-    this.releaseSoon()
-    return [...left]
+    this.schedule()
+    return own
   }
 
   /** Stops ordering results, because the owner is ending. Only finalizers can begin runs after this. */
   end(): void {
-    this.isOver = true
-    this.release()
+    const waiting = [...this.waiting.values()]
+    this.phase = "over"
+    this.waiting.clear()
+    this.stopWatching()
+    for (const deliver of waiting) deliver()
   }
 
-  private releaseSoon(): void {
-    if (this.waiting.length > 0) queueMicrotask(this.release)
-  }
-
-  private readonly release = (taking?: Waiting): void => {
-    for (let one = this.free; one !== undefined; one = this.free) {
-      const { place, resume } = one
-      this.waiting.splice(this.waiting.indexOf(one), 1)
-      // a stored turn must not be stored again, or the next replay would wait for its result twice
-      if (this.next.shift() === undefined) this.came.push(place)
-      resume()
-      this.moved()
-      if (one !== taking) continue
-      // its fiber continues only when `take` returns, and the next result must not overtake it
-      this.releaseSoon()
-      break
+  /** Delivers the next result soon, or watches over the results that cannot come yet (R3). */
+  private schedule(): void {
+    const { clock, stuck } = this.host
+    if (this.waiting.size === 0) return this.stopWatching()
+    if (this.phase !== "idle") return
+    if (this.free !== undefined) {
+      this.phase = "busy"
+      // not inside the fiber of another branch, which may be about to append the opening of its run
+      return queueMicrotask(this.deliver)
     }
-    this.watchOver()
+    if (this.watch !== undefined || stuck === undefined) return
+    const watch = (this.watch = Effect.runFork(clock.sleep(patience)))
+    watch.addObserver(() => {
+      if (this.watch === watch) stuck(this.missing ?? this.next[0]!.place)
+    })
   }
 
-  private moved(): void {
+  private readonly deliver = (): void => {
+    const place = this.free
+    if (place === undefined) return this.becomeIdle()
+    const deliver = this.waiting.get(place)!
+    this.waiting.delete(place)
+    if (!/=\d+$/.test(place)) this.open--
+    // a stored turn must not be stored again, or the next replay would wait for its result twice
+    if (this.next.shift() === undefined) this.came.push(place)
+    // another result could overtake this one on replay, and no further run may begin to store their order
+    if (this.open > 0 && this.came.length > 0) this.host.store(this.came.splice(0))
+    this.stopWatching()
+    this.phase = this.open > 0 ? "busy" : "idle"
+    // twice, because the fibers that this result wakes are not ready yet
+    if (this.open > 0) this.host.later(() => this.host.later(this.becomeIdle))
+    else this.schedule()
+    deliver()
+  }
+
+  private readonly becomeIdle = (): void => {
+    if (this.phase === "busy") this.phase = "idle"
+    this.schedule()
+  }
+
+  private stopWatching(): void {
     const { watch } = this
     this.watch = undefined
     watch?.interruptUnsafe()
   }
 
-  /** Runs a watchdog while results are waiting (R3). */
-  private watchOver(): void {
-    if (this.waiting.length === 0) return this.moved()
-    if (this.watch !== undefined || this.onStuck === undefined) return
-    const watch = (this.watch = Effect.runFork(this.clock.sleep(patience)))
-    watch.addObserver(() => {
-      if (this.watch === watch) this.onStuck?.(this.missing ?? this.next[0]!.place)
-    })
-  }
-
   /** The next stored run that has not begun again. */
   get missing(): string | undefined {
-    return this.isOver ? undefined : this.past[this.begun]?.run
+    return this.phase === "over" ? undefined : this.past[this.begun]
   }
 
-  /** The waiting result whose turn has come (R1, R2). */
-  private get free(): Waiting | undefined {
+  /** The place of the waiting result whose turn has come (R1, R2). */
+  private get free(): string | undefined {
     const [first] = this.next
-    if (this.isOver) return this.waiting[0]
-    if (first === undefined) return this.missing !== undefined ? undefined : this.waiting[0]
-    return this.begun < first.begun ? undefined : this.waiting.find(({ place }) => place === first.place)
+    if (first === undefined) return this.missing === undefined ? this.waiting.keys().next().value : undefined
+    return this.begun >= first.begun && this.waiting.has(first.place) ? first.place : undefined
   }
 }
 

@@ -45,6 +45,8 @@ export interface Tick {
   /** Milliseconds that the session has been alive: time without a process does not count. */
   readonly age: number
   readonly parts: ReadonlyArray<Part>
+  /** Only in a tick without parts: results that were delivered while another run of their owner was open. */
+  readonly turn?: Turn
 }
 
 export type PastPart = Part & Instant

@@ -331,6 +331,10 @@ const unescape = (text: string): string => text.replace(/%(?:25|40)/g, decodeURI
 export const placeInside = ({ place }: Pick<Identity, "place">, { id }: Pick<CallSpec, "id">): string =>
   `${place}${id === "/" ? "" : escape(id)}@`
 
+/** Whether a place is that of `run`, or of a run inside it. */
+export const isAtOrInside = (place: string, run: string): boolean =>
+  place === run || place.startsWith(`${run}/`) || place.startsWith(`${run}@`)
+
 /** Indexes ids by every enclosing call, so that a lookup need not search the whole session. */
 export class ByCaller {
   /** By {@link placeInside}. */

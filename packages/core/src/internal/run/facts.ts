@@ -8,7 +8,7 @@ import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
 import type { StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
-import type { CallSpec, Compiled } from "../plan/node.ts"
+import { type CallSpec, type Compiled, isAtOrInside } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { EffectFact, EffectState, Event, Instant, Note, Over, Reply } from "./event.ts"
 
@@ -387,10 +387,7 @@ const undoes = ({ keyedBy, order, state }: EffectFact, before: EffectFact): bool
 const withoutDoubts = (adopted: ReadonlyArray<KnownEffect>, place: string | undefined): ReadonlyArray<KnownEffect> =>
   place === undefined
     ? adopted
-    : adopted.filter(({ origin = "", state }) => {
-        const isInside = origin === place || origin.startsWith(`${place}/`) || origin.startsWith(`${place}@`)
-        return !isInside || state !== "unknown"
-      })
+    : adopted.filter(({ origin = "", state }) => !isAtOrInside(origin, place) || state !== "unknown")
 
 /** Adds the one effect of a tool that commits at start. An earlier commit stays committed (F2). */
 export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact): ReadonlyArray<KnownEffect> => {

@@ -30,9 +30,9 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const engine = engineOf(fiber)
     const name = options.id ?? "session"
     // a stored session needs the same id on every replay
-    const place = program?.places.session() ?? (engine.storage && `${placeOfAttempt(caller)}~s${++caller!.sessions}`)
+    const place = program?.places.session() ?? (caller && `${placeOfAttempt(caller)}~s${++caller.sessions}`)
     const since = engine.storage?.turnsOf(caller).takenWithoutRun(place!, engine.age()) ?? engine.age()
-    const id = place === undefined ? newId(name, fiber) : `${name}_${place}`
+    const id = engine.storage === undefined ? newId(name, fiber) : `${name}_${place}`
     const { budget, loop, permits, retryRatio, waiting } = settings
     const loops = new Loops(loop)
     const ownAccount = budget && new Account(budget, parent?.account, since)

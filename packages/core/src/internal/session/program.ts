@@ -17,6 +17,7 @@ import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import * as Quarantine from "../../Quarantine.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
 import { Admission } from "../admission/admission.ts"
+import { defined } from "../data/json.ts"
 import { bounded } from "../engine/timers.ts"
 import { Board } from "../engine/board.ts"
 import { TheEngine } from "../engine/engine.ts"
@@ -26,7 +27,7 @@ import { isPause, Places, type SharedContext, type StoredProgram } from "../engi
 import { Flushing, type Storage, Turns } from "../engine/storage.ts"
 import { leaveUndos } from "../engine/undo.ts"
 import type * as Tool from "../../Tool.ts"
-import { highestOrder, type Part, type Tick } from "../log/encode.ts"
+import { highestOrder, type Part, type Tick, type Turn } from "../log/encode.ts"
 import { unread } from "../report/recorder.ts"
 import { questionsOf, Replies } from "./mail.ts"
 import { Overtaken } from "./overtaken.ts"
@@ -59,7 +60,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private cohorts = 0
   private seq: number
   private isLookingForMail = false
-  /** How many requests to the log, and nested stored programs, are pending (X2). */
+  /** How many requests to the log, results and nested stored programs are pending (X2). */
   private busy = 0
   private later: Fiber.Fiber<void> | undefined
   /** `halted`: ended, and nothing more may be appended (X1). */
@@ -68,6 +69,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly postponed: Array<() => void> = []
   private onChange: (() => void) | undefined
   isInterrupted = false
+  /** Whether the program's result may depend on a turn that no flush has covered. */
+  hasStoredTurns = false
 
   constructor(
     id: string,
@@ -150,9 +153,9 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.turns.get("")?.end()
   }
 
-  append(parts: ReadonlyArray<Part>, now: Instant): void {
+  append(parts: ReadonlyArray<Part>, now: Instant, turn?: Turn): void {
     if (this.isHalted) return
-    this.log.append({ seq: this.seq++, ...now, parts } satisfies Tick as unknown as Json)
+    this.log.append({ seq: this.seq++, ...now, parts, ...defined({ turn }) } satisfies Tick as unknown as Json)
   }
 
   leaveOut(own: string, next: string): ReadonlyArray<string> {
@@ -176,12 +179,24 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     const ownerPlace = placeOfAttempt(caller)
     const known = this.turns.get(ownerPlace)
     if (known !== undefined) return known
-    // no watchdog for a handler: it has a timeout, and its code is allowed to change
-    const turns = new Turns(
-      this.past.turnsOf(ownerPlace),
-      this.engine.clock,
-      caller === undefined ? this.isMissing : undefined
-    )
+    const turns = new Turns(this.past.turnsOf(ownerPlace), {
+      clock: this.engine.clock,
+      later: (task) => {
+        this.busy++
+        this.engine.later(() => {
+          task()
+          this.becomeLessBusy()
+        })
+      },
+      store: (after) => {
+        // the interruptions that end the program in this process do not happen on replay
+        if (this.hasEnded) return
+        this.hasStoredTurns = true
+        this.append([], this.engine.instant(), { of: ownerPlace, after })
+      },
+      // no watchdog for a handler: it has a timeout, and its code is allowed to change
+      stuck: caller === undefined ? this.isMissing : undefined
+    })
     this.turns.set(ownerPlace, turns)
     caller?.own.signal.onStop(() => {
       turns.end()
@@ -274,14 +289,15 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 
   whileBusy<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    const ended = Effect.sync(() => {
-      if (--this.busy === 0 && this.open.size > 0) this.idle()
-    })
     return Effect.acquireUseRelease(
       Effect.sync(() => this.busy++),
       () => effect,
-      () => ended
+      () => Effect.sync(this.becomeLessBusy)
     )
+  }
+
+  private readonly becomeLessBusy = (): void => {
+    if (--this.busy === 0 && this.open.size > 0) this.idle()
   }
 
   opened(live: LiveRun): void {
@@ -320,7 +336,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     Effect.runFork(Effect.andThen(Effect.yieldNow, this.replies.look)).addObserver((exit) => {
       this.isLookingForMail = false
       if ((exit._tag === "Success" && exit.value) || !this.isIdle) return
-      if ([...this.open].some(({ isWaitedFor }) => isWaitedFor)) return this.lookLater()
+      if ([...this.open].some((live) => live.isWaitedFor || live.hasListener)) return this.lookLater()
       for (const live of this.open) suspend(live, isPause(live.run.opening))
     })
   }

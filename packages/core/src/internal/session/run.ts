@@ -71,7 +71,8 @@ const runNow = <A, E, R>(
           host.finished()
           if (end?._tag === "Suspended") span?.end("suspended", Exit.void)
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
-          resume(end === undefined ? exit : Effect.andThen(host.overtaken.ended, Effect.fail(end)))
+          const stored = host.hasStoredTurns ? Effect.andThen(host.flush, exit) : exit
+          resume(end === undefined ? stored : Effect.andThen(host.overtaken.ended, Effect.fail(end)))
         })
         return Effect.suspend(() => {
           // the enclosing handler or program will run this one again when it resumes
@@ -162,7 +163,8 @@ const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A,
 const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.withFiber((fiber) => {
     const program = programOf(fiber)
-    if (program === undefined) return sleep
+    // a finalizer may sleep while its program is being suspended
+    if (program === undefined || program.engine.storage!.hasEnded) return sleep
     const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => sleep })
     // do not trace a pause as a fan-out
     return Effect.withTracerEnabled(

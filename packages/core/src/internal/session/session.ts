@@ -22,10 +22,11 @@ import type { LeftBehind } from "../../Quarantine.ts"
 import type { Report, StopReason } from "../../Report.ts"
 import * as Refused from "../../SessionError.ts"
 import { Account } from "../admission/account.ts"
+import { questionsOf } from "../engine/answering.ts"
 import { suspension } from "../engine/attempt.ts"
 import { Hub } from "../engine/board.ts"
 import type { Engine, Placement, LiveRun } from "../engine/live.ts"
-import { answersOf, execute, prepare, tracerOf } from "../engine/open.ts"
+import { execute, prepare, tracerOf } from "../engine/open.ts"
 import { CurrentProgram, Places, programOf, type SharedContext } from "../engine/program.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import { insideOf } from "../report/recorder.ts"
@@ -52,6 +53,7 @@ export class State {
   private readonly outcomes = new Hub<Settled>()
   private readonly reports: Array<Report> = []
   private readonly cohorts = new Cohorts()
+  private readonly ended = Deferred.makeUnsafe<void>()
   private span: SessionSpan | undefined
   private epoch = 0
   /** How many fan-outs were requested since the last one began. */
@@ -91,7 +93,11 @@ export class State {
       once: (part, { success }) => this.once(part, success),
       begun: (plan) => this.begun(plan),
       outcomes: this.outcomes.observe(),
-      ...answersOf(shared),
+      ...questionsOf({
+        context: shared,
+        isOwn: (run) => run.startsWith(`${place}.`),
+        ended: Deferred.await(this.ended)
+      }),
       reports: () => [...this.reports]
     }
   }
@@ -113,6 +119,7 @@ export class State {
         this.write({ type: "session.closed", cohorts: this.epoch, budget: this.usage() })
         this.span?.end("closed", Exit.void)
         this.outcomes.end()
+        Deferred.doneUnsafe(this.ended, Effect.void)
         if (ownsBoard) this.shared.board.end()
       })
     })

@@ -173,13 +173,11 @@ export class StoredPast implements Past {
   constructor(ticks: ReadonlyArray<Tick>, tools: ReadonlyArray<Tool.Any>) {
     this.tools = new Map(tools.map((tool) => [tool.name, tool]))
     this.runs = partsByRun(ticks)
-    for (const [run, [first]] of this.runs) {
-      this.byCaller.add(run, run)
-      const { turn } = first!
-      if (turn === undefined) continue
-      const turns = this.turns.get(turn.of)
-      if (turns === undefined) this.turns.set(turn.of, [{ ...turn, run }])
-      else turns.push({ ...turn, run })
+    for (const run of this.runs.keys()) this.byCaller.add(run, run)
+    const add = (turn: PastTurn) => this.turns.get(turn.of)?.push(turn) ?? this.turns.set(turn.of, [turn])
+    for (const { parts, turn } of ticks) {
+      if (turn !== undefined) add(turn)
+      for (const { run, turn } of parts) if (turn !== undefined) add({ ...turn, run })
     }
   }
 

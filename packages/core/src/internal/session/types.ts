@@ -184,8 +184,8 @@ export interface Session extends Questions {
   readonly waiting: Effect.Effect<ReadonlyArray<Message>>
   /**
    * Runs a part of a program, such as the answer to one message, and stores its result. A replay returns that result
-   * and skips everything in the part, so their plans and tools may change afterwards. Run one part at a time, and use
-   * no other session in it that was opened outside it.
+   * and skips everything in the part, so their plans and tools may change afterwards. While a part runs, a request to the session
+   * from outside it dies. So does a request from inside it to another session, unless the part has opened that session.
    */
   readonly once: <A, E, R>(
     part: Effect.Effect<A, E, R>,

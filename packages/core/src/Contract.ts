@@ -294,7 +294,8 @@ export const toData = (contract: Contract): Data => {
   return { ...rest, ...named, ...defined({ compensate: shown(compensate), probe: shown(probe) }) }
 }
 
-const shown = <T>(field: T) => (typeof field === "function" ? "custom" : field) as T extends Function ? "custom" : T
+const shown = <T>(field: T) =>
+  (typeof field === "function" ? "custom" : field) as T extends (...args: never) => unknown ? "custom" : T
 
 /** The presets that need no options. */
 const presets = { readOnly, idempotent, irreversible } as const

@@ -34,8 +34,8 @@ export interface Answers {
 }
 
 /**
- * The questions of a fan-out or a session, including those of fan-outs inside its handlers. Any other question is
- * unknown here.
+ * The questions of a fan-out or a session, including those of fan-outs inside its handlers. Answering or denying
+ * any other question fails with `UnknownQuestion`.
  *
  * @since 0.1.0
  */

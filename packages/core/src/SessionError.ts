@@ -39,7 +39,7 @@ export class Stopping extends Data.TaggedClass("Stopping")<{ readonly runId: str
  */
 export class InsideHandler extends Data.TaggedClass("InsideHandler") {
   get message(): string {
-    return "a handler cannot start a fan-out in a session around it: call Fanout.run inside the handler, or let the planner replan"
+    return "a handler cannot start a fan-out in an enclosing session: call Fanout.run inside the handler, or let the planner replan"
   }
 }
 

@@ -79,7 +79,7 @@ const ofSessions: ReadonlyArray<readonly [reason: SessionError.Reason, message: 
   [new SessionError.Stopping({ runId: "s.1" }), "s.1 is still stopping: await drained"],
   [
     new SessionError.InsideHandler(),
-    "a handler cannot start a fan-out in a session around it: call Fanout.run inside the handler, or let the planner replan"
+    "a handler cannot start a fan-out in an enclosing session: call Fanout.run inside the handler, or let the planner replan"
   ],
   [
     new SessionError.OutsideProgram({ session: "s" }),

@@ -408,7 +408,7 @@ describe("a session inside a handler", () => {
       const [pointer, inside] = yield* joined(session.fanout(Plan.effect(Effect.orDie(asks), reads)))
       assert.strictEqual(pointer, "/limits")
       // a handler of the inner session is also inside the outer one
-      assert.include(inside, "cannot start a fan-out in a session around it")
+      assert.include(inside, "cannot start a fan-out in an enclosing session")
       assert.strictEqual(load.most, 1)
     })
   )

@@ -143,7 +143,8 @@ describe("the questions of a handle or a session", () => {
       Effect.gen(function* () {
         const session = yield* Session.make()
         yield* session.onQuestion(({ id }) => Effect.delay(session.answer(id, true), 5))
-        return yield* Effect.provide(session.fanout(plan, { approval }), Questions.deferred)
+        yield* Effect.provide(session.fanout(plan, { approval }), Questions.deferred)
+        yield* step(600)
       }).pipe(Effect.scoped)
   }
 

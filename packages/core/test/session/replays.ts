@@ -26,7 +26,7 @@ export const runOnce = Effect.fn(function* (program: Effect.Effect<unknown, unkn
   )
   const fiber = yield* Effect.forkDetach(run)
   for (let i = 0; i < 240 && fiber.pollUnsafe() === undefined; i++) yield* TestClock.adjust(500)
-  return (yield* fiber.pollUnsafe() ?? Effect.succeed("hangs")) as unknown
+  return yield* fiber.pollUnsafe() ?? Effect.succeed("hangs")
 })
 
 /** Answers each question with its prompt, until the program is no longer suspended. */

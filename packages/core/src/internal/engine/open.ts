@@ -12,12 +12,14 @@ import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
 import * as References from "effect/References"
+import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
 import { Current } from "../../Attempt.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import * as Journal from "../../Journal.ts"
 import { PlanError } from "../../PlanError.ts"
 import * as Quarantine from "../../Quarantine.ts"
+import { QuestionError, UnknownQuestion } from "../../QuestionError.ts"
 import * as Questions from "../../Questions.ts"
 import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
@@ -31,14 +33,18 @@ import { Run } from "../run/run.ts"
 import { Telemetry } from "../telemetry/spans.ts"
 import { Answering } from "./answering.ts"
 import { enter } from "./attempts.ts"
-import type { Closed, RunContext } from "./context.ts"
+import type { Closed, RunContext, SessionContext } from "./context.ts"
 import { Board } from "./board.ts"
 import { TheEngine } from "./engine.ts"
 import { type Caller, callerOf, type Engine, type Placement, LiveRun, placeOfAttempt } from "./live.ts"
-import { IsInRun, programOf } from "./program.ts"
+import { CurrentProgram, IsInRun, type StoredProgram } from "./program.ts"
 import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
 import { childHasClosed } from "./waiting.ts"
+
+/** The program whose own code this fiber runs. */
+export const programOf = (fiber: Fiber.Fiber<unknown, unknown>): StoredProgram | undefined =>
+  fiber.getRef(IsInRun) ? undefined : fiber.getRef(CurrentProgram)
 
 /** The engine of the enclosing handler or program, or a new one. */
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
@@ -91,7 +97,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   // a child run starts nothing if its handler has ended or is stopping
   const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
   let place = placeOf(request, program)
-  // such a handler gets its results in any order, so this place may belong to another branch
+  // a stopped handler receives results in any order, so skip the places where the log holds another branch's plan
   for (
     ;
     startsNothing && placement === undefined && hasOtherPlan(engine, place, program);
@@ -353,7 +359,7 @@ export const execute = (
  */
 const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   const { place } = live.run.opening
-  // waiting for the log although the result is stored could let a parallel branch overtake it
+  // if the result is already stored, do not wait for the log: a parallel branch could overtake it
   const saved = Effect.suspend(() =>
     live.wasClosed ? Effect.void : live.engine.storage!.whileBusy(Effect.andThen(stored(live), kept(live)))
   )
@@ -441,3 +447,58 @@ const begin = (live: LiveRun): void => {
     live.answering = new Answering(context, asked, () => engine.hasChanged(live))
   engine.begin(live)
 }
+
+// ---- the questions of the owner
+
+/** The part of a board that the handle of a fan-out, or a session, may see and answer. Other runs may share the board. */
+export interface View {
+  readonly context: Pick<SessionContext, "board">
+  readonly isOwn: (run: string) => boolean
+  /** Waits for the end of the fan-out or the session. */
+  readonly ended: Effect.Effect<unknown>
+  /** Called with 1 when a reader begins to stream the questions, and with -1 when it leaves. */
+  readonly listens?: (change: 1 | -1) => void
+}
+
+export const questionsOf = ({ context, ended, isOwn, listens }: View): Questions.Questions => {
+  const isVisible = (id: string) => isOwn(context.board.runOf(id) ?? "")
+  const questions = () => context.board.list().filter(({ id }) => isVisible(id))
+  const ifVisible = (id: string, reply: () => Effect.Effect<void, QuestionError>) =>
+    Effect.suspend(() => {
+      if (isVisible(id)) return reply()
+      const open = questions().flatMap(({ id, state }) => (state === "open" ? [id] : []))
+      return Effect.fail(new QuestionError({ reason: new UnknownQuestion({ id, open }) }))
+    })
+  const questionStream = Effect.gen(function* () {
+    yield* Effect.acquireRelease(
+      Effect.sync(() => listens?.(1)),
+      () => Effect.sync(() => listens?.(-1))
+    )
+    const all = yield* context.board.observe
+    return Stream.interruptWhen(
+      Stream.filter(all, ({ id }) => isVisible(id)),
+      ended
+    )
+  })
+  return {
+    answer: (id, answer, options) => ifVisible(id, () => context.board.answer(id, answer, options)),
+    deny: (id, options) => ifVisible(id, () => context.board.deny(id, options)),
+    questions,
+    questionStream,
+    onQuestion: (asked) =>
+      Effect.flatMap(questionStream, (stream) => {
+        const each = Stream.runForEach(stream, (question) =>
+          Effect.forkScoped(Effect.exit(outsideProgram(asked(question))))
+        )
+        return Effect.asVoid(Effect.forkScoped(each, { startImmediately: true }))
+      })
+  }
+}
+
+/** A replay does not ask an answered question again, so its callback must not use up the program's or handler's places. */
+const outsideProgram = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.withFiber((fiber) =>
+    fiber.getRef(CurrentProgram) === undefined
+      ? effect
+      : effect.pipe(Effect.provideService(IsInRun, true), Effect.provideService(Current, undefined))
+  )

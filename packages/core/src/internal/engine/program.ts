@@ -6,7 +6,6 @@
  * - **N3 Any id is safe.** A run id that the program chooses never looks like the place of another run.
  */
 import * as Context from "effect/Context"
-import type * as Fiber from "effect/Fiber"
 import type { Identity } from "../plan/node.ts"
 import { unread } from "../report/recorder.ts"
 import type { Engine, Placement } from "./live.ts"
@@ -27,17 +26,13 @@ export const CurrentProgram: Context.Reference<StoredProgram | undefined> = Cont
 >("@toolscope/core/Program", { defaultValue: () => undefined })
 
 /**
- * Set for all code that a stored run calls: handlers, undos, probes and answering functions. A replay may skip that code,
- * so it must take no places of the program. This is a service of its own, because such code may bring services that it
+ * Set for all code that a stored run calls: handlers, undos, probes and question callbacks. A replay may skip that code,
+ * so it must not use up the program's places. This is a service of its own, because such code may bring services that it
  * has captured in the program.
  */
 export const IsInRun: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/core/internal/IsInRun", {
   defaultValue: () => false
 })
-
-/** The program whose own code this fiber runs. */
-export const programOf = (fiber: Fiber.Fiber<unknown, unknown>): StoredProgram | undefined =>
-  fiber.getRef(IsInRun) ? undefined : fiber.getRef(CurrentProgram)
 
 /** Numbers runs, sessions and pauses separately, in the order of their requests (N1). */
 export class Places {

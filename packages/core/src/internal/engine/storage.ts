@@ -6,7 +6,7 @@
  *   arrived.
  * - **R2 New results last.** A result without a stored turn waits until every stored run has begun again.
  * - **R3 No silent hang.** A changed program may omit a stored run. We call `stuck` after 30 seconds without progress.
- * - **R4 One at a time.** Between the results of parallel runs, the scheduler gets a turn. So the fibers that one result
+ * - **R4 One at a time.** Between the results of parallel runs, we yield to the scheduler. So the fibers that one result
  *   wakes, for example through a semaphore, run before the next result arrives, however fast the log is.
  */
 import type * as Clock from "effect/Clock"
@@ -221,7 +221,7 @@ export class Turns {
     for (const deliver of waiting) deliver()
   }
 
-  /** Delivers the next result soon, or watches over the results that cannot come yet (R3). */
+  /** Delivers the next result soon, or starts the watchdog if no waiting result can be delivered yet (R3). */
   private schedule(): void {
     const { clock, stuck } = this.host
     if (this.waiting.size === 0) return this.stopWatching()
@@ -246,7 +246,7 @@ export class Turns {
     if (!/=\d+$/.test(place)) this.open--
     // a stored turn must not be stored again, or the next replay would wait for its result twice
     if (this.next.shift() === undefined) this.came.push(place)
-    // another result could overtake this one on replay, and no further run may begin to store their order
+    // store the order now: another result could overtake this one on replay, and there might be no next run
     if (this.open > 0 && this.came.length > 0) this.host.store(this.came.splice(0))
     this.stopWatching()
     this.phase = this.open > 0 ? "busy" : "idle"

@@ -69,7 +69,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly postponed: Array<() => void> = []
   private onChange: (() => void) | undefined
   isInterrupted = false
-  /** Whether the program's result may depend on a turn that no flush has covered. */
+  /** Whether this process has appended a tick that holds only a turn. If so, we flush before we return the result. */
   hasStoredTurns = false
 
   constructor(

@@ -104,7 +104,7 @@ export const storingRefusal = <A, E>(
   return Effect.catch(request(), (error) => (isStored(error) ? refuse(jsonOf(error)) : Effect.fail(error)))
 }
 
-/** Prepares a fan-out of a handler. The handler's share of the budget may differ when it runs again. */
+/** Prepares a handler's fan-out and stores an `OverBudget` refusal, because more budget may be free on replay. */
 export const inHandler = <A>(caller: Caller, request: () => Exit.Exit<A, PlanError>): Effect.Effect<A, PlanError> => {
   const { context, engine } = caller.live
   const { board, epoch, id, quarantine } = context

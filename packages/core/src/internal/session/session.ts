@@ -6,8 +6,8 @@
  * - **E2 Quarantine blocks.** No new fan-out starts while left-behind work may still act, unless `despite` names it.
  * - **E3 Refusals replay.** A stored session logs each refusal that depends on the moment, under the number of its
  *   request. A replay refuses the same requests, and none whose fan-out is stored.
- * - **E4 One user.** Only the program uses its session, and only the part does while one runs. A replay skips all other
- *   code, or skips the session's fan-outs along with the part.
+ * - **E4 One user.** Only the program's own code may use its session, because a replay may skip any other code. While a
+ *   part runs, only that part may use the session, because a replay skips all fan-outs that ran during the part.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -22,12 +22,11 @@ import type { LeftBehind } from "../../Quarantine.ts"
 import type { Report, StopReason } from "../../Report.ts"
 import * as Refused from "../../SessionError.ts"
 import { Account } from "../admission/account.ts"
-import { questionsOf } from "../engine/answering.ts"
 import { suspension } from "../engine/attempt.ts"
 import { Hub } from "../engine/board.ts"
 import type { Engine, Placement, LiveRun } from "../engine/live.ts"
-import { execute, prepare, tracerOf } from "../engine/open.ts"
-import { CurrentProgram, Places, programOf, type SharedContext } from "../engine/program.ts"
+import { execute, prepare, programOf, questionsOf, tracerOf } from "../engine/open.ts"
+import { CurrentProgram, Places, type SharedContext } from "../engine/program.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import { insideOf } from "../report/recorder.ts"
 import { callReport } from "../report/summary.ts"
@@ -171,11 +170,11 @@ export class State {
     })
   }
 
-  /** Throws if a replay would skip the code of this fiber, or skip the session's requests around it (E4). */
+  /** Throws unless this fiber runs the program or part that may use the session now (E4). */
   private mustBeReplayed(fiber: Fiber.Fiber<unknown, unknown>): void {
     if (this.places !== undefined && programOf(fiber)?.places !== this.places)
       throw new Error(
-        `session ${this.shared.id} cannot be used here, because a replay could not repeat that: use it only in the program itself, and only inside its own session.once while a part runs`
+        `session ${this.shared.id} cannot be used here, because a replay could not repeat this request: use the session only in the program or part that opened it; while its session.once runs, use it only inside that part`
       )
   }
 

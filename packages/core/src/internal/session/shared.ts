@@ -7,7 +7,8 @@ import type { Draft } from "../../Journal.ts"
 import { make as makeQuarantine, type Quarantine } from "../../Quarantine.ts"
 import { InsideHandler, OutsideProgram, type Reason } from "../../SessionError.ts"
 import { callerOf, type Engine } from "../engine/live.ts"
-import { programOf, type SharedContext } from "../engine/program.ts"
+import { programOf } from "../engine/open.ts"
+import type { SharedContext } from "../engine/program.ts"
 
 export type SessionEvent = Draft extends infer D
   ? D extends { type: `session.${string}` }
@@ -37,8 +38,8 @@ export const isInside = (fiber: Fiber.Fiber<unknown, unknown>, quarantine: Quara
 }
 
 /**
- * Refuses programs that use another log, and two kinds of handlers. The session's own would wait for themselves. Those
- * of a stored program may not run again, and a replay would then give their places in the session to other fan-outs.
+ * Refuses programs that use another log, and two kinds of handlers. A handler of this session would wait for itself.
+ * A replay may skip a handler of a stored program, and would give its places in the session to other fan-outs.
  */
 export const refusalFor = (
   fiber: Fiber.Fiber<unknown, unknown>,

@@ -184,8 +184,10 @@ export interface Session extends Questions {
   readonly waiting: Effect.Effect<ReadonlyArray<Message>>
   /**
    * Runs a part of a program, such as the answer to one message, and stores its result. A replay returns that result
-   * and skips everything in the part, so their plans and tools may change afterwards. While a part runs, a request to the session
-   * from outside it dies. So does a request from inside it to another session, unless the part has opened that session.
+   * and skips everything in the part, so you may change the part's plans and tools afterwards.
+   *
+   * While a part runs, only that part may use this session. The part may use no other session, except those that it
+   * opens. A request that breaks either rule dies.
    */
   readonly once: <A, E, R>(
     part: Effect.Effect<A, E, R>,

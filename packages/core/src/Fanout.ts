@@ -9,6 +9,7 @@
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import { Current } from "./Attempt.ts"
 import type { FanoutError } from "./FanoutError.ts"
@@ -108,7 +109,7 @@ export const start = <A, E, R, O>(
   plan: Plan.Plan<A, E, R, O>,
   options: RunOptions = {}
 ): Effect.Effect<Handle<A, E>, PlanError, R | Scope.Scope> =>
-  inBackground(prepared(plan, options, true), options.signal) as never
+  Effect.withFiber((owner) => inBackground(prepared(plan, options, true), owner, options.signal)) as never
 
 const prepared = (plan: Plan.Any, options: RunOptions, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>
   Effect.withFiber((fiber) => {
@@ -123,6 +124,7 @@ const stopOf = (live: LiveRun) => (reason: string) => {
 
 const inBackground = (
   prepared: Effect.Effect<LiveRun, PlanError>,
+  owner: Fiber.Fiber<unknown, unknown>,
   signal: AbortSignal | undefined
 ): Effect.Effect<Handle<unknown, unknown>, PlanError, Scope.Scope> =>
   Effect.flatMap(prepared, (live) => {
@@ -132,7 +134,6 @@ const inBackground = (
     const report = Effect.map(Deferred.await(closed), (c) => c.report())
     const result = Effect.flatMap(Deferred.await(closed), (c) => c.exit)
     let hasValue = false
-    let waits = 0
     const driver = (interruptible: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>) =>
       heeding(
         signal,
@@ -149,16 +150,13 @@ const inBackground = (
     const handle: Handle<unknown, unknown> = {
       runId: live.run.id,
       result,
-      value: Effect.flatMap(
-        Effect.suspend(() => Effect.andThen(Deferred.await(decided), valueComes(live, ++waits))),
-        () => {
-          // the scope may have closed while the value was being stored
-          if (live.isOver) return live.result!.exit
-          if (live.stopping !== undefined) return result
-          hasValue = true
-          return Effect.succeed(valueOf(live.run, 0))
-        }
-      ),
+      value: Effect.flatMap(valueComes(live, owner, Deferred.await(decided)), () => {
+        // the scope may have closed while the value was being stored
+        if (live.isOver) return live.result!.exit
+        if (live.stopping !== undefined) return result
+        hasValue = true
+        return Effect.succeed(valueOf(live.run, 0))
+      }),
       report,
       stop: (reason = "stop requested") =>
         Effect.suspend(() => {

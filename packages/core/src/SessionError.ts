@@ -33,7 +33,7 @@ export class Stopping extends Data.TaggedClass("Stopping")<{ readonly runId: str
 
 /**
  * A handler tried to start a fan-out in its own session, where it would have waited for itself. Under `Session.run`,
- * a handler or a step may use only the sessions that it has opened. Call `Fanout.run` in the handler instead.
+ * a handler, a step or a commit may use only the sessions that it has opened. Call `Fanout.run` in the handler instead.
  *
  * @since 0.1.0
  */

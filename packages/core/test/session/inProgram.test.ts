@@ -2,7 +2,7 @@
  * A session in a stored program behaves the same with and without suspensions.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session, Tool } from "@toolscope/core"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -276,6 +276,43 @@ describe("a handler keeps its places, although its replay skips", () => {
         ["pay", ["mail", "pay"]]
       )
       assert.isNotEmpty(yield* Session.journal(log, "s"))
+    })
+  )
+})
+
+it.effect("a promise tool keeps its places, although its replay skips a commit that runs a plan", () =>
+  Effect.gen(function* () {
+    const done: Array<string> = []
+    const tool = Tool.fromPromise("agent", {
+      contract: Contract.make({ effect: "additive", commit: "marked" }),
+      execute: async (_, { ask, commit, services }) => {
+        const run = (name: string) => Effect.runPromiseWith(services)(Fanout.run(act(done, name)))
+        await commit(() => run("mail"))
+        await ask({ prompt: "go", schema: Schema.String })
+        return run("pay")
+      }
+    })
+    assert.deepStrictEqual([yield* finish(Fanout.run(Plan.call(tool))), done], ["pay", ["mail", "pay"]])
+  })
+)
+
+describe("a replay skips a part", () => {
+  const success = Schema.Void
+  const slow = read(Effect.sleep(1_200))
+  const programs: Record<string, (session: Session.Session) => Effect.Effect<unknown, unknown, Scope.Scope>> = {
+    "beside a part of another session": (session) =>
+      Effect.flatMap(Session.make(), (other) =>
+        Effect.forEach([session, other], (each) => each.once(each.fanout(slow), { success }), { concurrency: 2 })
+      ),
+    "that waits for the value of an earlier handle": (session) =>
+      Effect.flatMap(Fanout.start(slow), ({ value }) => session.once(value, { success })),
+    "that ends before one of its runs": (session) =>
+      Effect.andThen(session.once(Effect.andThen(Fanout.start(slow), step(1)), { success }), step(3_000))
+  }
+  it.effect.each(Object.keys(programs))("%s", (name) =>
+    Effect.gen(function* () {
+      const program = Effect.andThen(Effect.flatMap(Session.make(), programs[name]!), Fanout.run(ask("go")))
+      assert.strictEqual(yield* finish(Effect.scoped(program)), "go")
     })
   )
 })

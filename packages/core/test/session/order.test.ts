@@ -137,3 +137,22 @@ for (const [name, makeLog] of Object.entries({ memory: Log.memory, slow: slowLog
     })
   )
 }
+
+it.effect("a request is refused again if the fan-out before it was still reading its mailbox", () =>
+  Effect.gen(function* () {
+    const done: Array<string> = []
+    const memory = Log.memory()
+    const log: Log.Log = {
+      ...memory,
+      open: (id) =>
+        Effect.map(memory.open(id), (opened) => ({ ...opened, mail: Effect.andThen(Effect.yieldNow, opened.mail) }))
+    }
+    const program = Effect.gen(function* () {
+      const session = yield* Session.make()
+      const first = session.fanout(read(Effect.sleep(600)), { stopFor: () => undefined })
+      yield* Effect.all([first, Effect.flip(session.fanout(act(done, "refused")))], { concurrency: 2 })
+      return yield* session.fanout(ask("go"))
+    })
+    assert.deepStrictEqual([yield* finish(Effect.scoped(program), log), done], ["go", []])
+  })
+)

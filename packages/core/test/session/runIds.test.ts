@@ -83,3 +83,14 @@ it.effect("the log of a tool named __proto__ can be read", () =>
     assert.strictEqual(stored!.report.calls[0]!.contract.effect, "none")
   })
 )
+
+it.effect("the handle of the run bob does not list the questions of bob@example.com", () =>
+  Effect.gen(function* () {
+    const program = Effect.gen(function* () {
+      const bob = yield* Fanout.start(ask("own"), { runId: "bob" })
+      yield* Fanout.start(ask("other"), { runId: "bob@example.com" })
+      return bob.questions().map(({ prompt }) => prompt)
+    })
+    assert.deepStrictEqual(yield* runOnce(Effect.scoped(program), Log.memory()), ["own"])
+  })
+)

@@ -149,7 +149,7 @@ export class TheEngine implements Engine {
     attempts.enter(live)
     if (caller === undefined) this.storage?.opened(live)
     else if (!caller.own.isDone) waiting.childHasBegun(caller.live, caller.own)
-    const after = this.storage?.turnsOf(caller).begins()
+    const after = this.storage?.turnsOf(caller).begins(live.run.opening.place)
     if (live.member !== undefined) this.admissions.add(live.member.admission)
     if (past !== undefined) {
       recover(live, past)

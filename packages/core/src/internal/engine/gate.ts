@@ -14,6 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import { Current } from "../../Attempt.ts"
 import { CallError, ContractViolation, NotRepeated, TimedOut } from "../../CallError.ts"
@@ -95,7 +96,7 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
           if (undo !== undefined) engine.undos.set(order, undo(context))
           gate.hasPassed = true
           gate.passing++
-          const own = Effect.runForkWith(atGate(context, caller, ordinal))(begin(forward, key))
+          const own = begin(context, caller, ordinal, () => forward(key))
           return Effect.ensuring(
             Effect.flatMap(ended(live, own, options.timeout), (exit) => {
               if (undo !== undefined)
@@ -113,10 +114,21 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
     })
   )
 
-const atGate = (context: Context.Context<never>, caller: Caller, ordinal: number): Context.Context<never> => {
+/** Starts an effect. The fan-outs inside it belong to this commit. */
+const begin = (
+  context: Context.Context<never>,
+  caller: Caller,
+  ordinal: number,
+  forward: () => ReturnType<Forward>
+) => {
   const inside = Object.create(caller, { inCommit: { value: `~c${ordinal}` } }) as Caller
   inside.runs = inside.sessions = 0
-  return context.pipe(Context.add(IsAtGate, true), Context.add(Current, inside))
+  const fork = Effect.runForkWith(context.pipe(Context.add(IsAtGate, true), Context.add(Current, inside)))
+  // a promise tool starts its effect here, and knows only the services of its handler
+  caller.committing = inside
+  const effect = Result.getOrElse(Result.try(forward), Effect.die)
+  caller.committing = undefined
+  return fork(effect)
 }
 
 const undone = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
@@ -185,14 +197,6 @@ const violationOf = (attempt: Attempt, options: AnyOptions): ContractViolation["
   if (contract.commit !== "marked") return "commitsAtStart"
   if (contract.compensate === "atCommit" && options.compensate === undefined) return "undoIsMissing"
   return attempt.hasEnded ? "hasEnded" : undefined
-}
-
-const begin = (forward: Forward, key: string): ReturnType<Forward> => {
-  try {
-    return forward(key)
-  } catch (defect) {
-    return Effect.die(defect)
-  }
 }
 
 /** The undo from the commit, or else from the contract. It runs with the services of the commit. */

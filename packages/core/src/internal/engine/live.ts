@@ -47,6 +47,8 @@ export interface Caller extends Running {
   readonly own: Attempt
   /** `~c0` inside the first commit, and so on. A commit numbers its runs itself, because a replay may skip it. */
   readonly inCommit: string
+  /** The caller for the commit whose function is being called right now. */
+  committing?: Caller | undefined
   /** How many child runs, sessions and questions the handler has opened. */
   runs: number
   sessions: number
@@ -353,5 +355,6 @@ export const placeOfAttempt = (caller: Caller | undefined): string => {
 /** The attempt that a fiber runs for. */
 export const callerOf = (fiber: Fiber.Fiber<unknown, unknown>): Caller | undefined => {
   const attempt = fiber.getRef(Current)
-  return attempt !== undefined && "live" in attempt ? (attempt as Caller) : undefined
+  const caller = attempt !== undefined && "live" in attempt ? (attempt as Caller) : undefined
+  return caller?.committing ?? caller
 }

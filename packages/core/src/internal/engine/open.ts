@@ -314,12 +314,22 @@ export const newId = (name: string, fiber: Fiber.Fiber<unknown, unknown>): strin
 const stored = ({ caller, engine: { storage } }: LiveRun): Effect.Effect<void> =>
   storage === undefined || caller !== undefined ? Effect.void : Effect.ignore(storage.flush)
 
-/** Waits until the owner of a run may have its value, which can come before its result. `number` counts these waits. */
-export const valueComes = (live: LiveRun, number: number): Effect.Effect<void> => {
+/** Waits until a run is `decided` and its value may be used, which can come before its result. `owner` has begun the run. */
+export const valueComes = (
+  live: LiveRun,
+  owner: Fiber.Fiber<unknown, unknown>,
+  decided: Effect.Effect<void>
+): Effect.Effect<void> => {
   const turns = live.engine.storage?.turnsOf(live.caller)
-  return turns === undefined
-    ? Effect.void
-    : Effect.andThen(stored(live), turns.take(`${live.run.opening.place}=${number}`))
+  if (turns === undefined) return decided
+  const saved = Effect.andThen(decided, stored(live))
+  const program = programOf(owner)
+  let waits = 0
+  return Effect.withFiber((fiber) => {
+    // a replay may skip any other code, such as a step or a part, so only the owner's own code takes a turn
+    const isOwner = callerOf(fiber) === live.caller && programOf(fiber) === program
+    return isOwner ? Effect.andThen(saved, turns.take(`${live.run.opening.place}=${++waits}`)) : saved
+  })
 }
 
 /** Callbacks between a run and its owner, beside the result. */

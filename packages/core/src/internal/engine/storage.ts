@@ -123,7 +123,11 @@ export class Turns {
   private readonly next: Array<{ readonly place: string; readonly begun: number }> = []
   /** The places of the stored runs, in the order in which they began. */
   private readonly past: Array<string> = []
+  /** The index of the first stored run that has neither begun again nor been left out. */
   private begun = 0
+  /** The runs after that index that have begun or been left out. */
+  private readonly ahead = new Set<string>()
+  private readonly leftOut = new Set<string>()
   /** How many runs have begun whose results are not delivered. */
   private open = 0
   /** The turns that are not stored yet. */
@@ -143,13 +147,18 @@ export class Turns {
   }
 
   /** Counts a new run. Returns the results delivered since the previous one, or `undefined` after `end`. */
-  begins(): ReadonlyArray<string> | undefined {
+  begins(place: string): ReadonlyArray<string> | undefined {
     if (this.phase === "over") return undefined
-    this.begun++
+    if (this.missing !== undefined) this.pass(place)
     this.open++
     this.stopWatching()
     this.schedule()
     return this.came.splice(0)
+  }
+
+  private pass(run: string): void {
+    this.ahead.add(run)
+    while (this.ahead.delete(this.past[this.begun]!)) this.begun++
   }
 
   /** Waits for the turn of a result. Calls `came` on delivery, even if the waiter is interrupted at that moment. */
@@ -187,27 +196,17 @@ export class Turns {
 
   /** Skips the runs before `next` that match `isOwn`. Returns their places. */
   leaveOut(isOwn: (run: string) => boolean, next: string): ReadonlyArray<string> {
-    const from = this.begun
-    let end = from
-    while (end < this.past.length && this.past[end] !== next) end++
-    const between = this.past.slice(from, end)
-    const own = between.filter(isOwn)
-    const rest = between.filter((run) => !isOwn(run))
-    const left = new Set(own)
-    // how many skipped runs precede each index
-    let count = 0
-    const before = between.map((run) => (left.has(run) ? count++ : count))
-    // skipped runs count as begun, ahead of the others
-    this.begun += count
-    if (rest.length > 0) this.past.splice(from, between.length, ...own, ...rest)
-    const later = this.next.findIndex(({ begun }) => begun > end)
-    const results = this.next.splice(0, later === -1 ? this.next.length : later)
-    const others = results.flatMap(({ begun, place }) => {
-      // the suffix `=NUMBER` marks an early value, `!` an interruption, and `+AGE` a place without a run
-      if (/\+[\d.e-]+$/.test(place) ? isOwn(place) : left.has(place.replace(/(=\d+|!)$/, ""))) return []
-      return [{ place, begun: begun <= from ? begun : begun + count - (before[begun - from] ?? count) }]
-    })
-    this.next.unshift(...others)
+    const end = this.past.indexOf(next, this.begun)
+    const own = this.past.slice(this.begun, Math.max(0, end)).filter((run) => isOwn(run) && !this.ahead.has(run))
+    for (const run of own) {
+      this.leftOut.add(run)
+      this.pass(run)
+    }
+    // the suffix `+AGE` marks a place without a run
+    for (let i = 0; i < this.next.length && this.next[i]!.begun <= end; i++) {
+      const { place } = this.next[i]!
+      if (/\+[\d.e-]+$/.test(place) && isOwn(place)) this.leftOut.add(place)
+    }
     this.schedule()
     return own
   }
@@ -274,6 +273,9 @@ export class Turns {
 
   /** The place of the waiting result whose turn has come (R1, R2). */
   private get free(): string | undefined {
+    // the suffix `=NUMBER` marks an early value, and `!` an interruption
+    while (this.leftOut.size > 0 && this.leftOut.has(this.next[0]?.place.replace(/(=\d+|!)$/, "") ?? ""))
+      this.next.shift()
     const [first] = this.next
     if (first === undefined) return this.missing === undefined ? this.waiting.keys().next().value : undefined
     return this.begun >= first.begun && this.waiting.has(first.place) ? first.place : undefined

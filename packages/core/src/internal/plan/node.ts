@@ -333,7 +333,7 @@ export const placeInside = ({ place }: Pick<Identity, "place">, { id }: Pick<Cal
 
 /** Whether a place is that of `run`, or of a run inside it. */
 export const isAtOrInside = (place: string, run: string): boolean =>
-  place === run || place.startsWith(`${run}/`) || place.startsWith(`${run}@`)
+  place.startsWith(run) && /^($|\/|@\d)/.test(place.slice(run.length))
 
 /** Indexes ids by every enclosing call, so that a lookup need not search the whole session. */
 export class ByCaller {

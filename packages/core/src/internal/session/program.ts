@@ -166,7 +166,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   again(place: string): Effect.Effect<void> {
     return Effect.suspend(() => {
-      this.ownTurns.begins()
+      this.ownTurns.begins(place)
       return this.ownTurns.take(place)
     })
   }

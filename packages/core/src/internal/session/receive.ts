@@ -214,7 +214,7 @@ export interface Around {
   readonly continueAfter: (counts: Counts) => void
 }
 
-/** How many fan-outs and parts have begun, and how many fan-outs were requested since the last. Places depend on these. */
+/** How many fan-outs and parts have begun, and how many fan-outs were requested. Later places depend on these. */
 interface Counts {
   readonly epoch: number
   readonly parts: number

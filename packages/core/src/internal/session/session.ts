@@ -55,7 +55,7 @@ export class State {
   private readonly ended = Deferred.makeUnsafe<void>()
   private span: SessionSpan | undefined
   private epoch = 0
-  /** How many fan-outs were requested since the last one began. */
+  /** How many fan-outs were requested, including those that were refused. */
   private requests = 0
   /** How many parts of the program have begun. */
   private parts = 0
@@ -322,7 +322,7 @@ export class State {
 
   /** The place for the refusal of a request (E3). */
   private request(number: number): string {
-    return `${this.place}.${this.epoch}~refused${number}`
+    return `${this.place}.refused${number}`
   }
 
   private refusalAt(request: string): string {
@@ -347,7 +347,6 @@ export class State {
       return refuse(loop)
     }
     this.epoch++
-    this.requests = 0
     cohort.live = live
     if (overridden.length > 0) this.write({ type: "session.overridden", leftBehind: overridden.map(({ id }) => id) })
     if (cohort.stop !== undefined) live.requestStop(cohort.stop)

@@ -29,7 +29,8 @@ export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "r
   readonly signal: AbortSignal
   /**
    * The gate, for a contract with `commit: "marked"`; see `Commit.run`. After a stop, the effect does not start, and
-   * the promise rejects with the reason of the stop.
+   * the promise rejects with the reason of the stop. In a stored session, the effect may begin a fan-out only before
+   * its first `await`.
    */
   readonly commit: PromiseCommit
   /**

@@ -255,8 +255,8 @@ const checkRecords = (run: Run, { effects, id, inner }: CallTrace, complain: Com
 const isForward = new Set<string>(["began", "committing", "committed", "concluded"])
 
 /**
- * Did another run undo this effect after the call had ended? A further attempt of the handler around both runs repeats the effect under the same key,
- * so there is one effect, and one undo.
+ * Did another run report the undo of this effect after the call had ended? Each effect has one undo. An enclosing run may claim it first, and so
+ * may a run that repeats the effect under the same key.
  */
 const isUndoneLater = (run: Run, { attempts }: CallTrace, key: string): boolean => {
   const last = attempts.flatMap(({ late }) => late).at(-1)
@@ -264,7 +264,7 @@ const isUndoneLater = (run: Run, { attempts }: CallTrace, key: string): boolean 
     last !== undefined &&
     run.whole.events.some(
       (event) =>
-        event.type === "effect.compensated" &&
+        (event.type === "effect.compensated" || event.type === "effect.compensationFailed") &&
         event.key === key &&
         event.seq > last.seq &&
         run.whole.idOf(event.run) !== run.id

@@ -187,6 +187,9 @@ export class CallFacts {
         return this.intend(note.effect)
       case "effect":
         return this.learn(note)
+      case "compensating":
+        // the undo may reach its service, and the process may die before we learn that
+        return this.changeEffect(note.order, (effect) => ({ ...effect, state: "unknown" }))
       case "undoingOrphan": {
         const more = this.writable
         more.orphan = "undoing"

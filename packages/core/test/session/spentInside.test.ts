@@ -1,9 +1,12 @@
 import { assert, it } from "@effect/vitest"
 import { Attempt, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
+import { untilQuiet } from "../support.ts"
+import { virtualTime } from "./process.ts"
 
 const marked = Contract.make({ effect: "additive", commit: "marked" })
 
@@ -91,3 +94,29 @@ for (const repeat of ["never", "keyed"] as const)
       assert.deepStrictEqual([paid.size, budget["euros"]], [1, { limit: 3, used: 2, reserved: 0 }])
     })
   )
+
+it.effect("no other run can spend the budget of an orphan while its undo runs", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const paid: Array<string> = []
+    const pays = (name: string, before: number, after: number) => {
+      const contract = Contract.compensable({ compensate: () => Effect.sleep(100) })
+      const handler = () =>
+        Effect.andThen(
+          Effect.sync(() => paid.push(name)),
+          Effect.sleep(after)
+        )
+      const plan = Plan.call(Tool.make(name, { contract, cost: { usd: 1 }, handler }))
+      return Plan.settled(Plan.effect(Effect.delay(Fanout.run(plan), before), Contract.readOnly))
+    }
+    const plan = Plan.all({ first: pays("first", 0, 1_000), second: pays("second", 50, 0) })
+    const run = (log: Log.Log) => Session.run(Fanout.run(plan, { budget: { costs: { usd: 1 } } }), { id: "s", log })
+    // the clock of the first process never moves
+    yield* Effect.forkDetach(Effect.provideService(run(log), Clock.Clock, virtualTime().clock))
+    yield* untilQuiet
+    const second = yield* Effect.forkChild(run(log))
+    yield* Effect.andThen(untilQuiet, TestClock.adjust(1_000))
+    yield* Fiber.join(second)
+    assert.deepStrictEqual(paid, ["first"])
+  })
+)

@@ -10,6 +10,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type { Amounts } from "../../Budget.ts"
 import { CallError, ProcessEnded } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
@@ -205,6 +206,8 @@ const restoreClosed = (live: LiveRun): void => {
 /** Finds out whether an orphan has acted, and whether it may run again. */
 const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
   const { contract, params } = call.spec
+  // a probe or an undo takes time, and no other run may spend the orphan's budget meanwhile
+  live.context.account?.settle({}, maximumOf(call))
   if (call.history.orphan === "undoing") return endAfterUndo(live, call)
   if (call.history.orphan === "notBegun") return end(live, call, isStillWanted(live, call) ? "retry" : "failure")
   const doubtful = call.history.own.filter(({ state }) => state === "running")
@@ -271,6 +274,8 @@ const conclude = (
   end(live, call, isStillWanted(live, call) && (!isInDoubt || canRepeat) ? "retry" : "failure", effect)
 }
 
+const maximumOf = ({ spec, tries }: CallFacts): Amounts => amountsOf(spec, tries === 1)
+
 const isStillWanted = ({ run: { core } }: LiveRun, { spec: { index } }: CallFacts): boolean =>
   Decision.decision(core, index) === undefined && Decision.phase(core, index) !== "stopping"
 
@@ -308,9 +313,9 @@ const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", ef
   // a stop may come before the handler runs again
   if (effect !== undefined) restoreUndos(live, call, [effect])
   const { account } = live.context
-  // the real cost is unknown, so charge the maximum; a repeated attempt is charged when it ends
-  const charged = account === undefined || result === "retry" ? undefined : amountsOf(call.spec, call.tries === 1)
-  if (charged !== undefined) account!.settle({}, charged)
+  // the real cost is unknown, so the maximum stays charged; a repeated attempt is charged when it ends
+  const charged = account === undefined || result === "retry" ? undefined : maximumOf(call)
+  if (result === "retry") account?.refund(maximumOf(call))
   live.push({
     type: "ended",
     node: call.spec.index,

@@ -15,7 +15,7 @@ import { Current } from "./Attempt.ts"
 import type { FanoutError } from "./FanoutError.ts"
 import type { Closed } from "./internal/engine/context.ts"
 import { callerOf, type LiveRun } from "./internal/engine/live.ts"
-import { execute, prepare, questionsOf, valueComes } from "./internal/engine/open.ts"
+import { execute, prepare, questionsInView, valueComes } from "./internal/engine/open.ts"
 import type { RunOptions } from "./internal/plan/limits.ts"
 import { isAtOrInside } from "./internal/plan/node.ts"
 import { valueOf } from "./internal/run/run.ts"
@@ -82,7 +82,7 @@ export const run = <A, E, R, O>(
 ): Effect.Effect<A, FanoutError<E> | PlanError, R> =>
   // not to be interrupted between the two: what has been reserved would never be given back
   Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(prepared(plan, options, false), (live) =>
+    Effect.flatMap(request(plan, options, false), (live) =>
       heeding(options.signal, stopOf(live), execute(live, restore))
     )
   ) as never
@@ -109,13 +109,13 @@ export const start = <A, E, R, O>(
   plan: Plan.Plan<A, E, R, O>,
   options: RunOptions = {}
 ): Effect.Effect<Handle<A, E>, PlanError, R | Scope.Scope> =>
-  Effect.withFiber((owner) => inBackground(prepared(plan, options, true), owner, options.signal)) as never
+  Effect.withFiber((owner) => inBackground(request(plan, options, true), owner, options.signal)) as never
 
-const prepared = (plan: Plan.Any, options: RunOptions, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>
+const request = (plan: Plan.Any, options: RunOptions, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>
   Effect.withFiber((fiber) => {
     const caller = callerOf(fiber)
-    const request = () => prepare(fiber, Plan.toNode(plan), options, hasHandle)
-    return caller?.live.engine.storage === undefined ? request() : inHandler(caller, request)
+    const prepared = () => prepare(fiber, Plan.toNode(plan), options, hasHandle)
+    return caller?.live.engine.storage === undefined ? prepared() : inHandler(caller, prepared)
   })
 
 const stopOf = (live: LiveRun) => (reason: string) => {
@@ -164,12 +164,12 @@ const inBackground = (
           return report
         }),
       journal: live.context.journal,
-      ...questionsOf({
+      ...questionsInView({
         context: live.context,
         isOwn: (run) => isAtOrInside(run, live.run.opening.place),
         ended: Deferred.await(closed),
-        listens: (change) => {
-          live.listeners += change
+        reads: (change) => {
+          live.readers += change
           if (!live.isOver) live.engine.hasChanged(live)
         }
       })

@@ -122,6 +122,18 @@ export const run = <A, E, R>(
  *
  * The log stores an error too. Without a `failure` schema, an instance of a class comes back as its `_tag` and `message`.
  *
+ * @example
+ * ```ts
+ * import { Log, Session } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ * import * as Random from "effect/Random"
+ * import * as Schema from "effect/Schema"
+ *
+ * const roll = Session.step("roll", Random.next, { success: Schema.Number })
+ * const game = Session.run(roll, { id: "game", log: Log.memory() })
+ * console.log((await Effect.runPromise(game)) === (await Effect.runPromise(game))) // => true
+ * ```
+ *
  * @since 0.1.0
  */
 export const step = <A, E, R>(

@@ -20,6 +20,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
+import { wrapLog } from "./session/process.ts"
 
 interface Crash {
   /** The tick at which the process ends, counted from its start. */
@@ -88,30 +89,25 @@ const play = <A>(program: (world: World) => Effect.Effect<A, unknown>, world: Wo
           resolve(undefined)
         }
       })
-      const log: Log.Log = {
-        ...memory,
-        open: (id) =>
-          Effect.map(memory.open(id), (opened) => ({
-            ...opened,
-            append: (tick) => {
-              if (hasEnded) return
-              const [crash] = left
-              const isCrash = crash !== undefined && appended++ === crash.at
-              if (!isCrash || crash.how !== "before it is stored") {
-                opened.append(tick)
-                ticks++
-              }
-              if (!isCrash) return
-              left.shift()
-              if (crash.how === "handed over") return running.interruptUnsafe()
-              hasEnded = true
-              world.process++
-              die()
-            },
-            // nothing continues in a process that has ended
-            flush: Effect.suspend(() => (hasEnded ? Effect.never : opened.flush))
-          }))
-      }
+      const log: Log.Log = wrapLog(memory, (opened) => ({
+        append: (tick) => {
+          if (hasEnded) return
+          const [crash] = left
+          const isCrash = crash !== undefined && appended++ === crash.at
+          if (!isCrash || crash.how !== "before it is stored") {
+            opened.append(tick)
+            ticks++
+          }
+          if (!isCrash) return
+          left.shift()
+          if (crash.how === "handed over") return running.interruptUnsafe()
+          hasEnded = true
+          world.process++
+          die()
+        },
+        // nothing continues in a process that has ended
+        flush: Effect.suspend(() => (hasEnded ? Effect.never : opened.flush))
+      }))
       const run = Session.run(program(world), { id: "s", log, onInterrupt: "handOver", tools: [bookIn(world)] })
       const running = yield* Effect.forkDetach(run)
       const exit = yield* Effect.promise(() => Promise.race([Effect.runPromise(Fiber.await(running)), died]))

@@ -3,11 +3,9 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import { setImmediate } from "node:timers/promises"
 import { no, ok } from "../support.ts"
-import { dyingLog, virtualTime } from "./process.ts"
+import { dyingLog, runProcess } from "./process.ts"
 
 /** Each request changes the world at once, and answers after 7 ms. */
 const toolOf = (booked: Set<string>, isAlive: () => boolean) => {
@@ -30,15 +28,11 @@ const play = async (child: keyof typeof children, hasTools: boolean, crashes: Re
   const memory = Log.memory()
   for (const ticks of [...crashes, Infinity]) {
     const { isAlive, log } = dyingLog(memory, ticks)
-    const { advance, clock } = virtualTime()
     const Book = toolOf(booked, isAlive)
     const handler = Fanout.run(children[child](Plan.call(Book)))
     const caller = Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked" }))
     const program = Fanout.run(Plan.quorum(1, [caller, ok(1, 10)]))
-    const run = Session.run(program, { id: "s", log, tools: hasTools ? [Book] : [] })
-    const fiber = Effect.runFork(Effect.provideService(run, Clock.Clock, clock))
-    for (; isAlive() && fiber.pollUnsafe() === undefined; advance())
-      for (let turns = 0; turns < 12; turns++) await setImmediate()
+    await runProcess(Session.run(program, { id: "s", log, tools: hasTools ? [Book] : [] }), isAlive)
   }
   const { effects } = Effect.runSync(Session.runs(memory, "s"))[0]!.report.calls[0]!
   return effects.filter(({ key, state }) => state === "committed" && !booked.has(key))

@@ -9,8 +9,7 @@ import * as Fiber from "effect/Fiber"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { TestClock } from "effect/testing"
-import { setImmediate } from "node:timers/promises"
-import { virtualTime } from "./process.ts"
+import { runProcess, virtualTime } from "./process.ts"
 import { act, ask, finish, read, runOnce, step } from "./replays.ts"
 
 const unbounded = { concurrency: "unbounded" } as const
@@ -62,10 +61,8 @@ it("the branches that a semaphore wakes keep their places on replay", async () =
     )
   })
   for (const expected of ["Failure", "Success"]) {
-    const { advance, clock } = virtualTime()
-    const fiber = Effect.runFork(Effect.provideService(Session.run(program, { id: "s", log }), Clock.Clock, clock))
-    for (; fiber.pollUnsafe() === undefined; advance()) for (let turns = 0; turns < 14; turns++) await setImmediate()
-    assert.strictEqual(fiber.pollUnsafe()!._tag, expected, String(fiber.pollUnsafe()))
+    const { exit } = await runProcess(Session.run(program, { id: "s", log }))
+    assert.strictEqual(exit!._tag, expected, String(exit))
     for (const { id, state } of Effect.runSync(Session.questions(log, "s")))
       if (state === "open") Effect.runSync(Session.answer(log, "s", id, "yes"))
   }

@@ -7,14 +7,11 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type * as Scope from "effect/Scope"
 import { TestClock } from "effect/testing"
+import { wrapLog } from "./process.ts"
 import { act, ask, finish, read, runOnce, step } from "./replays.ts"
 
 const fork = <A, E>(effect: Effect.Effect<A, E>) => Effect.forkChild(Effect.exit(effect), { startImmediately: true })
-const slowLog = (log = Log.memory()): Log.Log => ({
-  ...log,
-  open: (id) =>
-    Effect.map(log.open(id), (opened) => ({ ...opened, flush: Effect.andThen(Effect.sleep(5), opened.flush) }))
-})
+const slowLog = () => wrapLog(Log.memory(), ({ flush }) => ({ flush: Effect.andThen(Effect.sleep(5), flush) }))
 
 it.effect("results arrive in the same order on replay", () =>
   Effect.gen(function* () {
@@ -141,12 +138,7 @@ for (const [name, makeLog] of Object.entries({ memory: Log.memory, slow: slowLog
 it.effect("a request is refused again if the fan-out before it was still reading its mailbox", () =>
   Effect.gen(function* () {
     const done: Array<string> = []
-    const memory = Log.memory()
-    const log: Log.Log = {
-      ...memory,
-      open: (id) =>
-        Effect.map(memory.open(id), (opened) => ({ ...opened, mail: Effect.andThen(Effect.yieldNow, opened.mail) }))
-    }
+    const log = wrapLog(Log.memory(), ({ mail }) => ({ mail: Effect.andThen(Effect.yieldNow, mail) }))
     const program = Effect.gen(function* () {
       const session = yield* Session.make()
       const first = session.fanout(read(Effect.sleep(600)), { stopFor: () => undefined })

@@ -4,13 +4,11 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Attempt, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
-import { setImmediate } from "node:timers/promises"
-import { dyingLog, virtualTime } from "./process.ts"
+import { dyingLog, runProcess } from "./process.ts"
 
 const stubborn = Plan.effect(Effect.uninterruptible(Effect.sleep("1 minute")), Contract.irreversible, { timeout: 10 })
 const act = Plan.effect(Effect.succeed("acted"), Contract.irreversible)
@@ -168,13 +166,10 @@ describe("a handler that books a room after a suite was over budget", () => {
       const booked: Array<string> = []
       for (const ticks of [...crashes, Infinity]) {
         const { isAlive, log } = dyingLog(memory, ticks)
-        const { advance, clock } = virtualTime()
         const trip = tripWith(Effect.sleep(20), (what) => /^(room|suite)$/.test(what) && booked.push(what))
-        const fiber = Effect.runFork(Effect.provideService(Session.run(trip, { id: "s", log }), Clock.Clock, clock))
-        for (; isAlive() && fiber.pollUnsafe() === undefined; advance())
-          for (let turns = 0; turns < 12; turns++) await setImmediate()
-        if (isAlive()) assert.isBelow(clock.currentTimeMillisUnsafe(), 5_000, `it hangs after ${crashes.join()}`)
-        if (isAlive()) assert.strictEqual(fiber.pollUnsafe()!._tag, "Success")
+        const { exit, millis } = await runProcess(Session.run(trip, { id: "s", log }), isAlive)
+        if (isAlive()) assert.isBelow(millis, 5_000, `it hangs after ${crashes.join()}`)
+        if (isAlive()) assert.strictEqual(exit!._tag, "Success")
       }
       assert.isAtMost(booked.length, 1, `${booked.join()} after ${crashes.join()}`)
     }

@@ -278,7 +278,7 @@ export class TheEngine implements Engine {
       else if (isIdle(live) && !this.news.has(live)) {
         if (live.caller !== undefined) waiting.childIsIdle(live)
         else if (this.storage !== undefined) this.storage.idle()
-        else if (!live.hasListener) attempts.suspend(live)
+        else if (!live.hasReader) attempts.suspend(live)
       }
     }
     return this.news.size + this.changed.size > 0

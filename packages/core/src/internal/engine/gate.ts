@@ -180,15 +180,10 @@ const stateBy = {
 
 /** Asks a probe whether an effect happened. Like an undo, a probe is no part of the attempt. */
 export const asks = (probe: Contract.Probe, done: Contract.Done): Effect.Effect<ProbeAnswer> =>
-  Effect.map(
-    Effect.exit(
-      Effect.provideService(
-        Effect.suspend(() => probe(done)),
-        Current,
-        undefined
-      )
-    ),
-    (exit) => (exit._tag === "Failure" ? "unknown" : exit.value ? "yes" : "no")
+  Effect.suspend(() => probe(done)).pipe(
+    Effect.provideService(Current, undefined),
+    Effect.exit,
+    Effect.map((exit) => (exit._tag === "Failure" ? "unknown" : exit.value ? "yes" : "no"))
   )
 
 const violationOf = (attempt: Attempt, options: AnyOptions): ContractViolation["rule"] | undefined => {

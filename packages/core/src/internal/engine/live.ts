@@ -139,7 +139,7 @@ export class LiveRun {
   /** Present if the application answers questions with a callback. */
   answering: Answering | undefined
   /** How many readers stream the questions of its handle. */
-  listeners = 0
+  readers = 0
   /** Whether an earlier process has stored the end of this run. */
   wasClosed = false
   /** The result; set when the run closes. */
@@ -291,8 +291,8 @@ export class LiveRun {
   }
 
   /** Whether somebody waits for questions on the handle of this run, or of a run inside it. */
-  get hasListener(): boolean {
-    return (this.listeners > 0 && this.isWaitedFor) || this.children.some(({ hasListener }) => hasListener)
+  get hasReader(): boolean {
+    return (this.readers > 0 && this.isWaitedFor) || this.children.some(({ hasReader }) => hasReader)
   }
 
   /** Logs a warning, because the application may never read the report. */

@@ -25,7 +25,7 @@ import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, type Limits, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
-import { decodeOpening, isSamePlan } from "../log/encode.ts"
+import { isSamePlan } from "../log/encode.ts"
 import { type Compiled, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { readable, Recorder, unread } from "../report/recorder.ts"
 import { approvalOf } from "../run/questions.ts"
@@ -96,16 +96,8 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   if (program === undefined || faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   // a child run starts nothing if its handler has ended or is stopping
   const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
-  let place = placeOf(request, program)
-  // a stopped handler receives results in any order, so skip the places where the log holds another branch's plan
-  for (
-    ;
-    startsNothing && placement === undefined && hasOtherPlan(engine, place, program);
-    place = placeOf(request, program)
-  )
-    caller.runs++
-  const past = engine.storage?.past.of(place.place)
-  const stored = past && decodeOpening(past[0]!.opened!)
+  const place = startsNothing && placement === undefined ? placeAfterStop(request, program) : placeOf(request, program)
+  const stored = engine.storage?.past.openingOf(place.place)
   const context = new Surroundings(request, place, program, limits, permits, stored?.opening.budgetSince)
   const opening = stored?.opening ?? openingOf(place, program, context, placement)
   const run = new Run(program, opening)
@@ -123,7 +115,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
     },
     run
   )
-  if (past === undefined && recorder.isRead) run.trace = recorder
+  if (stored === undefined && recorder.isRead) run.trace = recorder
   const live: LiveRun = new LiveRun(engine, run, context, recorder, caller, telemetry)
   const shortages =
     stored !== undefined || startsNothing ? [] : (live.member?.reserveEssential(program, engine.age()) ?? [])
@@ -134,9 +126,13 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   return Exit.succeed(live)
 }
 
-const hasOtherPlan = ({ storage }: Engine, { place }: Identity, program: Compiled): boolean => {
-  const opened = storage?.past.of(place)?.[0]!.opened
-  return opened !== undefined && !isSamePlan(program, decodeOpening(opened).plan)
+/** A stopped handler receives results in any order, so we skip the places where the log holds another branch's plan. */
+const placeAfterStop = (request: Request, program: Compiled): Identity => {
+  const place = placeOf(request, program)
+  const stored = request.engine.storage?.past.openingOf(place.place)
+  if (stored === undefined || isSamePlan(program, stored.plan)) return place
+  request.caller!.runs++
+  return placeAfterStop(request, program)
 }
 
 /** A run outside of a session gets its own board and admission when it first needs them. Most runs never do. */
@@ -467,10 +463,10 @@ export interface View {
   /** Waits for the end of the fan-out or the session. */
   readonly ended: Effect.Effect<unknown>
   /** Called with 1 when a reader begins to stream the questions, and with -1 when it leaves. */
-  readonly listens?: (change: 1 | -1) => void
+  readonly reads?: (change: 1 | -1) => void
 }
 
-export const questionsOf = ({ context, ended, isOwn, listens }: View): Questions.Questions => {
+export const questionsInView = ({ context, ended, isOwn, reads }: View): Questions.Questions => {
   const isVisible = (id: string) => isOwn(context.board.runOf(id) ?? "")
   const questions = () => context.board.list().filter(({ id }) => isVisible(id))
   const ifVisible = (id: string, reply: () => Effect.Effect<void, QuestionError>) =>
@@ -481,8 +477,8 @@ export const questionsOf = ({ context, ended, isOwn, listens }: View): Questions
     })
   const questionStream = Effect.gen(function* () {
     yield* Effect.acquireRelease(
-      Effect.sync(() => listens?.(1)),
-      () => Effect.sync(() => listens?.(-1))
+      Effect.sync(() => reads?.(1)),
+      () => Effect.sync(() => reads?.(-1))
     )
     const all = yield* context.board.observe
     return Stream.interruptWhen(

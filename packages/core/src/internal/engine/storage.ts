@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
 import type { LogError } from "../../Log.ts"
-import type { Part, PastPart, Turn } from "../log/encode.ts"
+import type { Opened, Part, PastPart, Turn } from "../log/encode.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
 import type { Run } from "../run/run.ts"
 import type { Instant } from "../run/event.ts"
@@ -26,6 +26,8 @@ import type { Mailbox } from "../log/mailbox.ts"
 export interface Past {
   /** The parts of the run at this place. */
   readonly of: (place: string) => ReadonlyArray<PastPart> | undefined
+  /** The plan and the settings of the run at this place. */
+  readonly openingOf: (place: string) => Opened | undefined
   /** The places of the runs inside a call. */
   readonly placesInside: (run: Identity, call: CallSpec) => ReadonlyArray<string>
   /** The tools that were given to `Session.run`, by name. */
@@ -119,7 +121,7 @@ export interface Host {
 }
 
 export class Turns {
-  /** The stored order of results, each with the number of runs that must begin first. */
+  /** The stored order of results, each with how many of the stored runs must begin first. */
   private readonly next: Array<{ readonly place: string; readonly begun: number }> = []
   /** The places of the stored runs, in the order in which they began. */
   private readonly past: Array<string> = []

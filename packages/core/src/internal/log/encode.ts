@@ -18,8 +18,7 @@ import type { Run } from "../run/run.ts"
 export interface Turn {
   /** The place of the attempt that began the run, or `""` for the program. */
   readonly of: string
-  /** The places of the runs whose results were delivered since the previous run began, and the places that were
-   * taken without a run. */
+  /** Since the previous turn: the places of the delivered results, and those that were taken without a run. */
   readonly after: ReadonlyArray<string>
 }
 

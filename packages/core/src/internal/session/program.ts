@@ -336,7 +336,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     Effect.runFork(Effect.andThen(Effect.yieldNow, this.replies.look)).addObserver((exit) => {
       this.isLookingForMail = false
       if ((exit._tag === "Success" && exit.value) || !this.isIdle) return
-      if ([...this.open].some((live) => live.isWaitedFor || live.hasListener)) return this.lookLater()
+      if ([...this.open].some((live) => live.isWaitedFor || live.hasReader)) return this.lookLater()
       for (const live of this.open) suspend(live, isPause(live.run.opening))
     })
   }

@@ -25,7 +25,7 @@ import { describeError, sanitizeWhole } from "../data/json.ts"
 import { type Caller, type Engine, type Placement, placeOfAttempt } from "../engine/live.ts"
 import { chargeAgain } from "../engine/recovery.ts"
 import type { Past, Storage } from "../engine/storage.ts"
-import { decodeOpening, restoreEnd, type SavedEnd } from "../log/encode.ts"
+import { restoreEnd, type SavedEnd } from "../log/encode.ts"
 import { type Mailbox, placeOfMessage } from "../log/mailbox.ts"
 import { unread } from "../report/recorder.ts"
 import type { Event } from "../run/event.ts"
@@ -99,8 +99,8 @@ export const storingRefusal = <A, E>(
       Effect.exit(keep(engine, placement, "refusal", Schema.Void, Effect.void, refusal)),
       Effect.fail(refusalIn(refusal) as E)
     )
-  const opened = engine.storage!.past.of(placement.place)?.[0]!.opened
-  if (opened !== undefined) return refuse((decodeOpening(opened).plan as { readonly params: Schema.Json }).params)
+  const stored = engine.storage!.past.openingOf(placement.place)
+  if (stored !== undefined) return refuse((stored.plan as { readonly params: Schema.Json }).params)
   return Effect.catch(request(), (error) => (isStored(error) ? refuse(jsonOf(error)) : Effect.fail(error)))
 }
 

@@ -25,7 +25,7 @@ import { Account } from "../admission/account.ts"
 import { suspension } from "../engine/attempt.ts"
 import { Hub } from "../engine/board.ts"
 import type { Engine, Placement, LiveRun } from "../engine/live.ts"
-import { execute, prepare, programOf, questionsOf, tracerOf } from "../engine/open.ts"
+import { execute, prepare, programOf, questionsInView, tracerOf } from "../engine/open.ts"
 import { CurrentProgram, Places, type SharedContext } from "../engine/program.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import { insideOf } from "../report/recorder.ts"
@@ -92,7 +92,7 @@ export class State {
       once: (part, { success }) => this.once(part, success),
       begun: (plan) => this.begun(plan),
       outcomes: this.outcomes.observe(),
-      ...questionsOf({
+      ...questionsInView({
         context: shared,
         isOwn: (run) => run.startsWith(`${place}.`),
         ended: Deferred.await(this.ended)

@@ -185,6 +185,11 @@ export class StoredPast implements Past {
     return this.runs.get(place)
   }
 
+  openingOf(place: string): Opened | undefined {
+    const parts = this.of(place)
+    return parts && decodeOpening(parts[0]!.opened!)
+  }
+
   placesInside(run: Identity, call: CallSpec): ReadonlyArray<string> {
     return this.byCaller.get(run, call)
   }
@@ -204,7 +209,7 @@ export class StoredPast implements Past {
 
   /** The place of this run's outermost run. */
   topOf(place: string): string {
-    return decodeOpening(this.of(place)![0]!.opened!).opening.top
+    return this.openingOf(place)!.opening.top
   }
 }
 

@@ -10,7 +10,7 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { withSeed } from "effect/Random"
 import { setImmediate } from "node:timers/promises"
-import { dyingLog, virtualTime } from "../../session/process.ts"
+import { dyingLog, virtualTime, wrapLog } from "../../session/process.ts"
 import { programOf } from "./program.ts"
 import type { Fate, Random, Scenario } from "./scenario.ts"
 import { toolsOf, World } from "./world.ts"
@@ -22,11 +22,7 @@ type End =
 
 const survives: Fate = { kind: "survives" }
 
-const slowLog = (log: Log.Log): Log.Log => ({
-  ...log,
-  open: (id) =>
-    Effect.map(log.open(id), (opened) => ({ ...opened, flush: Effect.andThen(Effect.yieldNow, opened.flush) }))
-})
+const slowLog = (log: Log.Log) => wrapLog(log, ({ flush }) => ({ flush: Effect.andThen(Effect.yieldNow, flush) }))
 
 export class Play {
   /** How each process ended. */

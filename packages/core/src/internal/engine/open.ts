@@ -50,6 +50,12 @@ export const programOf = (fiber: Fiber.Fiber<unknown, unknown>): StoredProgram |
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
   callerOf(fiber)?.live.engine ?? programOf(fiber)?.engine ?? new TheEngine(fiber)
 
+/** Takes the place of the next session in the enclosing program or handler, if there is one. */
+export const placeOfSession = (fiber: Fiber.Fiber<unknown, unknown>): string | undefined => {
+  const caller = callerOf(fiber)
+  return programOf(fiber)?.places.session() ?? (caller && `${placeOfAttempt(caller)}~s${++caller.sessions}`)
+}
+
 /** Returns `undefined` if nobody would see the spans. Effect's own tracer keeps them in memory, and shows them to nobody. */
 export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | undefined => {
   const tracer = fiber.getRef(Tracer.Tracer)

@@ -8,10 +8,13 @@
  * - **R3 No silent hang.** A changed program may omit a stored run. We call `stuck` after 30 seconds without progress.
  * - **R4 One at a time.** Between the results of parallel runs, we yield to the scheduler. So the fibers that one result
  *   wakes, for example through a semaphore, run before the next result arrives, however fast the log is.
+ * - **R5 Waits take turns too.** Reading the mailbox or running a nested program is no run, but takes time. So we store
+ *   when such a wait began and when it ended.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
 import type { LogError } from "../../Log.ts"
@@ -182,10 +185,35 @@ export class Turns {
    * which it was first taken.
    */
   takenWithoutRun(place: string, age = 0): number {
-    const turn = this.next.find((one) => one.place.startsWith(`${place}+`))?.place
+    const turn = this.markOf(place)
     if (turn === undefined) this.came.push(`${place}+${age}`)
     else this.skip(turn)
     return turn === undefined ? age : Number(turn.slice(place.length + 1))
+  }
+
+  private markOf(place: string): string | undefined {
+    return this.next.find((one) => one.place.startsWith(`${place}+`))?.place
+  }
+
+  /**
+   * Runs a wait, and delivers its exit in turn if `isFinal` (R5). `wait` learns whether the log continues after it. If
+   * so, it must accept no new input.
+   */
+  waitAt<A, E, R>(
+    place: string,
+    wait: (isFollowed: boolean) => Effect.Effect<A, E, R>,
+    isFinal: (exit: Exit.Exit<A, E>) => boolean = () => true
+  ): Effect.Effect<A, E, R> {
+    return Effect.uninterruptibleMask((restore) => {
+      // the code did not wait here when it stored the next run, so this wait has no turn
+      if (this.missing !== undefined && this.markOf(place) === undefined) return restore(wait(true))
+      const turn = `${place}=1`
+      this.takenWithoutRun(place)
+      const isFollowed = this.next.some((one) => one.place === turn)
+      // never end at once: on replay the wait may take longer, and a branch that starts in this instant would overtake it
+      const inTurn = Effect.callback<void>((resume) => this.host.later(() => resume(this.take(turn))))
+      return Effect.onExit(restore(wait(isFollowed)), (exit) => (isFinal(exit) ? inTurn : Effect.void))
+    })
   }
 
   /** Gives up the turn of a result that nobody waits for. */
@@ -206,8 +234,8 @@ export class Turns {
     }
     // the suffix `+AGE` marks a place without a run
     for (let i = 0; i < this.next.length && this.next[i]!.begun <= end; i++) {
-      const { place } = this.next[i]!
-      if (/\+[\d.e-]+$/.test(place) && isOwn(place)) this.leftOut.add(place)
+      const [mark, place] = /^(.*)\+[\d.e-]+$/s.exec(this.next[i]!.place) ?? []
+      if (place !== undefined && isOwn(place)) this.leftOut.add(mark!).add(place)
     }
     this.schedule()
     return own
@@ -275,7 +303,7 @@ export class Turns {
 
   /** The place of the waiting result whose turn has come (R1, R2). */
   private get free(): string | undefined {
-    // the suffix `=NUMBER` marks an early value, and `!` an interruption
+    // the suffix `=NUMBER` marks an early value or the end of a wait, and `!` an interruption
     while (this.leftOut.size > 0 && this.leftOut.has(this.next[0]?.place.replace(/(=\d+|!)$/, "") ?? ""))
       this.next.shift()
     const [first] = this.next

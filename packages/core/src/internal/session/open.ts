@@ -8,8 +8,8 @@ import { PlanError } from "../../PlanError.ts"
 import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { Board } from "../engine/board.ts"
-import { callerOf, placeOfAttempt } from "../engine/live.ts"
-import { engineOf, newId, programOf } from "../engine/open.ts"
+import { callerOf } from "../engine/live.ts"
+import { engineOf, newId, placeOfSession, programOf } from "../engine/open.ts"
 import { readable, unread } from "../report/recorder.ts"
 import { Loops, paceOf } from "./planners.ts"
 import { Faults } from "../plan/limits.ts"
@@ -24,12 +24,11 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const faults = new Faults()
     const settings = settingsOf(options, caller?.live.context.admission.hasLimits === true, faults)
     if (faults.all.length > 0) return Effect.fail(new PlanError({ faults: faults.all }))
-    const program = programOf(fiber)
-    const parent = caller?.live.context ?? program?.session
+    const parent = caller?.live.context ?? programOf(fiber)?.session
     const engine = engineOf(fiber)
     const name = options.id ?? "session"
     // a stored session needs the same id on every replay
-    const place = program?.places.session() ?? (caller && `${placeOfAttempt(caller)}~s${++caller.sessions}`)
+    const place = placeOfSession(fiber)
     const since = engine.storage?.turnsOf(caller).takenWithoutRun(place!, engine.age()) ?? engine.age()
     const id = engine.storage === undefined ? newId(name, fiber) : `${name}_${place}`
     const { budget, loop, permits, retryRatio, waiting } = settings

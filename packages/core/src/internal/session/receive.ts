@@ -24,7 +24,7 @@ import { Admission } from "../admission/admission.ts"
 import { describeError, sanitizeWhole } from "../data/json.ts"
 import { type Caller, type Engine, type Placement, placeOfAttempt } from "../engine/live.ts"
 import { chargeAgain } from "../engine/recovery.ts"
-import type { Past, Storage } from "../engine/storage.ts"
+import type { Past } from "../engine/storage.ts"
 import { restoreEnd, type SavedEnd } from "../log/encode.ts"
 import { type Mailbox, placeOfMessage } from "../log/mailbox.ts"
 import { unread } from "../report/recorder.ts"
@@ -32,10 +32,7 @@ import type { Event } from "../run/event.ts"
 import { runAlone } from "./run.ts"
 import type { Message } from "./types.ts"
 
-/**
- * Takes the messages at `placement`, after the latest fan-out or part. If a later one is stored (`isFollowed`), only
- * replays the messages that the program took before.
- */
+/** Takes the messages at `placement`. If the log continues after it (`isFollowed`), only replays the stored ones. */
 export const receive = (
   engine: Engine,
   mailbox: Mailbox,
@@ -214,12 +211,9 @@ export interface Around {
   readonly continueAfter: (counts: Counts) => void
 }
 
-/** How many fan-outs and parts have begun, and how many fan-outs were requested. Later places depend on these. */
-interface Counts {
-  readonly epoch: number
-  readonly parts: number
-  readonly requests: number
-}
+/** The counters of a session. Later places depend on them, so the result of a part includes them. */
+const Counts = Schema.Struct({ epoch: Schema.Int, parts: Schema.Int, receives: Schema.Int, requests: Schema.Int })
+type Counts = typeof Counts.Type
 
 const results = new WeakMap<object, Schema.ConstraintCodec<any, any>>()
 
@@ -227,9 +221,7 @@ const results = new WeakMap<object, Schema.ConstraintCodec<any, any>>()
 const resultOf = <A>(
   success: Schema.ConstraintCodec<A, any>
 ): Schema.ConstraintCodec<Counts & { readonly value: A }, any> => {
-  const known =
-    results.get(success) ??
-    Schema.Struct({ epoch: Schema.Int, parts: Schema.Int, requests: Schema.Int, value: success })
+  const known = results.get(success) ?? Schema.Struct({ ...Counts.fields, value: success })
   results.set(success, known)
   return known
 }
@@ -248,7 +240,7 @@ export const once = <A, E, R>(
       around.continueAfter(counts)
       return value
     })
-  if (!hasEnded(storage, placement.place))
+  if (resultAt(storage.past, placement.place) === undefined)
     return Effect.flatMap(part, (value) => result(Effect.sync(() => ({ ...around.counts(), value }))))
   // only the session's own fan-outs count against its budget
   const fanouts = storage.leaveOut(own, placement.place).filter((top) => /^\d+$/.test(top.slice(own.length)))
@@ -257,7 +249,3 @@ export const once = <A, E, R>(
       chargeAgain(account, storage.past.of(place)!)
   return result(Effect.never)
 }
-
-/** Whether the result of the part at `place` is stored. */
-export const hasEnded = (storage: Pick<Storage<never>, "past">, place: string): boolean =>
-  resultAt(storage.past, place) !== undefined

@@ -7,16 +7,18 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { Current } from "../../Attempt.ts"
 import { isCallError } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { FanoutError } from "../../FanoutError.ts"
-import { type Log, memory, type Opened } from "../../Log.ts"
+import { type Log, LogError, memory, type Opened } from "../../Log.ts"
+import { Diverged, Suspended } from "../../SessionError.ts"
 import * as Tool from "../../Tool.ts"
 import { suspension } from "../engine/attempt.ts"
 import { callerOf } from "../engine/live.ts"
-import { execute, prepare, programOf, tracerOf } from "../engine/open.ts"
+import { execute, placeOfSession, prepare, programOf, tracerOf } from "../engine/open.ts"
 import { CurrentProgram, IsInRun } from "../engine/program.ts"
 import { notADuration, toMillis } from "../plan/limits.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
@@ -157,8 +159,18 @@ const withPauses = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, 
 const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     const engine = fiber.getRef(CurrentProgram)?.engine
-    return engine?.storage!.whileBusy(Effect.provideService(effect, Clock.Clock, engine.clock)) ?? effect
+    if (engine === undefined) return effect
+    const storage = engine.storage!
+    const nested = storage.whileBusy(Effect.provideService(effect, Clock.Clock, engine.clock))
+    const place = placeOfSession(fiber)
+    return place === undefined ? nested : storage.turnsOf(callerOf(fiber)).waitAt(place, () => nested, isFinal)
   })
+
+/** Whether a nested program has ended for good. Otherwise it continues on replay, and takes its turn then (R5). */
+const isFinal = (exit: Exit.Exit<unknown, unknown>): boolean => {
+  const error = Option.getOrUndefined(Exit.findErrorOption(exit))
+  return !(error instanceof Suspended || error instanceof Diverged || error instanceof LogError)
+}
 
 const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.withFiber((fiber) => {

@@ -33,7 +33,7 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import { type Around, hasEnded, once, receive, stoppable, storingRefusal } from "./receive.ts"
+import { type Around, once, receive, stoppable, storingRefusal } from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import { begunIn } from "./stored.ts"
@@ -59,6 +59,8 @@ export class State {
   private requests = 0
   /** How many parts of the program have begun. */
   private parts = 0
+  /** How often `receive` was called. */
+  private receives = 0
   /** The places of the program or part that may use the session now (E4). Absent outside a stored program. */
   private places: Places | undefined
   private isClosed = false
@@ -132,10 +134,10 @@ export class State {
     const { engine, mailbox } = this
     if (mailbox === undefined) return Effect.succeed([])
     this.mustBeReplayed(fiber)
-    const placement = this.placement(this.epoch)
-    // a part may end without a fan-out, for example because the budget is used up
-    const isFollowed = this.isPast(this.epoch + 1) || hasEnded(engine.storage!, `${this.place}.part${this.parts + 1}`)
-    return receive(engine, mailbox, { ...placement, place: `${placement.place}~${this.parts}` }, isFollowed)
+    const place = `${this.place}.receive${++this.receives}`
+    const placement = { ...this.placement(this.epoch), place }
+    const turns = engine.storage!.turnsOf(placement.caller)
+    return turns.waitAt(place, (isFollowed) => receive(engine, mailbox, placement, isFollowed))
   })
 
   private once<A, E, R>(part: Effect.Effect<A, E, R>, success: Schema.ConstraintCodec<A, any>): Effect.Effect<A, E, R> {
@@ -149,7 +151,7 @@ export class State {
         engine,
         own: `${this.place}.`,
         account: shared.account,
-        counts: () => ({ epoch: this.epoch, parts: this.parts, requests: this.requests }),
+        counts: () => ({ epoch: this.epoch, parts: this.parts, receives: this.receives, requests: this.requests }),
         continueAfter: (counts) => Object.assign(this, counts)
       }
       const place = `${this.place}.part${++this.parts}`

@@ -1,0 +1,124 @@
+/**
+ * `session.receive` and a nested `Session.run` wait for something that the program's log does not time. A replay must
+ * still continue at the same points, however fast the log is.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { wrapLog } from "./process.ts"
+import { act, ask, finish, read, runOnce, step } from "./replays.ts"
+
+const inSession = <A, E>(body: (session: Session.Session) => Effect.Effect<A, E>) =>
+  Effect.scoped(Effect.flatMap(Session.make(), body))
+const contents = (session: Session.Session) =>
+  Effect.map(session.receive, (messages) => messages.map(({ content }) => content))
+const sendAt = (log: Log.Log, millis: number, content: string) =>
+  Effect.forkChild(Effect.delay(Session.send(log, "s", content), millis))
+const slowMail = (log: Log.Log, millis: number) =>
+  wrapLog(log, (opened) => ({ mail: Effect.delay(opened.mail, millis) }))
+
+describe("a replay receives each message in the same call as before", () => {
+  const waits = {
+    "a step": step(2_000),
+    "a pause": Effect.sleep(2_000),
+    "a fan-out outside the session": Fanout.run(read(Effect.sleep(2_000)))
+  }
+  for (const [name, wait] of Object.entries(waits)) {
+    const twice = (session: Session.Session) =>
+      Effect.all([contents(session), Effect.andThen(wait, contents(session))]).pipe(Effect.tap(step(0)))
+
+    it.effect(`with ${name} between two calls`, () =>
+      Effect.gen(function* () {
+        const log = Log.memory()
+        yield* sendAt(log, 1_000, "first")
+        assert.deepStrictEqual(yield* runOnce(inSession(twice), log), [[], ["first"]])
+        yield* Session.send(log, "s", "too late")
+        assert.deepStrictEqual(yield* runOnce(inSession(twice), log), [[], ["first"]])
+      })
+    )
+
+    it.effect(`with ${name} between two calls in a handler`, () =>
+      Effect.gen(function* () {
+        const log = Log.memory()
+        const handler = Effect.tap(inSession(twice), Fanout.run(ask("Go on?")))
+        yield* sendAt(log, 1_000, "first")
+        assert.deepStrictEqual(yield* finish(Fanout.run(read(handler)), log), [[], ["first"]])
+      })
+    )
+  }
+
+  it.effect("inside a part that the replay skips, and after it", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const program = inSession((session) =>
+        Effect.all([
+          session.once(Effect.andThen(step(2_000), contents(session)), { success: Schema.Array(Schema.Json) }),
+          Effect.andThen(step(2_000), contents(session)),
+          Fanout.run(ask("Go on?"))
+        ])
+      )
+      yield* Effect.all([sendAt(log, 1_000, "first"), sendAt(log, 3_000, "second")])
+      assert.deepStrictEqual(yield* finish(program, log), [["first"], ["second"], "Go on?"])
+    })
+  )
+
+  it.effect("and none in a call that the program has gained since", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      yield* runOnce(
+        Effect.andThen(
+          inSession(() => Effect.void),
+          step(0)
+        ),
+        log
+      )
+      yield* Session.send(log, "s", "too late")
+      for (const time of ["first", "second"])
+        assert.deepStrictEqual(yield* runOnce(Effect.tap(inSession(contents), step(0)), log), [], time)
+    })
+  )
+})
+
+describe("parallel branches keep their results", () => {
+  /** One branch acts after `wait`, and the other after one second. */
+  const racing = (done: Array<string>, wait: Effect.Effect<unknown, unknown>) =>
+    Effect.all(
+      [
+        Effect.andThen(wait, Fanout.run(act(done, "waited"))),
+        Effect.andThen(step(1_000), Fanout.run(act(done, "stepped")))
+      ],
+      { concurrency: 2 }
+    )
+
+  for (const [first, second] of [
+    [0, 2_000],
+    [2_000, 0]
+  ] as const) {
+    it.effect(`if reading the mailbox takes ${first} ms, and ${second} ms on replay`, () =>
+      Effect.gen(function* () {
+        const [log, done] = [Log.memory(), [] as Array<string>]
+        const program = inSession((session) => racing(done, session.receive))
+        for (const millis of [first, second])
+          assert.deepStrictEqual(yield* runOnce(program, slowMail(log, millis)), ["waited", "stepped"])
+        assert.sameMembers(done, ["waited", "stepped"])
+      })
+    )
+
+    for (const where of ["the program", "a handler"])
+      it.effect(`if a program inside ${where} takes ${first} ms, and ${second} ms on replay`, () =>
+        Effect.gen(function* () {
+          const [log, inner, done] = [Log.memory(), Log.memory(), [] as Array<string>]
+          let runs = 0
+          const nested = Effect.suspend(() =>
+            Session.run(step(0), { id: "inner", log: slowMail(inner, runs++ === 0 ? first : second) })
+          )
+          const both = Effect.tap(racing(done, nested), Fanout.run(ask("Go on?")))
+          const contract = Contract.make({ effect: "additive", commit: "marked" })
+          const program = where === "a handler" ? Fanout.run(Plan.effect(both, contract)) : both
+          assert.deepStrictEqual(yield* finish(program, log), ["waited", "stepped"])
+          assert.sameMembers(done, ["waited", "stepped"])
+        })
+      )
+  }
+})

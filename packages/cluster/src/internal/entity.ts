@@ -82,7 +82,7 @@ export const ownerOf = <I, A, E, R>(
         const stopped = (stopping = Deferred.makeUnsafe<void>())
         isRunning = true
         // an error of the program must not be mistaken for one of the session
-        const ran = Session.run(Effect.exit(Effect.provideContext(program(input, id), context)), {
+        const ran = Session.run(Effect.exit(program(input, id)), {
           id,
           log,
           tools,
@@ -93,7 +93,9 @@ export const ownerOf = <I, A, E, R>(
           Effect.retry({ while: mayPass, schedule: Schedule.spaced(lease) }),
           Effect.mapError(toProgramError(id)),
           Effect.flatten,
-          Effect.provideService(Journal.Current, journal)
+          Effect.provideService(Journal.Current, journal),
+          // outside `Session.run`, or the cluster's clock would replace the one that stores pauses
+          Effect.provideContext(context)
         )
         const stop = Effect.andThen(
           Deferred.await(stopped),

@@ -46,6 +46,15 @@ const on = <A, E>(file: string, body: Body, use: Effect.Effect<A, E, Runner.Runn
   Effect.provide(use, Layer.provideMerge(Trip.layer(body), Runner.sqlite(file)), { local: true })
 
 describe("a program on one runner", () => {
+  it.live("stores its pauses, so that a replay keeps the order of parallel branches", () => {
+    const use = Effect.gen(function* () {
+      yield* Trip.run("trip", oslo)
+      const { log } = yield* Runner.Runner
+      assert.include(JSON.stringify(yield* log.read("trip")), "trip~pause1")
+    })
+    return on(":memory:", () => Effect.as(Effect.sleep(1), "booked"), use)
+  })
+
   it.live("gives its result although the cluster interrupts the request, as another runner does when it leaves", () => {
     const [started, released] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
     const use = Effect.gen(function* () {

@@ -108,11 +108,12 @@ export class JournalRefused extends Data.TaggedClass("JournalRefused")<{ readonl
  * - `hasEnded`: used the gate or asked after its attempt had ended, in a detached fiber or a finalizer
  * - `asks`: asked a person, but the tool commits at start
  * - `asksAtGate`: asked a person inside `Commit.run`
+ * - `commitsAtGate`: used `Commit.run` inside `Commit.run`
  *
  * @since 0.1.0
  */
 export class ContractViolation extends Data.TaggedClass("ContractViolation")<{
-  readonly rule: "readsOnly" | "commitsAtStart" | "undoIsMissing" | "hasEnded" | "asks" | "asksAtGate"
+  readonly rule: "readsOnly" | "commitsAtStart" | "undoIsMissing" | "hasEnded" | "asks" | "asksAtGate" | "commitsAtGate"
 }> {
   get message(): string {
     return `the handler broke its contract: ${violations[this.rule]}`
@@ -126,7 +127,8 @@ const violations = {
   hasEnded:
     "it committed or asked after its attempt had ended: wait for everything that the handler starts, and do neither in a finalizer",
   asks: 'it asked a question, but may already have acted: set commit to "marked", or ask before the call',
-  asksAtGate: "it asked a question inside the gate: ask before it commits"
+  asksAtGate: "it asked a question inside the gate: ask before it commits",
+  commitsAtGate: "it committed inside another commit, which a replay would skip: commit one effect after the other"
 } as const
 
 /**

@@ -7,8 +7,12 @@
  * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import { CallError, MalformedResult } from "./CallError.ts"
 import type { Done } from "./Contract.ts"
-import { type CommitOptions, running } from "./internal/tool/running.ts"
+import * as codec from "./internal/data/codec.ts"
+import { type CommitOptions, type Forward, type Running, running } from "./internal/tool/running.ts"
 
 export type { CommitOptions as Options } from "./internal/tool/running.ts"
 
@@ -18,13 +22,14 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * - After a stop, `effect` never starts. The handler is interrupted here instead.
  * - Once `effect` has started, nothing interrupts it except its own `timeout`.
  * - The report lists it: `committed` if it succeeded, otherwise `unknown`, unless a `probe` or the `failure` of the
- *   contract says that  nothing happened.
+ *   contract says that nothing happened.
  *
  * `effect` gets an idempotency key, made of the run id, the id of the call, and a number that counts the commits of the
  * attempt from 0. All attempts get the same keys, so a handler must commit in the same order each time.
  *
  * Fails as `effect` fails. Dies with a `CallError` if the handler breaks its contract (`ContractViolation`), if the
- * journal refuses (`JournalRefused`), or if `effect` exceeds its `timeout` (`TimedOut`). Dies outside of a handler.
+ * journal refuses (`JournalRefused`), if `effect` exceeds its `timeout` (`TimedOut`), or if its value does not fit
+ * `success` (`MalformedResult`). Dies outside of a handler.
  *
  * @example
  * ```ts
@@ -48,9 +53,36 @@ export const run = <A, E, R, RUndo = never, RProbe = never>(
   effect: Effect.Effect<A, E, R> | ((key: string) => Effect.Effect<A, E, R>),
   options: CommitOptions<A, RUndo, RProbe> = {}
 ): Effect.Effect<A, E, R | NoInfer<RUndo> | NoInfer<RProbe>> =>
-  Effect.flatMap(running, (attempt) =>
-    attempt.commit((Effect.isEffect(effect) ? () => effect : effect) as never, options)
-  ) as never
+  Effect.flatMap(running, (attempt) => {
+    const forward: Forward = (key) => (Effect.isEffect(effect) ? effect : effect(key)) as never
+    return options.success === undefined
+      ? attempt.commit(forward, options)
+      : commitEncoded(attempt, forward, options, codec.of(options.success))
+  })
+
+/** Passes only the encoded value through the gate, so that the first run and a replay decode the same JSON. */
+const commitEncoded = (
+  attempt: Running,
+  forward: Forward,
+  { compensate, ...options }: CommitOptions<any, any, any>,
+  { decode, encode }: codec.Codec
+): Effect.Effect<any, any> => {
+  let encoded: codec.Checked<unknown> | undefined
+  // the change has happened even if its value is malformed, so the effect must still succeed
+  const encoding: Forward = (...given) =>
+    Effect.map(forward(...given), (value) => Result.getOrUndefined((encoded = encode(value))))
+  const decoded = (done: Done) => ({
+    ...done,
+    value: Option.flatMap(done.value, (json) => Result.getSuccess(decode(json)))
+  })
+  const undo = compensate && { compensate: (done: Done) => compensate(decoded(done)) }
+  return Effect.flatMap(attempt.commit(encoding, { ...options, ...undo }), (json) =>
+    Result.match(Result.flatMap(encoded ?? Result.succeed(json), decode), {
+      onSuccess: Effect.succeed,
+      onFailure: (issues) => Effect.die(new CallError({ reason: new MalformedResult({ issues }) }))
+    })
+  )
+}
 
 export type {
   /**

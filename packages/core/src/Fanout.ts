@@ -133,7 +133,6 @@ const inBackground = (
     const decided = Deferred.makeUnsafe<void>()
     const report = Effect.map(Deferred.await(closed), (c) => c.report())
     const result = Effect.flatMap(Deferred.await(closed), (c) => c.exit)
-    let hasValue = false
     const driver = (interruptible: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>) =>
       heeding(
         signal,
@@ -143,8 +142,7 @@ const inBackground = (
           closed: (c) => {
             Deferred.doneUnsafe(closed, Effect.succeed(c))
             Deferred.doneUnsafe(decided, Effect.void)
-          },
-          hasValue: () => hasValue
+          }
         })
       )
     const handle: Handle<unknown, unknown> = {
@@ -154,7 +152,7 @@ const inBackground = (
         // the scope may have closed while the value was being stored
         if (live.isOver) return live.result!.exit
         if (live.stopping !== undefined) return result
-        hasValue = true
+        if (!live.run.isReceived) live.note({ type: "received" })
         return Effect.succeed(valueOf(live.run, 0))
       }),
       report,

@@ -62,6 +62,10 @@ const ofCalls: ReadonlyArray<readonly [reason: CallError.Reason, message: string
   [
     violation("asksAtGate"),
     "the handler broke its contract: it asked a question inside the gate: ask before it commits"
+  ],
+  [
+    violation("commitsAtGate"),
+    "the handler broke its contract: it committed inside another commit, which a replay would skip: commit one effect after the other"
   ]
 ]
 

@@ -283,3 +283,75 @@ describe("a step", () => {
     assert.strictEqual((await twice(() => new Date(0)))[0], `TypeError: ${message}`)
   })
 })
+
+describe("code that a replay skips", () => {
+  it("keeps the fan-outs of a commit apart from those of its handler, even after an await", async () => {
+    let paid = 0
+    const pay = tool({ name: "pay", contract: contract.irreversible, execute: () => ++paid })
+    const twice = agent(
+      async ({ ask, commit, fanout }) => {
+        const inside = commit(async () => {
+          await sleep(2)
+          return (await fanout(call(pay))).value
+        })
+        const values = [await inside, (await fanout(call(pay))).value]
+        await ask(room)
+        return values
+      },
+      { effect: "additive", commit: "marked" }
+    )
+    const { answer, run } = await start({ tools: [twice, pay] })
+    const program = async ({ run }: SessionContext) => (await run(call(twice))).value
+    const error = await run(program).catch((error: unknown) => error)
+    assert.instanceOf(error, SuspendedError)
+    await answer(error.questions[0]!.id, 204)
+    assert.deepStrictEqual([await run(program), paid], [[1, 2], 2])
+  })
+
+  it("may not commit inside a commit", async () => {
+    const nested = agent(({ commit }) => commit(() => sleep(1).then(() => commit(() => 1).then(String, String))), {
+      effect: "additive",
+      commit: "marked"
+    })
+    const { run } = await start({ tools: [nested] })
+    const { value } = await run(({ run }) => run(call(nested)))
+    assert.include(value, "TypeError: commit(): cannot be called inside another commit")
+  })
+
+  const requests: Record<string, (session: SessionContext) => Promise<unknown>> = {
+    run: ({ run }) => run(call(asks)),
+    step: ({ step }) => step("inner", () => 1)
+  }
+  for (const [name, request] of Object.entries(requests)) {
+    const refused = async (session: SessionContext) => {
+      await sleep(1)
+      return request(session).then(() => "accepted", String)
+    }
+
+    it(`may not call ${name} inside a step`, async () => {
+      const { run } = await start()
+      const said = await run((session) => session.step("outer", () => refused(session)))
+      assert.include(said, `TypeError: ${name}(): cannot be called inside a step`)
+    })
+
+    it(`may not call ${name} inside a tool`, async () => {
+      const { run } = await start()
+      const { value } = await run((session) => {
+        const inner = tool({ name: "inner", contract: contract.readOnly, execute: () => refused(session) })
+        return session.run(call(inner), { tools: [inner] })
+      })
+      assert.include(value, `TypeError: ${name}(): cannot be called inside a tool`)
+    })
+  }
+
+  it("may run beside the program's other steps, and may run a program of its own", async () => {
+    const [outer, inner] = [await start(), await start()]
+    const values = await outer.run(({ step }) =>
+      Promise.all([
+        step("slow", () => sleep(5).then(() => inner.run(({ step }) => step("inner", () => 1)))),
+        sleep(1).then(() => step("beside", () => 2))
+      ])
+    )
+    assert.deepStrictEqual(values, [1, 2])
+  })
+})

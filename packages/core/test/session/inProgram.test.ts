@@ -286,8 +286,8 @@ it.effect("a promise tool keeps its places, although its replay skips a commit t
     const tool = Tool.fromPromise("agent", {
       contract: Contract.make({ effect: "additive", commit: "marked" }),
       execute: async (_, { ask, commit, services }) => {
-        const run = (name: string) => Effect.runPromiseWith(services)(Fanout.run(act(done, name)))
-        await commit(() => run("mail"))
+        const run = (name: string, its = services) => Effect.runPromiseWith(its)(Fanout.run(act(done, name)))
+        await commit((_key, its) => Promise.resolve().then(() => run("mail", its)))
         await ask({ prompt: "go", schema: Schema.String })
         return run("pay")
       }

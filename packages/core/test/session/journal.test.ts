@@ -131,6 +131,11 @@ describe("the journal of a log has the same fan-outs as the written one, if the 
         yield* Effect.forkChild(Effect.provideService(Session.run(program, { id: "s", log }), Journal.Current, written))
         for (let i = 0; i < 10; i++) yield* TestClock.adjust(1)
         assert.deepStrictEqual(plain(yield* Session.journal(log, "s")), plain(written.events))
+        const callers = (events: ReadonlyArray<Journal.Event>) =>
+          events.flatMap((event) =>
+            event.type === "session.opened" && event.inside ? [[event.session, event.inside]] : []
+          )
+        assert.deepStrictEqual(callers(yield* Session.journal(log, "s")), callers(written.events))
         const opened = new Set(written.events.map(({ run }) => run))
         for (const { report } of yield* Session.runs(log, "s")) assert.isTrue(opened.has(report.runId), report.runId)
       })

@@ -1,24 +1,76 @@
 /**
  * A program that runs again receives the values and errors of its first run.
  */
-import { assert, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { assert, describe, it } from "@effect/vitest"
+import { type CallError, Commit, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import { finish } from "./replays.ts"
 
-it.effect("a commit returns its value again, even if a field of it is undefined", () =>
-  Effect.gen(function* () {
-    const log = Log.memory()
-    const handler = Effect.gen(function* () {
-      const booking = yield* Commit.run(Effect.succeed({ id: 7, note: undefined }))
-      yield* Question.ask({ prompt: "Keep it?", schema: Schema.Boolean })
-      return booking.id
+const marked = Contract.make({ effect: "additive", commit: "marked" })
+/** Commits, is suspended for a question, and commits again on replay. Returns the exits of both commits. */
+const committedTwice = Effect.fn(function* <A>(commit: Effect.Effect<A>) {
+  const exits: Array<Exit.Exit<A>> = []
+  const handler = Effect.gen(function* () {
+    exits.push(yield* Effect.exit(commit))
+    yield* Question.ask({ prompt: "Keep it?", schema: Schema.String })
+  })
+  yield* finish(Fanout.run(Plan.effect(handler, marked)))
+  return exits
+})
+
+class Booking extends Schema.Class<Booking>("Booking")({ id: Schema.Int, at: Schema.Date }) {}
+const booking = new Booking({ id: 7, at: new Date(0) })
+
+describe("a commit returns its value again", () => {
+  const values = {
+    "without its undefined fields": [{ id: 7, note: undefined }, { id: 7 }],
+    "with its dates as text": [{ ...booking }, { id: 7, at: "1970-01-01T00:00:00.000Z" }],
+    "unless it is an instance of a class, which may contain credentials": [booking, undefined]
+  }
+  for (const [name, [value, replayed]] of Object.entries(values))
+    it.effect(name, () =>
+      Effect.gen(function* () {
+        const exits = yield* committedTwice(Commit.run(Effect.succeed(value)))
+        assert.deepStrictEqual(exits, [Exit.succeed(value), Exit.succeed(replayed)])
+      })
+    )
+
+  it.effect("unchanged, if it has a success schema", () =>
+    Effect.gen(function* () {
+      const exits = yield* committedTwice(Commit.run(Effect.succeed(booking), { success: Booking }))
+      assert.deepStrictEqual(exits, [Exit.succeed(booking), Exit.succeed(booking)])
     })
-    const plan = Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked" }))
-    const run = Session.run(Fanout.run(plan), { id: "s", log })
-    yield* Effect.flip(run)
-    yield* Session.answer(log, "s", "s.1/?0", true)
-    assert.strictEqual(yield* run, 7)
+  )
+
+  it.effect("to its undo, too", () =>
+    Effect.gen(function* () {
+      const undone: Array<unknown> = []
+      const compensate = ({ value }: Commit.Done<Booking>) => Effect.sync(() => undone.push(value))
+      const handler = Commit.run(Effect.succeed(booking), { success: Booking, compensate }).pipe(
+        Effect.andThen(Question.ask({ prompt: "Keep it?", schema: Schema.String })),
+        Effect.andThen(Effect.fail("no"))
+      )
+      yield* finish(Fanout.run(Plan.atomic(Plan.effect(handler, Contract.compensable({ compensate: "atCommit" })))))
+      assert.deepStrictEqual(undone, [Option.some(booking)])
+    })
+  )
+})
+
+it.effect("a commit whose value does not fit its schema dies each time, but acts once", () =>
+  Effect.gen(function* () {
+    let acts = 0
+    const wrong = Effect.sync(() => ++acts + 0.5)
+    const exits = yield* committedTwice(Commit.run(wrong, { success: Schema.Int }))
+    const errors = exits.map((exit) => Exit.isFailure(exit) && (Cause.squash(exit.cause) as CallError.CallError))
+    assert.deepStrictEqual(
+      errors.map((error) => error && error.reason._tag),
+      ["MalformedResult", "MalformedResult"]
+    )
+    assert.strictEqual(acts, 1)
   })
 )
 
@@ -37,5 +89,15 @@ it.effect("a call returns its whole value again, although a report truncates it"
     const rows = Plan.effect(Effect.succeed(new Array<number>(1_000_010).fill(7)), Contract.readOnly)
     const run = Session.run(Fanout.run(rows), { id: "s", log: Log.memory() })
     for (const time of ["first", "second"]) assert.strictEqual((yield* run).at(-1), 7, time)
+  })
+)
+
+it.effect("a commit inside a commit is refused, because a replay would give its value to the next one", () =>
+  Effect.gen(function* () {
+    let acts = 0
+    const nested = Commit.run(Commit.run(Effect.sync(() => acts++)))
+    const { message } = yield* Effect.flip(Fanout.run(Plan.effect(nested, marked)))
+    assert.include(message, "it committed inside another commit")
+    assert.strictEqual(acts, 0)
   })
 )

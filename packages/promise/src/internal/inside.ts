@@ -4,6 +4,7 @@
 import type { PromiseContext } from "@toolscope/core/Tool"
 import * as Effect from "effect/Effect"
 import { checkOptions, checkText } from "./arguments.ts"
+import { current } from "./around.ts"
 import { checkFanout, knownOptions, start } from "./fanout.ts"
 import type { FanoutInside, InsideOptions } from "./fanoutTypes.ts"
 import { handled } from "./promises.ts"
@@ -11,8 +12,11 @@ import { handled } from "./promises.ts"
 const known = [...knownOptions, "runId"]
 
 export const fanoutInside =
-  ({ attempt, call, runId, services, signal }: PromiseContext): FanoutInside =>
+  (context: PromiseContext): FanoutInside =>
   (plan: unknown, options: InsideOptions = {}): Promise<any> => {
+    const { attempt, call, runId, signal } = context
+    const { commit } = current() ?? {}
+    const { services } = commit?.of === context ? commit : context
     try {
       check(options)
     } catch (error) {

@@ -9,7 +9,8 @@ import * as Fiber from "effect/Fiber"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import { checkDuration, checkOptions, mustBe } from "./arguments.ts"
+import { checkDuration, checkOptions, mustBe, wrong } from "./arguments.ts"
+import { current, CurrentSession, within } from "./around.ts"
 import { checkFanout, coreTools, knownOptions, pick, start } from "./fanout.ts"
 import type { FanoutOptions } from "./fanoutTypes.ts"
 import { checkStored, coreLog, logError } from "./logOf.ts"
@@ -33,7 +34,7 @@ const StepAnswer = Schema.Struct({ value: Schema.optionalKey(Schema.Json) })
  * `TypeError` if an option is wrong, with the reason of `signal` if that was aborted, and otherwise with what the program throws.
  *
  * The program runs again from the top each time, so it must ask for the same runs and steps in the same order. Put everything that may
- * differ into `step`. Do not call `run` or `step` inside a step: the program would not ask for them when it runs again.
+ * differ into `step`. Inside a step or a tool, `run` and `step` reject with a `TypeError`, because a replay would skip them.
  *
  * @example
  * ```ts
@@ -62,6 +63,7 @@ export const runSession = async <A>(
 ): Promise<A> => {
   check(program, options)
   const { id, log, onAbort = "stop", signal } = options
+  const identity = {}
   let isOver = false
   /** Nothing reaches a program that has ended, or that was left because its session does not continue here. */
   const unlessOver = <B>(promise: () => Promise<B>): Promise<B> =>
@@ -70,6 +72,7 @@ export const runSession = async <A>(
     const session: SessionContext = {
       run: (plan: unknown, settings: FanoutOptions = {}): Promise<any> => {
         try {
+          checkCaller("run()", identity)
           checkOptions("run()", settings, knownOptions)
           checkFanout("run()", settings)
         } catch (error) {
@@ -79,11 +82,14 @@ export const runSession = async <A>(
         return unlessOver(() => Effect.runPromiseWith(services)(report))
       },
       step: <B>(name: string, call: () => B | PromiseLike<B>): Promise<B> => {
-        if (typeof name !== "string" || name === "") {
-          return Promise.reject(mustBe("step()", "name", "a non-empty string", name))
+        try {
+          checkCaller("step()", identity)
+          if (typeof name !== "string" || name === "") throw mustBe("step()", "name", "a non-empty string", name)
+        } catch (error) {
+          return Promise.reject(error)
         }
         const answer = fromFunction(async () => {
-          const value: unknown = await call()
+          const value: unknown = await within({ kind: "step", session: identity }, call)
           if (value === undefined) return {}
           if (!isJson(value)) throw mustBe("step()", `the answer of ${JSON.stringify(name)}`, "JSON", value)
           return { value }
@@ -113,8 +119,9 @@ export const runSession = async <A>(
     onInterrupt: () => (typeof onAbort === "function" ? onAbort(signal?.reason) : onAbort),
     ...pick(options, ["drain"])
   }
-  const ran = Effect.mapError(Core.run(Effect.scoped(body), settings), (error) =>
-    error._tag === "Suspended" ? new SuspendedError(error.questions, error.message) : logError(error)
+  const ran = Effect.mapError(
+    Core.run(Effect.provideService(Effect.scoped(body), CurrentSession, identity), settings),
+    (error) => (error._tag === "Suspended" ? new SuspendedError(error.questions, error.message) : logError(error))
   )
   const exited = Effect.runPromiseExit(provideOwner(ran, options), pick({ signal }, ["signal"]))
   const ended = exited.then((exit) => {
@@ -131,7 +138,18 @@ export const runSession = async <A>(
   return result.success
 }
 
-/** The log keeps of an error what it said. */
+/** A replay skips finished steps and tools, so it would never repeat their requests. */
+const checkCaller = (where: string, session: object): void => {
+  const around = current()
+  if (around?.session !== session) return
+  const advice = around.kind === "step" ? "call it before or after that step" : "use the fanout() of the tool's context"
+  throw wrong(
+    where,
+    `cannot be called inside a ${around.kind}, because a replay skips finished ${around.kind}s: ${advice}`
+  )
+}
+
+/** Rebuilds an error from its stored name and message. */
 const thrown = (error: unknown): unknown => {
   const { _tag: name, message } = (error ?? {}) as { readonly _tag?: unknown; readonly message?: unknown }
   if (error instanceof Error || typeof name !== "string" || typeof message !== "string") return error

@@ -1,11 +1,13 @@
 /**
  * `tool`: a function, the schemas of its parameters and result, and a contract.
  */
+import * as Context from "effect/Context"
 import * as Result from "effect/Result"
 import * as Core from "@toolscope/core/Tool"
 import { answerSchema, check } from "./answer.ts"
 import { approvalOf, checkApproval } from "./answering.ts"
 import { checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
+import { current, CurrentSession, within } from "./around.ts"
 import { askingOf, refusalOf } from "./asking.ts"
 import type { Amounts, Duration, Progress } from "@toolscope/core/Format"
 import type { Contract } from "./contract.ts"
@@ -151,6 +153,9 @@ export type ModelOutput =
         }
     >
 
+const nestedCommit =
+  "cannot be called inside another commit, which a replay would skip: commit one effect after the other"
+
 const known = [
   "name",
   "description",
@@ -242,13 +247,17 @@ export const tool: {
     ...(approval === undefined ? {} : { approval: approvalOf(approval) }),
     contract: contract.success,
     success: answerSchema,
-    // Not async, so that the core can tell an error that was thrown from a rejection.
     execute: (params, context) => {
-      const { attempt, call, commit, idempotencyKey, progress, runId, signal, spend } = context
+      const { attempt, call, commit, idempotencyKey, progress, runId, services, signal, spend } = context
+      const around = { kind: "tool", session: Context.get(services, CurrentSession) } as const
       const given: ExecuteContext = {
         attempt,
         call,
-        commit: commit,
+        commit: (effect, options) => {
+          if (current()?.commit?.of === context) return Promise.reject(wrong("commit()", nestedCommit))
+          const own = (services: typeof context.services) => ({ ...around, commit: { of: context, services } })
+          return commit((key, services) => within(own(services), () => effect(key)), options)
+        },
         fanout: fanoutInside(context),
         ...askingOf(context),
         idempotencyKey,
@@ -257,7 +266,8 @@ export const tool: {
         signal,
         spend
       }
-      return check(execute(params, given), result).catch((rejection: unknown) => {
+      const run = (): unknown => execute(params, given)
+      return check(around.session === undefined ? run() : within(around, run), result).catch((rejection: unknown) => {
         throw refusalOf(rejection)
       })
     }

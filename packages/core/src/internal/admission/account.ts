@@ -54,9 +54,10 @@ export class Account {
     }
   }
 
-  /** Takes back a provisional charge, here and above. */
-  refund(amounts: Amounts): void {
-    for (const account of this.chain)
+  /** Restores the reservation of an earlier process, whatever the limits. `known` and its ancestors counted it as used. */
+  restore(amounts: Amounts, known: Account | undefined): void {
+    this.change(amounts, 1)
+    for (const account of known?.chain ?? [])
       for (const [name, amount] of Object.entries(amounts)) add(account.used, name, -amount)
   }
 

@@ -50,6 +50,8 @@ interface Ticket {
   need: Need | undefined
   order: number
   reservation: Amounts | undefined
+  /** Whether an orphan may have spent the reservation. If so, it is charged unless the repetition reports a cost. */
+  isOwed: boolean
   /** Has an attempt been granted under this reservation? */
   hasBegun: boolean
   isFirstAttempt: boolean
@@ -120,8 +122,20 @@ export class Member {
         faults.push({ pointer: nodes[index]!.pointer, _tag: "OverBudget", message })
       }
     }
-    if (faults.length > 0) this.close()
+    if (faults.length > 0) for (const [call, { isOwed }] of [...this.tickets]) if (!isOwed) this.end(call)
     return faults
+  }
+
+  /** Holds the reservation of an orphan until its call ends. A repetition runs under the same reservation. */
+  hold(spec: CallSpec, amounts: Amounts, known: Account | undefined): void {
+    this.account!.restore(amounts, known)
+    this.tickets.set(spec.index, { ...makeTicket(this, spec, amounts), isOwed: true })
+  }
+
+  /** The cost of a call if no further attempt of it runs. */
+  owedBy(call: number): Amounts | undefined {
+    const ticket = this.tickets.get(call)
+    return ticket?.isOwed === true ? ticket.reservation : undefined
   }
 
   /** Queues an attempt that wants to start, or to continue after a pause. */
@@ -155,7 +169,7 @@ export class Member {
   }
 
   /** Releases the permits of an attempt, and replaces its reservation with its cost. */
-  end(call: number, charged: Amounts = {}): void {
+  end(call: number, charged = this.owedBy(call) ?? {}): void {
     const ticket = this.tickets.get(call)
     if (ticket === undefined) return
     this.admission.free(ticket)
@@ -356,7 +370,7 @@ const isBefore = (a: Ticket, b: Ticket): boolean =>
 
 const makeTicket = (member: Member, spec: CallSpec, reservation: Amounts | undefined): Ticket => ({
   ...{ member, spec, reservation, phase: "paused", need: undefined, order: 0 },
-  ...{ hasBegun: false, isFirstAttempt: true, isCounted: false }
+  ...{ isOwed: false, hasBegun: false, isFirstAttempt: true, isCounted: false }
 })
 
 /** Must this call start, and succeed, for the plan to succeed? */

@@ -123,16 +123,16 @@ export const canonical = (value: unknown): unknown => {
   )
 }
 
-/** Whether the value survives a round trip through JSON text, apart from its `undefined` fields. Never throws. */
-export const isJson = (u: unknown): boolean => {
+/** Whether the value is JSON, apart from its dates and its `undefined` fields. Never throws. */
+export const isPlain = (u: unknown): boolean => {
   try {
-    return isJsonAt(u, 0)
+    return isPlainAt(u, 0)
   } catch {
     return false
   }
 }
 
-const isJsonAt = (u: unknown, depth: number): boolean => {
+const isPlainAt = (u: unknown, depth: number): boolean => {
   // a cyclic value is deeper than any limit
   if (depth > 1_000) return false
   switch (typeof u) {
@@ -142,11 +142,11 @@ const isJsonAt = (u: unknown, depth: number): boolean => {
     case "number":
       return Number.isFinite(u) && !Object.is(u, -0)
     case "object": {
-      if (u === null) return true
-      if (Array.isArray(u)) return u.every((item) => isJsonAt(item, depth + 1))
+      if (u === null || u instanceof Date) return true
+      if (Array.isArray(u)) return u.every((item) => isPlainAt(item, depth + 1))
       const prototype: unknown = Object.getPrototypeOf(u)
       if (prototype !== Object.prototype && prototype !== null) return false
-      return Object.values(u).every((item) => item === undefined || isJsonAt(item, depth + 1))
+      return Object.values(u).every((item) => item === undefined || isPlainAt(item, depth + 1))
     }
     default:
       return false

@@ -415,9 +415,16 @@ const endedLate = (live: LiveRun, attempt: Attempt): void => {
   const { answer: known, number, spec } = attempt
   const exit = known?.exit
   live.leftBehind.delete(attempt)
+  live.noteDrained()
   const hasAnswered = exit !== undefined && (Exit.isSuccess(exit) || !Cause.hasInterruptsOnly(exit.cause))
   const answer = !hasAnswered ? "noAnswer" : Exit.isSuccess(exit) ? "success" : "failure"
-  live.note({ type: "late", node: spec.index, attempt: number, answer })
+  live.note({
+    type: "late",
+    node: spec.index,
+    attempt: number,
+    answer,
+    ...(live.phase === "closed" ? { isAfterReport: true } : {})
+  })
 }
 
 // ---- the requests of a handler

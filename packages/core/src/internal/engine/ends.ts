@@ -86,6 +86,7 @@ export const refuse = (
   const { index: node } = spec
   const call = live.run.calls.get(node)!
   const hasReserved = call.isRunning && live.member?.reservationOf(node) !== undefined
+  const charged = live.member?.owedBy(node) ?? (hasReserved ? {} : undefined)
   live.member?.end(node)
   withdrawAll(live, node, call.stop?.reason.reason ?? "its call will not start")
   // an attempt that never reached its handler does not count
@@ -93,7 +94,7 @@ export const refuse = (
   const attempt = call.attempts + (isTakenBack ? 0 : 1)
   const end = { _tag: "refused", ...defined({ error }) } as const
   const event = { type: "ended", node, attempt, end, refusal, result: "failure", acted: live.actedOf(node) } as const
-  live.pushEnd(live.attempts[node], { ...event, ...defined({ shortage, charged: hasReserved ? {} : undefined }) })
+  live.pushEnd(live.attempts[node], { ...event, ...defined({ shortage, charged }) })
 }
 
 /** Ends the wait of a call that is over, and withdraws its questions. */

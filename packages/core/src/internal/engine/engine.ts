@@ -393,10 +393,8 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
 const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
   const { caller, context, engine, recorder, run } = live
   const { account, ownAccount, top } = context
-  const now = isSuspended ? engine.age() : run.now.age
-  const drained = live.hasDrained
-  // a run closes in its last tick, in whichever process that was
-  const drainMillis = run.decidedAt === undefined ? 0 : Math.round(run.now.age - run.decidedAt)
+  const now = isSuspended ? engine.age() : run.concludedAt
+  const drained = run.isDrained && live.hasDrained
   const reason: Reason<unknown> | undefined =
     isSuspended && caller === undefined
       ? new Suspended({ calls: [], questions: context.board.listOpen(top) })
@@ -406,11 +404,15 @@ const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
   let made: Report | undefined
   const report = () =>
     (made ??= reportOf(run, {
-      ...{ reason, isSuspended, drained, drainMillis, budget, questions },
+      reason,
+      isSuspended,
+      drained,
+      budget,
+      questions,
       journalRefused: recorder.refusal
     }))
   // if an earlier process closed the run, it has already journaled the close
-  if (run.trace !== undefined) recorder.closed(drained, drainMillis, report)
+  if (run.trace !== undefined) recorder.closed(drained, report)
   const exit =
     reason === undefined
       ? Exit.succeed(valueOf(run, 0))

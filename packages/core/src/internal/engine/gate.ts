@@ -45,7 +45,7 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
         live.note({ type: "effectRefused", node, attempt: number, key, why: "contract" })
         return Effect.die(new CallError({ reason: new ContractViolation({ rule }) }))
       }
-      const violation = violationOf(attempt, options)
+      const violation = caller.inCommit === "" ? violationOf(attempt, options) : "commitsAtGate"
       if (violation !== undefined) return violated(violation)
       const { own, repeats } = live.callOf(attempt).history
       const known = own.find((effect) => effect.ordinal === ordinal)
@@ -96,7 +96,7 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
           if (undo !== undefined) engine.undos.set(order, undo(context))
           gate.hasPassed = true
           gate.passing++
-          const own = begin(context, caller, ordinal, () => forward(key))
+          const own = begin(context, caller, ordinal, (services) => forward(key, services))
           return Effect.ensuring(
             Effect.flatMap(ended(live, own, options.timeout), (exit) => {
               if (undo !== undefined)
@@ -119,16 +119,17 @@ const begin = (
   context: Context.Context<never>,
   caller: Caller,
   ordinal: number,
-  forward: () => ReturnType<Forward>
+  forward: (services: Context.Context<never>) => ReturnType<Forward>
 ) => {
   const inside = Object.create(caller, { inCommit: { value: `~c${ordinal}` } }) as Caller
   inside.runs = inside.sessions = 0
-  const fork = Effect.runForkWith(context.pipe(Context.add(IsAtGate, true), Context.add(Current, inside)))
-  // a promise tool starts its effect here, and knows only the services of its handler
-  caller.committing = inside
-  const effect = Result.getOrElse(Result.try(forward), Effect.die)
-  caller.committing = undefined
-  return fork(effect)
+  const services = context.pipe(Context.add(IsAtGate, true), Context.add(Current, inside))
+  return Effect.runForkWith(services)(
+    Result.getOrElse(
+      Result.try(() => forward(services)),
+      Effect.die
+    )
+  )
 }
 
 const undone = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>

@@ -47,8 +47,6 @@ export interface Caller extends Running {
   readonly own: Attempt
   /** `~c0` inside the first commit, and so on. A commit numbers its runs itself, because a replay may skip it. */
   readonly inCommit: string
-  /** The caller for the commit whose function is being called right now. */
-  committing?: Caller | undefined
   /** How many child runs, sessions and questions the handler has opened. */
   runs: number
   sessions: number
@@ -281,6 +279,13 @@ export class LiveRun {
     )
   }
 
+  /** Notes that this run has drained, if it has and is still open. Then does the same for its ancestors. */
+  noteDrained(): void {
+    const { caller, run } = this
+    if (!this.isOver && !run.isDrained && this.hasDrained) this.note({ type: "drained" })
+    caller?.live.noteDrained()
+  }
+
   get whenOnlyQuestionsRemain(): Policy["whenOnlyQuestionsRemain"] {
     return this.context.questions?.whenOnlyQuestionsRemain ?? (this.context.hasHandle ? "wait" : "suspend")
   }
@@ -355,6 +360,5 @@ export const placeOfAttempt = (caller: Caller | undefined): string => {
 /** The attempt that a fiber runs for. */
 export const callerOf = (fiber: Fiber.Fiber<unknown, unknown>): Caller | undefined => {
   const attempt = fiber.getRef(Current)
-  const caller = attempt !== undefined && "live" in attempt ? (attempt as Caller) : undefined
-  return caller?.committing ?? caller
+  return attempt !== undefined && "live" in attempt ? (attempt as Caller) : undefined
 }

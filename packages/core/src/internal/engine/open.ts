@@ -7,6 +7,7 @@
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
@@ -42,9 +43,11 @@ import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
 import { childHasClosed } from "./waiting.ts"
 
-/** The program whose own code this fiber runs. */
-export const programOf = (fiber: Fiber.Fiber<unknown, unknown>): StoredProgram | undefined =>
-  fiber.getRef(IsInRun) ? undefined : fiber.getRef(CurrentProgram)
+/** The program or part whose own code this fiber runs. */
+export const programOf = (fiber: Fiber.Fiber<unknown, unknown>): StoredProgram | undefined => {
+  const program = fiber.getRef(CurrentProgram)
+  return fiber.getRef(IsInRun) || program?.places.hasEnded === true ? undefined : program
+}
 
 /** The engine of the enclosing handler or program, or a new one. */
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
@@ -328,9 +331,13 @@ export const valueComes = (
   const program = programOf(owner)
   let waits = 0
   return Effect.withFiber((fiber) => {
-    // a replay may skip any other code, such as a step or a part, so only the owner's own code takes a turn
-    const isOwner = callerOf(fiber) === live.caller && programOf(fiber) === program
-    return isOwner ? Effect.andThen(saved, turns.take(`${live.run.opening.place}=${++waits}`)) : saved
+    const own = programOf(fiber)
+    if (callerOf(fiber) === live.caller && own === program)
+      return Effect.andThen(saved, turns.take(`${live.run.opening.place}=${++waits}`))
+    // a replay may skip a part, so its turn needs a place in that part
+    return own?.engine === live.engine && live.caller === undefined
+      ? turns.waitAt(own.places.session(), () => saved)
+      : saved
   })
 }
 
@@ -338,8 +345,6 @@ export const valueComes = (
 export interface Watch {
   readonly succeeded?: () => void
   readonly closed?: (closed: Closed) => void
-  /** Whether the owner has received the value. If so, interrupting the owner does not discard the effects. */
-  readonly hasValue?: () => boolean
 }
 
 /**
@@ -376,9 +381,10 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
     live.wasClosed ? Effect.void : live.engine.storage!.whileBusy(Effect.andThen(stored(live), kept(live)))
   )
   let hasCome = false
-  const turn = turns.take(place, () => {
-    hasCome = true
-  })
+  const take = (place: string) => turns.take(place, () => (hasCome = true))
+  const turn = Effect.suspend(() =>
+    live.run.isLeftByProgram ? Effect.andThen(notInterrupted(live, turns), take(`${place}!`)) : take(place)
+  )
   return {
     came: Effect.andThen(closes(live, watch), Effect.andThen(Effect.uninterruptible(saved), turn)),
     left: Effect.suspend(() => {
@@ -390,12 +396,23 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   }
 }
 
+/**
+ * Waits for the owner to be interrupted as it was before. Returns if a program has not done that although its replay
+ * has reached this point, for example because the cause was a client that left (R3). A handler has its own timeout.
+ */
+const notInterrupted = ({ caller, engine, run }: LiveRun, turns: Turns): Effect.Effect<void> => {
+  const look = (wasDue: boolean): Effect.Effect<void> =>
+    Effect.flatMap(engine.clock.sleep(Duration.millis(500)), () => {
+      const isDue = turns.isDue(`${run.opening.place}!`)
+      return wasDue && isDue ? Effect.void : look(isDue)
+    })
+  return caller === undefined ? look(false) : Effect.never
+}
+
 /** Begins the run, and waits until it has closed. */
 const closes = (live: LiveRun, watch: Watch): Effect.Effect<void> =>
   waitFor(live, watch, (resume) => {
-    const { caller, engine, phase, result, run } = live
-    // replay the original behaviour: no result arrives, and the program interrupts this wait
-    if (run.isLeftByProgram) return
+    const { caller, engine, phase, result } = live
     // after a restart, the owner may need the value before the result can come
     if (Exit.isSuccess(result!.exit)) watch.succeeded?.()
     const continuesElsewhere = phase === "suspended" && caller === undefined && engine.storage !== undefined
@@ -407,7 +424,7 @@ const leaves = (live: LiveRun, watch: Watch): Effect.Effect<void> =>
   Effect.suspend(() => {
     const interrupted = { source: "parent", reason: "the owner of the fan-out was interrupted" } as const
     const reason = live.caller?.signal.reason ?? interrupted
-    if (watch.hasValue?.() === true) live.requestStop(reason)
+    if (live.run.isReceived) live.requestStop(reason)
     else live.abandon(reason)
     return waitFor(live, watch, (resume) => {
       resume(Effect.void)

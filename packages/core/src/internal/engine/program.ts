@@ -38,6 +38,8 @@ export const IsInRun: Context.Reference<boolean> = Context.Reference<boolean>("@
 export class Places {
   /** How many runs the program has asked for. */
   runs = 0
+  /** Whether their part has ended. A replay skips the part, so fibers that outlive it get no more places. */
+  hasEnded = false
   private sessions = 0
   private pauses = 0
   private readonly named = new Map<string, number>()

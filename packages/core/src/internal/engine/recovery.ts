@@ -10,11 +10,10 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import type { Amounts } from "../../Budget.ts"
 import { CallError, ProcessEnded } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
-import { type Account, amountsOf } from "../admission/account.ts"
+import type { Account } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
 import { costsIn, decodeEvent, decodeOpening, isSamePlan, type PastPart } from "../log/encode.ts"
 import { keyOf } from "../plan/node.ts"
@@ -41,6 +40,8 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   if (run.isClosed) return restoreClosed(live)
   if (recorder.isRead) run.trace = recorder
   recorder.resumed()
+  // we cannot wait for calls that an earlier owner left behind
+  live.noteDrained()
   revive(live)
   if (live.inbox.length > 0 || Decision.canStartMore(run.core)) engine.hasNews(live)
 }
@@ -80,7 +81,7 @@ export const replayPart = (
 /** Charges a run that may never reopen. Until it does, each of its orphans costs the maximum. */
 export const chargeAgain = (account: Account, past: ReadonlyArray<PastPart>, known?: Account): void => {
   const { charged, reserved } = costsIn(past)
-  for (const amounts of [...charged, ...reserved]) account.settle({}, amounts, known)
+  for (const amounts of [...charged, ...reserved.values()]) account.settle({}, amounts, known)
 }
 
 /** Restores the spending of a run in its budget and those above. */
@@ -92,8 +93,11 @@ const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const known = live.caller?.live.context.account
   const { charged, reserved } = costsIn(past)
   for (const amounts of charged) account.settle({}, amounts, known)
-  // from now on this run charges or repeats its own orphans
-  if (known !== undefined) for (const amounts of reserved) known.refund(amounts)
+  for (const [node, amounts] of reserved) {
+    const phase = Decision.phase(live.run.core, node)
+    if (phase === "ended" || phase === "skipped") account.settle({}, amounts, known)
+    else live.member!.hold(live.run.compiled.calls.get(node)!, amounts, known)
+  }
   for (const spec of live.run.compiled.calls.values())
     for (const place of stored.placesInside(live.run.opening, spec)) chargeAgain(account, stored.of(place)!, known)
   watchBudget(live, account)
@@ -143,6 +147,8 @@ const notes = new Set<string>([
   "stopObserved",
   "cleanupFailed",
   "strayed",
+  "drained",
+  "received",
   "notBegun"
 ] satisfies ReadonlyArray<Note["type"]>)
 
@@ -206,8 +212,6 @@ const restoreClosed = (live: LiveRun): void => {
 /** Finds out whether an orphan has acted, and whether it may run again. */
 const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
   const { contract, params } = call.spec
-  // a probe or an undo takes time, and no other run may spend the orphan's budget meanwhile
-  live.context.account?.settle({}, maximumOf(call))
   if (call.history.orphan === "undoing") return endAfterUndo(live, call)
   if (call.history.orphan === "notBegun") return end(live, call, isStillWanted(live, call) ? "retry" : "failure")
   const doubtful = call.history.own.filter(({ state }) => state === "running")
@@ -274,8 +278,6 @@ const conclude = (
   end(live, call, isStillWanted(live, call) && (!isInDoubt || canRepeat) ? "retry" : "failure", effect)
 }
 
-const maximumOf = ({ spec, tries }: CallFacts): Amounts => amountsOf(spec, tries === 1)
-
 const isStillWanted = ({ run: { core } }: LiveRun, { spec: { index } }: CallFacts): boolean =>
   Decision.decision(core, index) === undefined && Decision.phase(core, index) !== "stopping"
 
@@ -312,10 +314,9 @@ const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", ef
   const effects = effect === undefined ? call.effects : [...call.effects, effect]
   // a stop may come before the handler runs again
   if (effect !== undefined) restoreUndos(live, call, [effect])
-  const { account } = live.context
-  // the real cost is unknown, so the maximum stays charged; a repeated attempt is charged when it ends
-  const charged = account === undefined || result === "retry" ? undefined : maximumOf(call)
-  if (result === "retry") account?.refund(maximumOf(call))
+  // the real cost is unknown, so we charge the maximum; a repeated attempt is charged when it ends
+  const charged = result === "retry" ? undefined : live.member?.owedBy(call.spec.index)
+  if (result === "failure") live.member?.end(call.spec.index)
   live.push({
     type: "ended",
     node: call.spec.index,

@@ -6,6 +6,7 @@
  *   arrived.
  * - **R2 New results last.** A result without a stored turn waits until every stored run has begun again.
  * - **R3 No silent hang.** A changed program may omit a stored run. We call `stuck` after 30 seconds without progress.
+ *   If the program omits a stored interruption, the run fails as `Stopped` after about a second.
  * - **R4 One at a time.** Between the results of parallel runs, we yield to the scheduler. So the fibers that one result
  *   wakes, for example through a semaphore, run before the next result arrives, however fast the log is.
  * - **R5 Waits take turns too.** Reading the mailbox or running a nested program is no run, but takes time. So we store
@@ -94,8 +95,8 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   readonly past: Past
   /** The `Turns` of a handler, or of the program. */
   readonly turnsOf: (caller: Live["caller"]) => Turns
-  /** Skips the replay of the runs before `next` whose places begin with `own`. Returns their places. */
-  readonly leaveOut: (own: string, next: string) => ReadonlyArray<string>
+  /** Skips the replay of the runs before `next` that match `isOwn`. Returns their places. */
+  readonly leaveOut: (isOwn: (place: string) => boolean, next: string) => ReadonlyArray<string>
   /** Waits for the turn of a stored result, without replaying its run. */
   readonly again: (place: string) => Effect.Effect<void>
   /** Ends a program that no longer matches its log. */
@@ -210,10 +211,14 @@ export class Turns {
       const turn = `${place}=1`
       this.takenWithoutRun(place)
       const isFollowed = this.next.some((one) => one.place === turn)
-      // never end at once: on replay the wait may take longer, and a branch that starts in this instant would overtake it
-      const inTurn = Effect.callback<void>((resume) => this.host.later(() => resume(this.take(turn))))
-      return Effect.onExit(restore(wait(isFollowed)), (exit) => (isFinal(exit) ? inTurn : Effect.void))
+      return Effect.onExit(restore(wait(isFollowed)), (exit) => (isFinal(exit) ? this.take(turn) : Effect.void))
     })
+  }
+
+  /** Whether the replay has delivered every result that came before this one. */
+  isDue(place: string): boolean {
+    const { first } = this
+    return first === undefined ? this.missing === undefined : this.begun >= first.begun && first.place === place
   }
 
   /** Gives up the turn of a result that nobody waits for. */
@@ -301,14 +306,18 @@ export class Turns {
     return this.phase === "over" ? undefined : this.past[this.begun]
   }
 
-  /** The place of the waiting result whose turn has come (R1, R2). */
-  private get free(): string | undefined {
+  /** The next stored turn that is not left out. */
+  private get first(): Turns["next"][number] | undefined {
     // the suffix `=NUMBER` marks an early value or the end of a wait, and `!` an interruption
     while (this.leftOut.size > 0 && this.leftOut.has(this.next[0]?.place.replace(/(=\d+|!)$/, "") ?? ""))
       this.next.shift()
-    const [first] = this.next
-    if (first === undefined) return this.missing === undefined ? this.waiting.keys().next().value : undefined
-    return this.begun >= first.begun && this.waiting.has(first.place) ? first.place : undefined
+    return this.next[0]
+  }
+
+  /** The place of the waiting result whose turn has come (R1, R2). */
+  private get free(): string | undefined {
+    const place = this.first?.place ?? this.waiting.keys().next().value
+    return place !== undefined && this.waiting.has(place) && this.isDue(place) ? place : undefined
   }
 }
 

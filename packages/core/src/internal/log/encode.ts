@@ -8,7 +8,7 @@ import * as CallErrors from "../../CallError.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
-import { canonical, defined, isJson, sanitize, sanitizeWhole, text } from "../data/json.ts"
+import { canonical, defined, isPlain, sanitize, sanitizeWhole, text } from "../data/json.ts"
 import { type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
@@ -79,18 +79,26 @@ export const highestOrder = (ticks: ReadonlyArray<Tick>): number => {
   return highest
 }
 
-/** The stored costs of a run: the charges of its attempts, and the reservations of those that have no stored end. */
-export const costsIn = (parts: ReadonlyArray<Part>): Record<"charged" | "reserved", ReadonlyArray<Amounts>> => {
+interface Costs {
+  readonly charged: ReadonlyArray<Amounts>
+  /** By call: the reservation of an orphan that was neither charged nor repeated. */
+  readonly reserved: ReadonlyMap<number, Amounts>
+}
+
+export const costsIn = (parts: ReadonlyArray<Part>): Costs => {
   const charged: Array<Amounts> = []
   const reserved = new Map<number, Amounts>()
-  for (const { events } of parts)
-    for (const event of events as unknown as ReadonlyArray<Event>) {
-      if (event.type === "granted" && event.reserved !== undefined) reserved.set(event.node, event.reserved)
+  for (const part of parts) {
+    const events = part.events as unknown as ReadonlyArray<Event>
+    // grants come first here, because a call that ends in the instant of its grant never starts
+    for (const event of events) if (event.type === "granted" && event.reserved) reserved.set(event.node, event.reserved)
+    for (const event of events) {
       if (event.type !== "ended" && event.type !== "leftBehind") continue
-      reserved.delete(event.node)
+      if (event.isOrphan !== true || event.result !== "retry") reserved.delete(event.node)
       if (event.charged !== undefined) charged.push(event.charged)
     }
-  return { charged, reserved: [...reserved.values()] }
+  }
+  return { charged, reserved }
 }
 
 export const encodePart = (
@@ -159,14 +167,18 @@ const encodeEvent = (event: Event | Note, { calls }: Compiled): object => {
     case "childClosed":
       return { ...event, effects: event.effects.map(encodeEffect) }
     case "effect":
-      return "value" in event && !isJson(event.value) ? { ...event, value: null, hasNoValue: true } : event
+      if (!("value" in event)) return event
+      return {
+        ...event,
+        ...(isPlain(event.value) ? { value: sanitizeWhole(event.value) } : { value: null, hasNoValue: true })
+      }
     default:
       return event
   }
 }
 
 const encodeEffect = ({ hasValue, value, ...effect }: EffectFact) =>
-  hasValue && isJson(value) ? { ...effect, value, hasValue } : { ...effect, hasValue: false }
+  hasValue && isPlain(value) ? { ...effect, value: sanitizeWhole(value), hasValue } : { ...effect, hasValue: false }
 
 export const decodeEvent = (json: Json, { calls }: Compiled): Event | Note => {
   const event = json as unknown as Event | Note
@@ -218,7 +230,7 @@ const saveError = (error: unknown, tool: Tool.Any): SavedError => {
     const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
-  if (isJson(error)) return { of: "json", error: error as Json }
+  if (isPlain(error)) return { of: "json", error: sanitizeWhole(error) }
   return {
     of: "other",
     tag: text(error, "_tag") ?? "Error",

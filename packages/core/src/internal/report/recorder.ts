@@ -173,8 +173,8 @@ export class Recorder implements Trace, Builder {
     this.write({ type: "fanout.abandoned", reason })
   }
 
-  closed(drained: boolean, millis: number, report: () => Report): void {
-    this.writeNow({ type: "fanout.drained", drained, millis })
+  closed(drained: boolean, report: () => Report): void {
+    this.writeNow({ type: "fanout.drained", drained, millis: this.run.drainMillis })
     const fields = () => ({ type: "fanout.closed" })
     this.writeLazily(fields, "report", () => toJson(report()))
   }

@@ -31,15 +31,14 @@ export interface Closing {
   readonly reason: Reason<unknown> | undefined
   readonly isSuspended: boolean
   readonly drained: boolean
-  readonly drainMillis: number
   readonly budget: Usage
   readonly questions: ReadonlyArray<Question>
   readonly journalRefused: string | undefined
 }
 
 export const reportOf = (run: Run, closing: Closing): Report => {
-  const { calls, compiled, core } = run
-  const { budget, drainMillis, drained, isSuspended, journalRefused, questions, reason } = closing
+  const { calls, compiled, core, drainMillis } = run
+  const { budget, drained, isSuspended, journalRefused, questions, reason } = closing
   const report: Report = {
     runId: run.id,
     status: isSuspended ? "suspended" : statusOf(reason),

@@ -105,7 +105,9 @@ export type Event =
   | { readonly type: "granted"; readonly node: number; readonly reserved?: Amounts }
 
 /** Events that affect no decision, so they are applied at once. */
-export type Note =
+export type Note = CallNote | RunNote
+
+export type CallNote =
   | { readonly type: "intended"; readonly node: number; readonly attempt: number; readonly effect: EffectFact }
   | {
       readonly type: "effect"
@@ -161,6 +163,8 @@ export type Note =
       readonly attempt: number
       readonly answer: "success" | "failure" | "noAnswer"
       readonly isUndo?: true
+      /** The run had closed, so the report of a replay must not list this end either. */
+      readonly isAfterReport?: true
     }
   /** A handler has ended after its stop, and its cleanup begins. */
   | { readonly type: "stopObserved"; readonly node: number; readonly attempt: number }
@@ -170,5 +174,11 @@ export type Note =
   | { readonly type: "strayed"; readonly node: number }
   /** The session was handed over before the handler of this attempt began. */
   | { readonly type: "notBegun"; readonly node: number }
+
+/**
+ * Notes about a whole run. `drained`: everything that the run and its child runs left behind has ended. `received`: the
+ * value was taken from the handle, so its effects must remain even if the owner is interrupted.
+ */
+export type RunNote = { readonly type: "drained" } | { readonly type: "received" }
 
 export type EffectRefusal = "stop" | "journal" | "contract" | "failure" | "probe"

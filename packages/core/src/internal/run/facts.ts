@@ -10,7 +10,7 @@ import type { StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
 import { type CallSpec, type Compiled, isAtOrInside } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
-import type { EffectFact, EffectState, Event, Instant, Note, Over, Reply } from "./event.ts"
+import type { CallNote, EffectFact, EffectState, Event, Instant, Over, Reply } from "./event.ts"
 
 /** Why a call was stopped. */
 export interface Stop {
@@ -25,6 +25,8 @@ export interface KnownEffect extends EffectFact {
   readonly isTold: boolean
   /** The order of the effect that this one repeats. Undos follow it until the repetition has run. */
   readonly orderBefore?: number
+  /** Whether this call has begun to undo it. */
+  readonly isUndoing?: boolean
 }
 
 /** A question and its reply. A later attempt that asks the same question gets the same reply. */
@@ -181,7 +183,7 @@ export class CallFacts {
     if (shortage !== undefined) this.writable.shortage = shortage
   }
 
-  note(note: Note): void {
+  note(note: CallNote): void {
     switch (note.type) {
       case "intended":
         return this.intend(note.effect)
@@ -189,7 +191,7 @@ export class CallFacts {
         return this.learn(note)
       case "compensating":
         // the undo may reach its service, and the process may die before we learn that
-        return this.changeEffect(note.order, (effect) => ({ ...effect, state: "unknown" }))
+        return this.changeEffect(note.order, (effect) => ({ ...effect, state: "unknown", isUndoing: true }))
       case "undoingOrphan": {
         const more = this.writable
         more.orphan = "undoing"
@@ -207,7 +209,8 @@ export class CallFacts {
         if (note.hasLeftBehind) this.writable.leftBehind = true
         return
       case "late":
-        if (note.isUndo !== true) this.writable.late = [...this.history.late, note.attempt]
+        if (note.isUndo !== true && note.isAfterReport !== true)
+          this.writable.late = [...this.history.late, note.attempt]
         return
       case "cleanupFailed":
         return this.addCleanup(note.cleanup)
@@ -236,7 +239,7 @@ export class CallFacts {
   }
 
   /** Records the end of an effect, or of its undo. */
-  private learn(note: Extract<Note, { readonly type: "effect" }>): void {
+  private learn(note: Extract<CallNote, { readonly type: "effect" }>): void {
     this.changeEffect(note.order, ({ orderBefore, ...effect }) => ({
       ...effect,
       ...(orderBefore !== undefined && note.state === "absent" && note.why !== "failure" ? { orderBefore } : {}),
@@ -367,15 +370,16 @@ const adopt = (adopted: ReadonlyArray<KnownEffect>, effects: ReadonlyArray<Effec
     const before = byKey.get(effect.key)
     if (effect.state === "absent") continue
     if (before === undefined || replaces(effect, before))
-      byKey.set(effect.key, { before: "absent", isTold: false, ...effect })
+      byKey.set(effect.key, { before: "absent", isTold: false, ...effect, isUndoing: false })
   }
   return [...byKey.values()]
 }
 
-const replaces = (effect: EffectFact, before: EffectFact): boolean => {
+const replaces = (effect: EffectFact, before: KnownEffect): boolean => {
   const isSame = before.order === effect.order || (before.origin !== undefined && before.origin === effect.origin)
-  // a child run never learns that its caller has undone an effect
-  if (isSame) return before.state !== "compensated" && before.state !== "compensationFailed"
+  // a child run never learns that its caller undoes an effect
+  if (isSame)
+    return before.isUndoing !== true && before.state !== "compensated" && before.state !== "compensationFailed"
   return !hasActed(before) || effect.state === "committed" || undoes(effect, before)
 }
 
@@ -390,7 +394,9 @@ const undoes = ({ keyedBy, order, state }: EffectFact, before: EffectFact): bool
 const withoutDoubts = (adopted: ReadonlyArray<KnownEffect>, place: string | undefined): ReadonlyArray<KnownEffect> =>
   place === undefined
     ? adopted
-    : adopted.filter(({ origin = "", state }) => !isAtOrInside(origin, place) || state !== "unknown")
+    : adopted.filter(
+        ({ isUndoing, origin = "", state }) => isUndoing === true || !isAtOrInside(origin, place) || state !== "unknown"
+      )
 
 /** Adds the one effect of a tool that commits at start. An earlier commit stays committed (F2). */
 export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact): ReadonlyArray<KnownEffect> => {
@@ -443,5 +449,5 @@ export interface Trace {
   readonly stopRequested: (call: CallFacts) => void
   readonly effect: (call: CallFacts, effect: EffectFact) => void
   readonly settled: (call: CallFacts) => void
-  readonly note: (note: Note, call: CallFacts) => void
+  readonly note: (note: CallNote, call: CallFacts) => void
 }

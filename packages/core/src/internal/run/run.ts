@@ -38,12 +38,18 @@ export class Run {
   /** The program interrupted the owner. On replay, the owner waits until the program does so again. */
   isLeftByProgram = false
   /** When the root was decided, by the age of the session. */
-  decidedAt: number | undefined
+  private decidedAt: number | undefined
+  /** The age of the session when a decision or an outcome last changed. Later notes do not count. */
+  concludedAt = 0
   now: Instant = { time: 0, age: 0 }
   /** Calls that are over, and settle once their leftovers are undone. */
   withLeftovers: ReadonlyArray<CallFacts> = []
   /** The calls that have left something behind. */
   readonly leftBehind = new Set<CallFacts>()
+  /** Whether everything that was left behind has ended. Fixed when the run closes. */
+  isDrained = true
+  /** Whether the value was taken from the handle before the run closed. */
+  isReceived = false
   private readonly reasons = new Map<number, StopReason>()
   /** Calls that are over and whose effects may still be undone. */
   private readonly provisional = new Set<number>()
@@ -111,6 +117,9 @@ export class Run {
   /** Applies a note, and returns the calls that settle as a result. */
   note(note: Note, now: Instant): ReadonlyArray<CallFacts> {
     this.now = now
+    if (note.type === "drained") this.isDrained = true
+    if (note.type === "received") this.isReceived = true
+    if (!("node" in note)) return []
     const call = this.calls.get(note.node)!
     switch (note.type) {
       case "effect":
@@ -124,6 +133,12 @@ export class Run {
         break
       case "reply":
         this.answer(call, note.question, note.reply)
+        break
+      case "strayed":
+        this.isDrained = false
+        break
+      case "childClosed":
+        this.isDrained &&= !note.hasLeftBehind
         break
       case "withdrawn": {
         // the question may belong to a child run
@@ -155,6 +170,10 @@ export class Run {
 
   get isClosed(): boolean {
     return Decision.isClosed(this.core) && this.withLeftovers.length === 0
+  }
+
+  get drainMillis(): number {
+    return Math.round(this.concludedAt - (this.decidedAt ?? this.concludedAt))
   }
 
   timeoutOf({ terms }: CallSpec): number {
@@ -296,6 +315,7 @@ export class Run {
     const call = this.calls.get(event.node)!
     call.endAttempt(event)
     if (event.type === "leftBehind") this.leftBehind.add(call)
+    this.isDrained &&= event.type !== "leftBehind"
     this.trace?.over(event, call, event.attempt)
     if (event.result !== "retry") {
       this.over.push(call)
@@ -321,6 +341,7 @@ export class Run {
 
   /** Settles every call that is over and whose effects can no longer be undone. */
   private conclude(): void {
+    this.concludedAt = this.now.age
     if (this.decidedAt === undefined && Decision.decision(this.core, 0) !== undefined) this.decidedAt = this.now.age
     if (this.provisional.size > 0) this.review()
     if (this.over.length > 0) this.settleOver()

@@ -140,7 +140,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   finished(): void {
     this.later?.interruptUnsafe()
     if (!this.hasEnded && this.seq > this.log.ticks.length)
-      writeEvent(this.session, this.engine.clock, this.places.runs, {
+      writeEvent(this.session, this.engine.instant().time, this.places.runs, {
         type: "session.closed",
         cohorts: this.cohorts,
         budget: {}
@@ -158,8 +158,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.log.append({ seq: this.seq++, ...now, parts, ...defined({ turn }) } satisfies Tick as unknown as Json)
   }
 
-  leaveOut(own: string, next: string): ReadonlyArray<string> {
-    const left = this.ownTurns.leaveOut((run) => run.startsWith(own), next)
+  leaveOut(isOwn: (place: string) => boolean, next: string): ReadonlyArray<string> {
+    const left = this.ownTurns.leaveOut(isOwn, next)
     this.mailbox.forget(left)
     return left
   }
@@ -302,7 +302,12 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   opened(live: LiveRun): void {
     if (this.seq === 0)
-      writeEvent(this.session, this.engine.clock, 0, { type: "session.opened", program: true, budget: {}, limits: {} })
+      writeEvent(this.session, this.engine.instant().time, 0, {
+        type: "session.opened",
+        program: true,
+        budget: {},
+        limits: {}
+      })
     if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
     this.open.add(live)
   }

@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
 import * as Contract from "../../Contract.ts"
 import { PlanError } from "../../PlanError.ts"
 import {
@@ -226,6 +227,14 @@ const resultOf = <A>(
   return known
 }
 
+/** Runs a part in a fiber and a scope of its own. A replay would not continue any fiber or handle that outlived it. */
+export const enclosed = <A, E, R>(part: Effect.Effect<A, E, R>): Effect.Effect<A, E, Exclude<R, Scope>> =>
+  Effect.acquireUseRelease(
+    Effect.forkChild(Effect.scoped(part), { startImmediately: true }),
+    Fiber.join,
+    Fiber.interrupt
+  )
+
 /** `placement` is the place of the result. */
 export const once = <A, E, R>(
   around: Around,
@@ -242,8 +251,11 @@ export const once = <A, E, R>(
     })
   if (resultAt(storage.past, placement.place) === undefined)
     return Effect.flatMap(part, (value) => result(Effect.sync(() => ({ ...around.counts(), value }))))
+  // an enclosing part has a lower number, and its runs are replayed
+  const numberOf = (place: string) => Number(/^part(\d+)/.exec(place.slice(own.length))?.[1] ?? Infinity)
+  const isOwn = (place: string) => place.startsWith(own) && numberOf(place) >= numberOf(placement.place)
   // only the session's own fan-outs count against its budget
-  const fanouts = storage.leaveOut(own, placement.place).filter((top) => /^\d+$/.test(top.slice(own.length)))
+  const fanouts = storage.leaveOut(isOwn, placement.place).filter((top) => /^\d+$/.test(top.slice(own.length)))
   if (account !== undefined)
     for (const place of fanouts.flatMap((top) => storage.past.placesOf(top)))
       chargeAgain(account, storage.past.of(place)!)

@@ -33,7 +33,7 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import { type Around, once, receive, stoppable, storingRefusal } from "./receive.ts"
+import { type Around, enclosed, once, receive, stoppable, storingRefusal } from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import { begunIn } from "./stored.ts"
@@ -91,7 +91,7 @@ export class State {
       drained: this.cohorts.drained,
       receive: this.receive,
       waiting: Effect.suspend(() => this.mailbox?.waiting ?? Effect.succeed([])),
-      once: (part, { success }) => this.once(part, success),
+      once: (part, { success }) => this.once(enclosed(part), success),
       begun: (plan) => this.begun(plan),
       outcomes: this.outcomes.observe(),
       ...questionsInView({
@@ -167,7 +167,11 @@ export class State {
       return Effect.acquireUseRelease(
         Effect.sync(() => (this.places = inside.places)),
         () => stored,
-        () => Effect.sync(() => (this.places = places))
+        () =>
+          Effect.sync(() => {
+            inside.places.hasEnded = true
+            this.places = places
+          })
       )
     })
   }
@@ -235,10 +239,12 @@ export class State {
           stop(cohort, { source: "replan", reason })
         }
         const drained = cohort === undefined ? Effect.void : restore(Deferred.await(cohort.over))
-        const launched = Effect.flatMap(drained, () =>
-          this.isClosed ? refuse(new Refused.Closed()) : this.launch(request, turn.refusal(), plan, options, restore)
-        )
-        return Effect.ensuring(launched, Effect.sync(turn.giveUp))
+        const launched = Effect.withFiber((fiber) => {
+          // the session may have closed meanwhile, or a part may have begun (E4)
+          const refusal = this.refusalFor(fiber)
+          return refusal === undefined ? this.launch(request, turn.refusal(), plan, options, restore) : refuse(refusal)
+        })
+        return Effect.ensuring(Effect.andThen(drained, launched), Effect.sync(turn.giveUp))
       })
     )
   }
@@ -401,7 +407,7 @@ export class State {
   }
 
   private write(event: SessionEvent): void {
-    writeEvent(this.shared, this.engine.clock, this.epoch, event)
+    writeEvent(this.shared, this.engine.instant().time, this.epoch, event)
   }
 }
 

@@ -1,7 +1,6 @@
 /**
  * Helpers that sessions and stored programs share: journal events, quarantines, and checks on the calling fiber.
  */
-import type { Clock } from "effect/Clock"
 import type * as Fiber from "effect/Fiber"
 import type { Draft } from "../../Journal.ts"
 import { make as makeQuarantine, type Quarantine } from "../../Quarantine.ts"
@@ -18,11 +17,10 @@ export type SessionEvent = Draft extends infer D
 
 export const writeEvent = (
   { id, journal }: Pick<SharedContext, "id" | "journal">,
-  clock: Clock,
+  time: number,
   epoch: number,
   event: SessionEvent
 ): void => {
-  const time = clock.currentTimeMillisUnsafe()
   try {
     journal.write({ toolscope: 1, session: id, run: id, epoch, seq: 0, time, ...event })
   } catch {

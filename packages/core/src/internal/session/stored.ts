@@ -22,10 +22,11 @@ import type { Past, PastTurn } from "../engine/storage.ts"
 import { Faults } from "../plan/limits.ts"
 import { costsIn, decodeOpening, isSamePlan, type Opened, partsByRun, type PastPart, type Tick } from "../log/encode.ts"
 import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening } from "../plan/node.ts"
-import { type Place, Recorder, unread } from "../report/recorder.ts"
+import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
 import { Run } from "../run/run.ts"
 import { questionsOf } from "./mail.ts"
+import { writeEvent } from "./shared.ts"
 import type { StoredRun } from "./types.ts"
 
 interface Replayed {
@@ -86,6 +87,10 @@ const replayAll = (
     const caller = callerOf(opening, runs)
     const own = typeof opening.session === "object" ? opening.session : undefined
     const of = own ?? caller?.of ?? { id: session, epoch: isShown(opening) ? ++epoch : epoch }
+    if (own?.epoch === 1 && caller !== undefined) {
+      const opened = { type: "session.opened", budget: {}, limits: {}, ...insideOf(caller) } as const
+      writeEvent({ id: own.id, journal }, now, 0, opened)
+    }
     const source = {
       journal: isShown(opening) ? journal : unread,
       stored: Effect.void,
@@ -97,6 +102,8 @@ const replayAll = (
     }
     const recorder = new Recorder(source, run)
     const account = new Account(new Map(opening.budget), caller?.account, opening.budgetSince ?? age)
+    // an attempt without an end counts with the most that it may cost
+    for (const amounts of costsIn(past.of(place)!).reserved.values()) account.settle({}, amounts)
     const replayed: Replayed = { run, of, recorder, account, startedAt: now, plan, state: "unfinished" }
     if (recorder.isRead) run.trace = recorder
     runs.set(place, replayed)
@@ -109,7 +116,7 @@ const replayAll = (
     const { recorder, run } = replayed
     const report = (replayed.report = reportIn(replayed, questions))
     replayed.state = run.isClosed ? "ended" : "suspended"
-    recorder.closed(report.drained, report.drainMillis, () => report)
+    recorder.closed(report.drained, () => report)
   }
 
   /** Only an outermost run lists questions, including those of its child runs. */
@@ -131,9 +138,6 @@ const replayAll = (
       if (replayed.run.isClosed && replayed.state === "unfinished") close(replayed, questionsIn(replayed.run))
     }
   }
-  // an attempt without an end counts with the most that it may cost
-  for (const [place, { account }] of runs)
-    for (const amounts of costsIn(past.of(place)!).reserved) account.settle({}, amounts)
   for (const replayed of runs.values()) {
     const { run, state } = replayed
     if (state !== "unfinished") continue
@@ -246,8 +250,7 @@ const reportIn = ({ account, run }: Replayed, questions: Report.Report["question
   return reportOf(run, {
     reason: isOpen ? new Suspended({ calls: [], questions }) : reasonOf(run, () => account.timeIsUp(run.now.age)),
     isSuspended: isOpen,
-    drained: run.leftBehind.size === 0,
-    drainMillis: run.decidedAt === undefined ? 0 : Math.round(run.now.age - run.decidedAt),
+    drained: run.isDrained,
     budget: account.usage(run.now.age),
     questions,
     journalRefused: undefined

@@ -187,12 +187,12 @@ export interface Session extends Questions {
    * and skips everything in the part, so you may change the part's plans and tools afterwards.
    *
    * While a part runs, only that part may use this session. The part may use no other session, except those that it
-   * opens. A request that breaks either rule dies.
+   * opens. A request that breaks either rule dies. The part has its own scope, so its fibers and handles end with it.
    */
   readonly once: <A, E, R>(
     part: Effect.Effect<A, E, R>,
     options: { readonly success: Schema.ConstraintCodec<A, any> }
-  ) => Effect.Effect<A, E, R>
+  ) => Effect.Effect<A, E, Exclude<R, Scope.Scope>>
   /**
    * Returns the next stored fan-out if it differs from `plan`, so that a changed program can give it up instead of
    * failing with `Diverged`. Without `plan`, returns whichever fan-out is stored next.

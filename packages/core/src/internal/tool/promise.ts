@@ -29,8 +29,8 @@ export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "r
   readonly signal: AbortSignal
   /**
    * The gate, for a contract with `commit: "marked"`; see `Commit.run`. After a stop, the effect does not start, and
-   * the promise rejects with the reason of the stop. In a stored session, the effect may begin a fan-out only before
-   * its first `await`.
+   * the promise rejects with the reason of the stop. An effect that runs fan-outs must use the `services` that it
+   * receives, not those of the handler, because a replay skips the effect.
    */
   readonly commit: PromiseCommit
   /**
@@ -133,7 +133,7 @@ export interface PromiseCommitOptions<in A> {
 }
 
 export type PromiseCommit = <A>(
-  effect: (key: string) => A | PromiseLike<A>,
+  effect: (key: string, services: Context.Context<never>) => A | PromiseLike<A>,
   options?: PromiseCommitOptions<A>
 ) => Promise<A>
 
@@ -166,9 +166,12 @@ const plainDone = ({ key, params, value }: Done): PromiseDone<never> => ({
 /** Makes the gate for one attempt. After a stop, the gate rejects with the reason of the stop. */
 const promiseCommit =
   (attempt: Running, context: Context.Context<never>): PromiseCommit =>
-  <A>(effect: (key: string) => A | PromiseLike<A>, options: PromiseCommitOptions<A> = {}) => {
+  <A>(
+    effect: (key: string, services: Context.Context<never>) => A | PromiseLike<A>,
+    options: PromiseCommitOptions<A> = {}
+  ) => {
     const { compensate, probe, timeout } = options
-    const passed = attempt.commit((key) => begun(() => effect(key)), {
+    const passed = attempt.commit((key, services) => begun(() => effect(key, services)), {
       ...(compensate === undefined ? {} : { compensate: (done) => fromFunction(() => compensate(plainDone(done))) }),
       ...(probe === undefined ? {} : { probe: (done) => fromFunction(() => probe(plainDone(done))) }),
       ...(timeout === undefined ? {} : { timeout })

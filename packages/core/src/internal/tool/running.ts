@@ -3,11 +3,13 @@
  * use it too: they hold a handler back until it may reach its tool.
  */
 import * as Cause from "effect/Cause"
+import type * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import type * as Result from "effect/Result"
+import type * as Schema from "effect/Schema"
 import { type Attempt, Current } from "../../Attempt.ts"
 import { CallError, type Denied, NotReached, Threw } from "../../CallError.ts"
 import type { Done } from "../../Contract.ts"
@@ -18,7 +20,13 @@ import { asHandler } from "./regions.ts"
 /**
  * @since 0.1.0
  */
-export interface CommitOptions<in A, out RUndo = never, out RProbe = never> {
+export interface CommitOptions<A, RUndo = never, RProbe = never> {
+  /**
+   * Encodes the value for the log of a stored session. If the handler runs again, the commit returns the decoded value.
+   * Without a schema, a `Date` comes back as text, and a value that contains any other class comes back as `undefined`.
+   * The `compensate` of the contract receives the encoded value.
+   */
+  readonly success?: Schema.ConstraintCodec<A, any>
   /**
    * Undoes this effect, by its key. Must also work if nothing had happened. Default: the `compensate` of the contract.
    */
@@ -51,8 +59,8 @@ export interface QuestionOptions<S extends AnySchema> {
   readonly mayHaveActed?: boolean
 }
 
-/** The effect that runs at the gate, given its idempotency key. */
-export type Forward = (key: string) => Effect.Effect<unknown, unknown>
+/** The effect that runs at the gate, given its idempotency key and the services that it runs with. */
+export type Forward = (key: string, services: Context.Context<never>) => Effect.Effect<unknown, unknown>
 
 /** The view of an attempt that our own code has inside a handler. */
 export interface Running extends Attempt {

@@ -1,0 +1,80 @@
+/**
+ * An attempt may have spent its reservation before its process ended. No other call may spend that budget again.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { afterEveryCrash, type Program } from "./everyCrash.ts"
+import { runOnce } from "./replays.ts"
+
+const budget = { costs: { usd: 1 } }
+const cost = { usd: 1 }
+const marked = Contract.make({ effect: "additive", commit: "marked" })
+
+describe("only one of two calls pays from a budget for one, if a crash comes", () => {
+  const programs: Record<string, (pay: (name: string, millis: number) => Plan.Plan<unknown>) => Program> = {
+    "while the other waits for a permit of the session": (pay) =>
+      Effect.flatMap(Session.make({ budget, limits: { concurrency: 1 } }), (session) =>
+        session.fanout(Plan.all([Plan.settled(pay("a", 100)), Plan.settled(pay("b", 100))]))
+      ),
+    "while the other waits for a permit of the fan-out": (pay) =>
+      Fanout.run(Plan.all([Plan.settled(pay("a", 100)), Plan.settled(pay("b", 100))]), { budget, concurrency: 1 }),
+    "and the undo of a sibling delays the repetition": (pay) => {
+      const slow = Plan.effect(Effect.sleep(1_000), Contract.compensable({ compensate: () => Effect.sleep(100) }))
+      const child = (plan: Plan.Plan<unknown>, millis: number) =>
+        Plan.settled(Plan.effect(Effect.delay(Fanout.run(plan), millis), marked))
+      const first = Plan.all([pay("a", 1_000), Plan.settled(slow)])
+      return Fanout.run(Plan.all([child(first, 0), child(pay("b", 0), 50)]), { budget })
+    },
+    "and the call is stopped before its repetition": (pay) =>
+      Effect.gen(function* () {
+        const session = yield* Session.make({ budget })
+        const failing = Plan.effect(Effect.delay(Effect.fail("no"), 100), Contract.irreversible)
+        yield* Effect.ignore(session.fanout(Plan.all([pay("a", 50), failing])))
+        yield* Effect.ignore(session.fanout(pay("b", 0)))
+      })
+  }
+  const contract = Contract.make({ effect: "additive", repeat: "keyed" })
+  for (const [when, program] of Object.entries(programs))
+    it(when, () =>
+      afterEveryCrash(
+        ({ act }) =>
+          program((name, millis) =>
+            Plan.call(
+              Tool.make(name, { contract, cost, handler: () => Effect.andThen(act(name), Effect.sleep(millis)) })
+            )
+          ),
+        ({ done }) => new Set(done).size <= 1,
+        true
+      )
+    )
+})
+
+it.effect("a call that waits for an answer keeps its budget across a suspension", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const paid: Array<string> = []
+    const pay = (name: string) => Effect.sync(() => void paid.push(name))
+    const Asks = Tool.make("asks", {
+      contract: marked,
+      cost,
+      handler: () => Effect.andThen(Commit.run(pay("asks")), Question.ask({ prompt: "Go on?", schema: Schema.Boolean }))
+    })
+    const Other = Tool.make("other", {
+      contract: Contract.irreversible,
+      approval: "always",
+      cost,
+      handler: () => pay("other")
+    })
+    const plan = Plan.all({ asks: Plan.settled(Plan.call(Asks)), other: Plan.settled(Plan.call(Other)) })
+    const run = runOnce(Fanout.run(plan, { budget }), log)
+    for (const question of ["s.1/other?approval", "s.1/asks?0"]) {
+      assert.strictEqual(yield* run, "Suspended")
+      yield* Session.answer(log, "s", question, true)
+    }
+    yield* run
+    const { report } = (yield* Session.runs(log, "s"))[0]!
+    assert.deepStrictEqual([paid, report.calls.map(({ outcome }) => outcome)], [["asks"], ["Succeeded", "Skipped"]])
+  })
+)

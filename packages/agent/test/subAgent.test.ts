@@ -9,6 +9,7 @@ import * as Fiber from "effect/Fiber"
 import { LanguageModel } from "effect/ai"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
+import { suspendedBy, textOf } from "./chats.ts"
 import { calls, resultsOf } from "./support.ts"
 
 describe("an agent in a tool", () => {
@@ -99,5 +100,45 @@ describe("an agent in a tool", () => {
         assert.deepStrictEqual(done, ["draft", "send"])
         assert.deepStrictEqual([writer.prompts().length, model.prompts().length], [3, 2])
       })
+  )
+})
+
+describe("an agent in a tool of a stored session", () => {
+  const calling = (tool: string) =>
+    ScriptedModel.layer(({ content }) => (content.at(-1)!.role === "user" ? calls(["1", tool]) : "Done."))
+  const subAgent = (tools: ReadonlyArray<Tool.Any>, inner: string) =>
+    Tool.make("sub", {
+      contract: Contract.make({ effect: "additive", commit: "marked" }),
+      handler: () =>
+        Agent.run({ prompt: "Pay", tools }).pipe(Effect.provide(calling(inner)), Effect.orDie, Effect.asVoid)
+    })
+  const runIn = (log: Log.Log, options: Agent.Options<ReadonlyArray<Tool.Any>>) =>
+    Effect.provide(Session.run(Agent.run(options), { id: "s", log }), calling("sub"))
+  const Pay = Tool.make("pay", { contract: Contract.irreversible, approval: "always", handler: () => Effect.void })
+
+  it.effect("continues without a tool that it was waiting for", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      yield* Agent.send(log, "s", "Pay")
+      suspendedBy(yield* Effect.flip(runIn(log, { chat: true, tools: [subAgent([Pay], "pay")] })))
+      assert.strictEqual(textOf(yield* runIn(log, { chat: true, tools: [subAgent([], "pay")] })), "Done.")
+      assert.deepStrictEqual(
+        (yield* Session.questions(log, "s")).map(({ state }) => state),
+        ["withdrawn"]
+      )
+    })
+  )
+
+  it.effect("needs no approval to call its model", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const run = runIn(log, { prompt: "Pay", tools: [subAgent([Pay], "pay")], fanout: { approval: "always" } })
+      for (const tool of ["sub", "pay"]) {
+        const [question] = suspendedBy(yield* Effect.flip(run))
+        assert.strictEqual(question!.tool, tool)
+        yield* Session.answer(log, "s", question!.id, true)
+      }
+      assert.strictEqual(textOf(yield* run), "Done.")
+    })
   )
 })

@@ -101,7 +101,7 @@ export const callModel = (
     // The model only reads, so calls that were left behind do not prevent it from answering.
     const despite = session.quarantine.list().flatMap(({ id, mayAct }) => (mayAct ? [id] : []))
     const plan = Plan.call(options.limit(Model) as typeof Model, { turn, epoch: session.epoch() + 1 })
-    return Effect.tap(showingLife(turn, session.fanout(plan, { despite })), ({ text }) =>
+    return Effect.tap(showingLife(turn, session.fanout(plan, { despite, approval: "never" })), ({ text }) =>
       Effect.sync(() => {
         // The answer comes from the log, so nothing has been streamed.
         if (!hasEmitted && text !== "") onText?.("Text", text)

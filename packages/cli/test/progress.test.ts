@@ -41,3 +41,26 @@ it("a small plan has a line for each event, and a large one only for what is not
     "[ 25.00s] /c2499 failed"
   ])
 })
+
+it("the calls of a sub-agent have the path of its caller in front", () => {
+  const lines = new Lines(0)
+  const opened = (session: string, run: string, call: string): Journal.Event => ({
+    ...{ ...common, session, run: session, time: 0 },
+    ...{ type: "session.opened", budget: {}, limits: {}, inside: { run, call, attempt: 1 } }
+  })
+  const started = (session: string, call: string): Journal.Event => ({
+    ...{ ...common, session, run: `${session}.1`, time: 0 },
+    ...{ type: "attempt.started", call, attempt: 1, key: call }
+  })
+  const events = [
+    opened("a", "r", "/sub"),
+    started("a", "/"),
+    started("a", "/mail"),
+    opened("b", "a.1", "/mail"),
+    started("b", "/to")
+  ]
+  assert.deepStrictEqual(
+    events.flatMap((event) => lines.next(event)?.slice(10) ?? []),
+    ["/sub started", "/sub/mail started", "/sub/mail/to started"]
+  )
+})

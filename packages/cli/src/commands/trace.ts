@@ -15,6 +15,7 @@ import { isDatabase, nameOf, readLog, orRefuse } from "../internal/logs.ts"
 import type { Output } from "../internal/output.ts"
 import { describe, fault, Refusal } from "../internal/refusal.ts"
 import { oneLine, printable } from "../internal/text.ts"
+import { traceOf } from "../internal/traceFile.ts"
 import type { TraceFlags } from "../internal/traceArguments.ts"
 
 const renderers = { svg: Svg.render, html: Html.render, chrome: Chrome.render }
@@ -81,7 +82,7 @@ const storedIn = (
     const id = session ?? sessions.toSorted((a, b) => a.updatedAt - b.updatedAt).at(-1)?.id
     if (!sessions.some((one) => one.id === id)) return []
     const events: ReadonlyArray<Journal.Event> = yield* orRefuse(target, Session.journal(log, id!))
-    return Trace.make(events)
+    return events.length === 0 ? [] : [traceOf(id!, events)]
   })
 
 /** An SQLite file begins with its name. */

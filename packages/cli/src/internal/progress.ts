@@ -17,6 +17,8 @@ export class Lines {
   private readonly reported = new Map<string, number>()
   private run: string | undefined
   private calls = 0
+  /** The path of the call whose handler opened a session, by the id of that session and by the ids of its runs. */
+  private readonly callers = new Map<string, string>()
   private ended = 0
   private toldAt: number
 
@@ -27,10 +29,22 @@ export class Lines {
 
   /** Returns the line for an event, or `undefined` if the event does not interest people during a run. */
   next(event: Journal.Event): string | undefined {
-    const text = this.textOf(event)
+    const text = this.textOf(this.withCaller(event))
     if (text === undefined) return undefined
     const seconds = ((event.time - this.startedAt) / 1000).toFixed(2)
     return `[${seconds.padStart(6)}s] ${clip(oneLine(text), 200)}`
+  }
+
+  /** The paths in a sub-agent's session start again at "/", so we put the path of its caller in front. */
+  private withCaller(event: Journal.Event): Journal.Event {
+    const { callers } = this
+    const join = (caller = "", call: string) => `${caller}${call}`.replace(/^\/(?=\/)|(?<=.)\/$/g, "")
+    if (event.type === "session.opened" && event.inside !== undefined)
+      callers.set(event.session, join(callers.get(event.inside.run), event.inside.call))
+    const caller = callers.get(event.session)
+    if (caller === undefined) return event
+    callers.set(event.run, caller)
+    return "call" in event ? { ...event, call: join(caller, event.call) } : event
   }
 
   private textOf(event: Journal.Event): string | undefined {

@@ -28,11 +28,20 @@ export const checkFile = async (path: string): Promise<Step<void>> => {
   }
 }
 
+/** One trace for a stored session, including the sessions that its program opens. */
+export const traceOf = (session: string, events: Iterable<Trace.Event>): Trace.Trace => ({
+  session,
+  fanouts: Trace.make(events)
+    .flatMap(({ fanouts }) => fanouts)
+    .sort((a, b) => a.startedAt - b.startedAt),
+  dropped: 0
+})
+
 /** Draws a session from its log, which also has what earlier processes did. Returns why it cannot, if it cannot. */
 export const writeTrace = (path: string, log: Log.Log, session: string): Effect.Effect<string | undefined> =>
   Session.journal(log, session).pipe(
     Effect.flatMap((events) => {
-      const text = Trace.make(events).map(renderers[extname(path)]!).join("")
+      const text = renderers[extname(path)]!(traceOf(session, events))
       return Effect.promise(() => writeFile(path, text))
     }),
     Effect.as(undefined),

@@ -2,6 +2,9 @@
  * Pictures of runs: `toolscope run --trace`, and `toolscope trace` on a journal and on a log.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { Contract, Fanout, Plan, Session } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
+import * as Effect from "effect/Effect"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { child, fixture, folder, toolscope } from "../command.ts"
 
@@ -40,6 +43,20 @@ describe("toolscope trace", () => {
         .map((event) => JSON.stringify(event).replaceAll(/"(ts|dur)":\d+|after \d+ ms/g, ""))
     assert.isAbove(timeless(fromLog.stdout).length, 5)
     assert.deepStrictEqual(timeless(fromJournal.stdout), timeless(fromLog.stdout))
+  })
+
+  it("draws one picture of a stored session whose program and handlers open sessions", async () => {
+    using it = place()
+    const call = (name: string, effect: Effect.Effect<unknown, unknown> = Effect.void) =>
+      Plan.all({ [name]: Plan.effect(effect, Contract.readOnly) })
+    const inSession = (plan: Plan.Plan<unknown, unknown>) =>
+      Effect.scoped(Effect.flatMap(Session.make(), (session) => session.fanout(plan)))
+    const program = Effect.andThen(Fanout.run(call("first")), inSession(call("agent", inSession(call("inner")))))
+    const stored = Effect.flatMap(SqliteLog.make(it.path("log.db")), (log) => Session.run(program, { id: "chat", log }))
+    await Effect.runPromise(Effect.scoped(stored))
+    const { code, stdout } = await it.trace(it.path("log.db"), "--session", "chat", "--svg", "-")
+    assert.deepStrictEqual([code, stdout.split("<svg ").length], [0, 2])
+    for (const name of ["first", "agent", "inner"]) assert.include(stdout, name)
   })
 
   it("draws what is left of a journal that was cut off, and skips lines that are no events", async () => {

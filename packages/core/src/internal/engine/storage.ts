@@ -17,9 +17,10 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
+import type { Json } from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import type { LogError } from "../../Log.ts"
-import type { Opened, Part, PastPart, Turn } from "../log/encode.ts"
+import type { Input, Opened, Part, PastPart, Turn } from "../log/encode.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
 import type { Run } from "../run/run.ts"
 import type { Instant } from "../run/event.ts"
@@ -32,6 +33,8 @@ export interface Past {
   readonly of: (place: string) => ReadonlyArray<PastPart> | undefined
   /** The plan and the settings of the run at this place. */
   readonly openingOf: (place: string) => Opened | undefined
+  /** The values of the stored inputs, by place. */
+  readonly inputs: ReadonlyMap<string, Json>
   /** The places of the runs inside a call. */
   readonly placesInside: (run: Identity, call: CallSpec) => ReadonlyArray<string>
   /** The tools that were given to `Session.run`, by name. */
@@ -95,10 +98,8 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   readonly past: Past
   /** The `Turns` of a handler, or of the program. */
   readonly turnsOf: (caller: Live["caller"]) => Turns
-  /** Skips the replay of the runs before `next` that match `isOwn`. Returns their places. */
-  readonly leaveOut: (isOwn: (place: string) => boolean, next: string) => ReadonlyArray<string>
-  /** Waits for the turn of a stored result, without replaying its run. */
-  readonly again: (place: string) => Effect.Effect<void>
+  /** Stores an input unless the log has it, and waits for its turn. Nothing interrupts this. */
+  readonly keep: (caller: Live["caller"], input: Input) => Effect.Effect<void>
   /** Ends a program that no longer matches its log. */
   readonly diverged: (run: string, why: string) => void
   /** A run of the program itself begins, or has closed. If it was suspended, its owner will not continue in this process. */

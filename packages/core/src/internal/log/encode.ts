@@ -36,6 +36,13 @@ export interface Part {
   readonly turn?: Turn
 }
 
+/** Data that a program or a handler received between its runs. It takes a turn as the result of a run does. */
+export interface Input {
+  readonly kind: "messages" | "refusal" | "part"
+  readonly place: string
+  readonly value: Json
+}
+
 /** One instant of a session: the unit that is decided, stored and replayed as a whole. */
 export interface Tick {
   readonly seq: number
@@ -44,8 +51,9 @@ export interface Tick {
   /** Milliseconds that the session has been alive: time without a process does not count. */
   readonly age: number
   readonly parts: ReadonlyArray<Part>
-  /** Only in a tick without parts: results that were delivered while another run of their owner was open. */
+  /** Only in a tick without parts: the results that were delivered before `input`, or while another run was open. */
   readonly turn?: Turn
+  readonly input?: Input
 }
 
 export type PastPart = Part & Instant
@@ -211,7 +219,7 @@ type SavedError =
   | { readonly of: "tool" | "json"; readonly error: Json; readonly shown?: Json }
   | { readonly of: "other"; readonly tag: string; readonly message: string }
 
-export interface SavedEnd {
+interface SavedEnd {
   readonly end: AttemptEnd["_tag"]
   readonly json?: Json
   /** The value with its secrets masked, if it has any. */
@@ -275,7 +283,7 @@ const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
   return { end: end._tag, ...("error" in end && end.error !== undefined ? { error: saveError(end.error, tool) } : {}) }
 }
 
-export const restoreEnd = (saved: SavedEnd, tool: Tool.Any): AttemptEnd => {
+const restoreEnd = (saved: SavedEnd, tool: Tool.Any): AttemptEnd => {
   const { end, error, json, shown } = saved
   if (end !== "success") return { _tag: end, ...defined({ error: error && restoreError(error, tool) }) } as AttemptEnd
   // a one-way schema was already applied, so the JSON is the value

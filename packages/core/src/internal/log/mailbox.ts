@@ -1,6 +1,6 @@
 /**
- * Messages to stored programs. The mailbox owns a message until the program takes it, and stores it in the log as a
- * run. A `Mailbox` owns the read position of one program. This module also tracks the programs that run here.
+ * Messages to stored programs. The mailbox owns a message until the program takes it, and stores it in the
+ * log. A `Mailbox` owns the read position of one program. This module also tracks the programs that run here.
  *
  * - **M1 One message per number.** Numbers start at 1. A sender that loses the race for one tries the next.
  * - **M2 Taken once, in order.** The program is offered only the messages after the last one that it took.
@@ -34,29 +34,11 @@ const messageIn = ({ question, reply }: Mail): ReadonlyArray<Message> => {
   return number === undefined || !("answer" in reply) ? [] : [{ number: Number(number), content: reply.answer }]
 }
 
-/** The place of the run that stores a message. */
-export const placeOfMessage = (around: string, number: number): string => `${around}~message${number}`
-
-const messageAt = (place: string): { readonly around: string; readonly number: number } | undefined => {
-  const [, around, number] = /^(.*)~message(\d+)$/s.exec(place) ?? []
-  return around === undefined ? undefined : { around, number: Number(number) }
+/** The number of the last message that the program has taken. */
+const lastIn = (ticks: ReadonlyArray<Json>): number => {
+  const { input } = (ticks as unknown as ReadonlyArray<Tick>).findLast(({ input }) => input?.kind === "messages") ?? {}
+  return (input?.value as ReadonlyArray<Message> | undefined)?.at(-1)?.number ?? 0
 }
-
-/** The numbers of the stored messages, by the place where the program took them. */
-const takenIn = (ticks: ReadonlyArray<Json>): Map<string, Array<number>> => {
-  const taken = new Map<string, Array<number>>()
-  for (const { parts } of ticks as unknown as ReadonlyArray<Tick>)
-    for (const { opened, run } of parts) {
-      const message = opened === undefined ? undefined : messageAt(run)
-      if (message === undefined) continue
-      if (!taken.has(message.around)) taken.set(message.around, [])
-      taken.get(message.around)!.push(message.number)
-    }
-  return taken
-}
-
-const lastOf = (taken: ReadonlyMap<string, ReadonlyArray<number>>): number =>
-  [...taken.values()].flat().reduce((a, b) => Math.max(a, b), 0)
 
 /** How many sessions `sent` remembers per log. */
 const maxRemembered = 10_000
@@ -81,8 +63,7 @@ export const send = (log: Log, id: string, content: Json): Effect.Effect<number,
     )
   return Effect.suspend(() => {
     const known = sent.get(log)?.get(id)
-    const last =
-      known === undefined ? Effect.map(log.read(id), (ticks) => lastOf(takenIn(ticks))) : Effect.succeed(known)
+    const last = known === undefined ? Effect.map(log.read(id), lastIn) : Effect.succeed(known)
     return Effect.tap(
       Effect.flatMap(last, (number) => postFrom(number + 1)),
       (number) =>
@@ -95,8 +76,6 @@ export const send = (log: Log, id: string, content: Json): Effect.Effect<number,
 }
 
 export class Mailbox {
-  /** Stored messages that the program has not replayed yet. */
-  private readonly past: Map<string, Array<number>>
   /** The number of the last message that the program has taken, in any process. */
   private last: number
   /** The messages that an earlier process has taken, and not removed from the mailbox. */
@@ -114,8 +93,7 @@ export class Mailbox {
     hasMail: Latch.Latch,
     clock: Clock.Clock
   ) {
-    this.past = takenIn(log.ticks)
-    this.last = lastOf(this.past)
+    this.last = lastIn(log.ticks)
     this.undropped = new Set(mail.flatMap(messageIn).map(({ number }) => number))
     this.log = log
     this.guarded = guarded
@@ -123,39 +101,16 @@ export class Mailbox {
     this.clock = clock
   }
 
-  /** The number of the next message to replay at this place. */
-  takenAt(place: string): number | undefined {
-    return this.past.get(place)?.shift()
-  }
-
-  /** Skips the messages of runs that will not be replayed. */
-  forget(runs: ReadonlyArray<string>): void {
-    for (const { around, number } of runs.flatMap((run) => messageAt(run) ?? [])) {
-      const past = this.past.get(around)
-      past?.splice(past.indexOf(number), 1)
-    }
-  }
-
-  private readonly all: Effect.Effect<ReadonlyArray<Message>> = Effect.suspend(() =>
-    Effect.map(this.guarded(this.log.mail), (mail) => mail.flatMap(messageIn))
-  )
-
   /** The messages that the program has not taken, in order (M2). */
   readonly waiting: Effect.Effect<ReadonlyArray<Message>> = Effect.suspend(() => {
     this.hasMail.closeUnsafe()
-    return Effect.map(this.all, (messages) =>
-      messages.filter(({ number }) => number > this.last).sort((a, b) => a.number - b.number)
+    return Effect.map(this.guarded(this.log.mail), (mail) =>
+      mail
+        .flatMap(messageIn)
+        .filter(({ number }) => number > this.last)
+        .sort((a, b) => a.number - b.number)
     )
   })
-
-  read(number: number): Effect.Effect<Json> {
-    return Effect.flatMap(this.all, (messages) => {
-      const message = messages.find((one) => one.number === number)
-      return message === undefined
-        ? Effect.die(new Error(`message ${number} is no longer in the mailbox`))
-        : Effect.succeed(message.content)
-    })
-  }
 
   /** Waits until a message may have arrived. Other processes do not notify us, so we poll every second. */
   readonly news: Effect.Effect<void> = Effect.suspend(() =>

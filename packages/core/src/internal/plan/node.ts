@@ -298,8 +298,8 @@ export interface Identity {
 export interface Opening extends Identity {
   /** The place of the outermost run, which may be this one. */
   readonly top: string
-  /** Only for runs that a session has begun. `"internal"`: the run only stores an input, such as a message, and readers omit it. */
-  readonly session?: { readonly id: string; readonly epoch: number } | "internal"
+  /** Only for runs that a session has begun. */
+  readonly session?: { readonly id: string; readonly epoch: number }
   readonly concurrency: number
   /** The timeout of an attempt, where neither the call nor its tool says otherwise; milliseconds. */
   readonly timeout: number

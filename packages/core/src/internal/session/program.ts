@@ -17,7 +17,6 @@ import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import * as Quarantine from "../../Quarantine.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
 import { Admission } from "../admission/admission.ts"
-import { defined } from "../data/json.ts"
 import { bounded } from "../engine/timers.ts"
 import { Board } from "../engine/board.ts"
 import { TheEngine } from "../engine/engine.ts"
@@ -27,7 +26,7 @@ import { isPause, Places, type SharedContext, type StoredProgram } from "../engi
 import { Flushing, type Storage, Turns } from "../engine/storage.ts"
 import { leaveUndos } from "../engine/undo.ts"
 import type * as Tool from "../../Tool.ts"
-import { highestOrder, type Part, type Tick, type Turn } from "../log/encode.ts"
+import { highestOrder, type Input, type Part, type Tick } from "../log/encode.ts"
 import { unread } from "../report/recorder.ts"
 import { questionsOf, Replies } from "./mail.ts"
 import { Overtaken } from "./overtaken.ts"
@@ -153,26 +152,26 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.turns.get("")?.end()
   }
 
-  append(parts: ReadonlyArray<Part>, now: Instant, turn?: Turn): void {
+  append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "input" | "turn">): void {
     if (this.isHalted) return
-    this.log.append({ seq: this.seq++, ...now, parts, ...defined({ turn }) } satisfies Tick as unknown as Json)
+    this.log.append({ seq: this.seq++, ...now, parts, ...rest } satisfies Tick as unknown as Json)
   }
 
-  leaveOut(isOwn: (place: string) => boolean, next: string): ReadonlyArray<string> {
-    const left = this.ownTurns.leaveOut(isOwn, next)
-    this.mailbox.forget(left)
-    return left
-  }
-
-  again(place: string): Effect.Effect<void> {
-    return Effect.suspend(() => {
-      this.ownTurns.begins(place)
-      return this.ownTurns.take(place)
+  keep(caller: Caller | undefined, input: Input): Effect.Effect<void> {
+    const kept = Effect.callback<void>((resume) => {
+      // the handler or program is ending, and will ask again on replay
+      if (caller?.live.isPutOff(caller.own) === true) return resume(Effect.interrupt)
+      if (caller === undefined && this.isEnding) return this.postpone(() => resume(Effect.interrupt))
+      const turns = this.turnsOf(caller)
+      const after = turns.begins(input.place)
+      if (this.past.inputs.has(input.place)) return resume(turns.take(input.place))
+      this.announce()
+      this.append([], this.engine.instant(), { input, ...(after && { turn: { of: placeOfAttempt(caller), after } }) })
+      resume(
+        Effect.matchEffect(this.flush, { onFailure: () => Effect.interrupt, onSuccess: () => turns.take(input.place) })
+      )
     })
-  }
-
-  private get ownTurns(): Turns {
-    return this.turnsOf(undefined)
+    return Effect.uninterruptible(kept)
   }
 
   turnsOf(caller: Caller | undefined): Turns {
@@ -192,7 +191,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
         // the interruptions that end the program in this process do not happen on replay
         if (this.hasEnded) return
         this.hasStoredTurns = true
-        this.append([], this.engine.instant(), { of: ownerPlace, after })
+        this.append([], this.engine.instant(), { turn: { of: ownerPlace, after } })
       },
       // no watchdog for a handler: it has a timeout, and its code is allowed to change
       stuck: caller === undefined ? this.isMissing : undefined
@@ -300,7 +299,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (--this.busy === 0 && this.open.size > 0) this.idle()
   }
 
-  opened(live: LiveRun): void {
+  /** Journals the opening of the session before its first tick. */
+  private announce(): void {
     if (this.seq === 0)
       writeEvent(this.session, this.engine.instant().time, 0, {
         type: "session.opened",
@@ -308,6 +308,10 @@ export class Program implements Storage<LiveRun>, StoredProgram {
         budget: {},
         limits: {}
       })
+  }
+
+  opened(live: LiveRun): void {
+    this.announce()
     if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
     this.open.add(live)
   }

@@ -6,9 +6,10 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as Schema from "effect/Schema"
+import * as Result from "effect/Result"
+import type * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
-import * as Contract from "../../Contract.ts"
+import { CallError, MalformedResult } from "../../CallError.ts"
 import { PlanError } from "../../PlanError.ts"
 import {
   BudgetExceeded,
@@ -19,49 +20,40 @@ import {
   Stopping,
   Superseded
 } from "../../SessionError.ts"
-import * as Tool from "../../Tool.ts"
 import type { Account } from "../admission/account.ts"
-import { Admission } from "../admission/admission.ts"
+import * as codec from "../data/codec.ts"
 import { describeError, sanitizeWhole } from "../data/json.ts"
-import { type Caller, type Engine, type Placement, placeOfAttempt } from "../engine/live.ts"
+import { type Caller, type LiveRun, placeOfAttempt } from "../engine/live.ts"
 import { chargeAgain } from "../engine/recovery.ts"
-import type { Past } from "../engine/storage.ts"
-import { restoreEnd, type SavedEnd } from "../log/encode.ts"
-import { type Mailbox, placeOfMessage } from "../log/mailbox.ts"
-import { unread } from "../report/recorder.ts"
-import type { Event } from "../run/event.ts"
-import { runAlone } from "./run.ts"
-import type { Message } from "./types.ts"
+import type { Storage } from "../engine/storage.ts"
+import type { Mailbox, Message } from "../log/mailbox.ts"
 
-/** Takes the messages at `placement`. If the log continues after it (`isFollowed`), only replays the stored ones. */
-export const receive = (
-  engine: Engine,
-  mailbox: Mailbox,
-  placement: Placement,
-  isFollowed: boolean
-): Effect.Effect<ReadonlyArray<Message>> => {
-  const take = (number: number, before: ReadonlyArray<Message>): Effect.Effect<ReadonlyArray<Message>> =>
-    Effect.flatMap(
-      keep(
-        engine,
-        { ...placement, place: placeOfMessage(placement.place, number) },
-        "message",
-        Schema.Json,
-        mailbox.read(number)
-      ),
-      (content) => Effect.andThen(mailbox.took({ number, content }), next([...before, { number, content }]))
-    )
-  const next = (taken: ReadonlyArray<Message>): Effect.Effect<ReadonlyArray<Message>> =>
-    Effect.suspend(() => {
-      const past = mailbox.takenAt(placement.place)
-      if (past !== undefined) return take(past, taken)
-      if (isFollowed) return Effect.succeed(taken)
-      return Effect.flatMap(mailbox.waiting, ([first]) =>
-        first === undefined ? Effect.succeed(taken) : take(first.number, taken)
-      )
-    })
-  return next([])
+/** A place in a stored program, or in the handler of `caller`. */
+export interface Where {
+  readonly storage: Storage<LiveRun>
+  readonly caller: Caller | undefined
+  readonly place: string
 }
+
+/** Takes messages until none is left. If the log continues after this place, only replays the stored ones. */
+export const receive = ({ caller, place: first, storage }: Where): Effect.Effect<ReadonlyArray<Message>> =>
+  storage.turnsOf(caller).waitAt(first, (isFollowed) =>
+    Effect.gen(function* () {
+      const { mailbox, past } = storage
+      const taken: Array<Message> = []
+      for (;;) {
+        const place = `${first}~${taken.length}`
+        const stored = past.inputs.get(place) as ReadonlyArray<Message> | undefined
+        const messages = stored ?? (isFollowed ? [] : yield* mailbox.waiting)
+        if (messages.length === 0) return taken
+        yield* storage.keep(caller, { kind: "messages", place, value: sanitizeWhole(messages) })
+        for (const message of messages) {
+          yield* mailbox.took(message)
+          taken.push(message)
+        }
+      }
+    })
+  )
 
 // ---- refusals
 
@@ -87,86 +79,32 @@ const refusalIn = (json: Schema.Json): PlanError | SessionError => {
  * Otherwise it could run the refused plan as well as the one that was chosen instead.
  */
 export const storingRefusal = <A, E>(
-  engine: Engine,
-  placement: Aside,
+  { caller, place, storage }: Where,
   request: () => Effect.Effect<A, E>
 ): Effect.Effect<A, E> => {
-  // the refusal is the parameter of its run, so it is stored even if that run is stopped
-  const refuse = (refusal: Schema.Json) =>
+  const refuse = (value: Schema.Json) =>
     Effect.andThen(
-      Effect.exit(keep(engine, placement, "refusal", Schema.Void, Effect.void, refusal)),
-      Effect.fail(refusalIn(refusal) as E)
+      Effect.exit(storage.keep(caller, { kind: "refusal", place, value })),
+      Effect.fail(refusalIn(value) as E)
     )
-  const stored = engine.storage!.past.openingOf(placement.place)
-  if (stored !== undefined) return refuse((stored.plan as { readonly params: Schema.Json }).params)
+  const stored = storage.past.inputs.get(place)
+  if (stored !== undefined) return refuse(stored)
   return Effect.catch(request(), (error) => (isStored(error) ? refuse(jsonOf(error)) : Effect.fail(error)))
 }
 
 /** Prepares a handler's fan-out and stores an `OverBudget` refusal, because more budget may be free on replay. */
 export const inHandler = <A>(caller: Caller, request: () => Exit.Exit<A, PlanError>): Effect.Effect<A, PlanError> => {
-  const { context, engine } = caller.live
-  const { board, epoch, id, quarantine } = context
+  const storage = caller.live.engine.storage!
   // sessions are numbered from 1, so no other run has this place
   const place = `${placeOfAttempt(caller)}~s0~refused${caller.runs + 1}`
   // a refused plan takes a number too
-  if (engine.storage!.past.of(place) !== undefined) caller.runs++
-  return storingRefusal(engine, { board, caller, epoch, id, place, quarantine }, () => {
+  if (storage.past.inputs.has(place)) caller.runs++
+  return storingRefusal({ storage, caller, place }, () => {
     const prepared = request()
     if (Exit.isFailure(prepared) && !isStored(Cause.squash(prepared.cause)))
-      engine.storage!.turnsOf(caller).takenWithoutRun(place)
+      storage.turnsOf(caller).takenWithoutRun(place)
     return prepared
   })
-}
-
-// ---- runs that store an input
-
-/** The stored success of a run with one call. Skips orphans, which end without a result. */
-const resultAt = (past: Past, place: string): SavedEnd | undefined => {
-  for (const { events } of past.of(place) ?? [])
-    for (const json of events) {
-      const event = json as unknown as Event
-      if (event.type === "ended" && event.result === "success") return event.end as unknown as SavedEnd
-    }
-  return undefined
-}
-
-/** The place of a run that only stores an input. No budget, permit or journal applies to it. */
-type Aside = Pick<Placement, "board" | "caller" | "epoch" | "id" | "place" | "quarantine">
-
-/** Runs `found` once and stores its result. A replay reads the result from the log. */
-const keep = <A>(
-  engine: Engine,
-  placement: Aside,
-  name: string,
-  success: Schema.ConstraintCodec<A, any>,
-  found: Effect.Effect<A>,
-  params?: Schema.Json
-): Effect.Effect<A> => {
-  const tool = Tool.make(name, {
-    parameters: Schema.Unknown,
-    success,
-    contract: Contract.readOnly,
-    handler: () => found
-  })
-  const { storage } = engine
-  const known =
-    storage === undefined || placement.caller !== undefined ? undefined : resultAt(storage.past, placement.place)
-  if (known !== undefined)
-    // a chat has thousands of these runs, and replaying them in full would take a hundred times as long
-    return Effect.uninterruptible(
-      Effect.map(storage!.again(placement.place), () => (restoreEnd(known, tool) as { readonly value: A }).value)
-    )
-  const free = { account: undefined, admission: new Admission(undefined, Infinity), pace: undefined }
-  const aside = {
-    ...placement,
-    ...free,
-    runId: placement.place,
-    journal: unread,
-    onSettled: undefined,
-    session: "internal"
-  } as const
-  // if this run were stored as stopped, no replay could get past it
-  return Effect.uninterruptible(Effect.orDie(runAlone(tool, { engine, placement: aside }, params))) as Effect.Effect<A>
 }
 
 /** Runs a fan-out that a message may stop. A message that waits already stops it before any call starts. */
@@ -205,7 +143,6 @@ export const stoppable = <A, E>(
 
 /** The session that runs a part. The places of its fan-outs and parts begin with `own`. */
 export interface Around {
-  readonly engine: Engine
   readonly own: string
   readonly account: Account | undefined
   readonly counts: () => Counts
@@ -213,19 +150,7 @@ export interface Around {
 }
 
 /** The counters of a session. Later places depend on them, so the result of a part includes them. */
-const Counts = Schema.Struct({ epoch: Schema.Int, parts: Schema.Int, receives: Schema.Int, requests: Schema.Int })
-type Counts = typeof Counts.Type
-
-const results = new WeakMap<object, Schema.ConstraintCodec<any, any>>()
-
-/** Cached, because compiling a schema takes longer than decoding a short value. */
-const resultOf = <A>(
-  success: Schema.ConstraintCodec<A, any>
-): Schema.ConstraintCodec<Counts & { readonly value: A }, any> => {
-  const known = results.get(success) ?? Schema.Struct({ ...Counts.fields, value: success })
-  results.set(success, known)
-  return known
-}
+type Counts = Readonly<Record<"epoch" | "parts" | "receives" | "requests", number>>
 
 /** Runs a part in a fiber and a scope of its own. A replay would not continue any fiber or handle that outlived it. */
 export const enclosed = <A, E, R>(part: Effect.Effect<A, E, R>): Effect.Effect<A, E, Exclude<R, Scope>> =>
@@ -235,29 +160,34 @@ export const enclosed = <A, E, R>(part: Effect.Effect<A, E, R>): Effect.Effect<A
     Fiber.interrupt
   )
 
-/** `placement` is the place of the result. */
+/** Runs a part and stores its result at `place`, or skips the part if the log has that result. */
 export const once = <A, E, R>(
-  around: Around,
-  placement: Placement,
+  { account, continueAfter, counts, own }: Around,
+  { place, storage }: Where,
   part: Effect.Effect<A, E, R>,
   success: Schema.ConstraintCodec<A, any>
 ): Effect.Effect<A, E, R> => {
-  const { account, engine, own } = around
-  const storage = engine.storage!
-  const result = (found: Effect.Effect<Counts & { readonly value: A }>) =>
-    Effect.map(keep(engine, placement, "part", resultOf(success), found), ({ value, ...counts }) => {
-      around.continueAfter(counts)
-      return value
-    })
-  if (resultAt(storage.past, placement.place) === undefined)
-    return Effect.flatMap(part, (value) => result(Effect.sync(() => ({ ...around.counts(), value }))))
+  const { decode, encode } = codec.of(success)
+  const { past } = storage
+  const keep = (value: Schema.Json) => storage.keep(undefined, { kind: "part", place, value })
+  const stored = past.inputs.get(place) as { readonly counts: Counts; readonly json: Schema.Json } | undefined
+  if (stored === undefined)
+    return Effect.tap(part, (value) =>
+      Result.match(encode(value), {
+        onSuccess: (json) => keep({ counts: counts(), json: sanitizeWhole(json) }),
+        onFailure: (issues) => Effect.die(new CallError({ reason: new MalformedResult({ issues }) }))
+      })
+    )
   // an enclosing part has a lower number, and its runs are replayed
   const numberOf = (place: string) => Number(/^part(\d+)/.exec(place.slice(own.length))?.[1] ?? Infinity)
-  const isOwn = (place: string) => place.startsWith(own) && numberOf(place) >= numberOf(placement.place)
+  const isOwn = (other: string) => other.startsWith(own) && numberOf(other) >= numberOf(place)
+  const skipped = storage.turnsOf(undefined).leaveOut(isOwn, place)
   // only the session's own fan-outs count against its budget
-  const fanouts = storage.leaveOut(isOwn, placement.place).filter((top) => /^\d+$/.test(top.slice(own.length)))
+  const fanouts = skipped.filter((top) => /^\d+$/.test(top.slice(own.length)))
   if (account !== undefined)
-    for (const place of fanouts.flatMap((top) => storage.past.placesOf(top)))
-      chargeAgain(account, storage.past.of(place)!)
-  return result(Effect.never)
+    for (const run of fanouts.flatMap((top) => past.placesOf(top))) chargeAgain(account, past.of(run)!)
+  return Effect.map(keep(stored), () => {
+    continueAfter(stored.counts)
+    return Result.getOrElse(decode(stored.json), () => stored.json) as A
+  })
 }

@@ -100,12 +100,11 @@ const withMail = (opened: Opened) => Effect.map(opened.mail, (mail) => [opened, 
 // ---- steps and pauses
 
 /** Runs this tool as a step: the only call of a run. */
-export const runAlone = (
+const runAlone = (
   tool: Tool.Any,
-  place?: Parameters<typeof prepare>[4],
-  params: unknown = {}
+  place?: Parameters<typeof prepare>[4]
 ): Effect.Effect<unknown, FanoutError<unknown>> => {
-  const call = { policy: "call", tool, params, encoded: false, inline: false, options: { isStep: true } } as const
+  const call = { policy: "call", tool, params: {}, encoded: false, inline: false, options: { isStep: true } } as const
   const prepared = Effect.withFiber((fiber) => prepare(fiber, call, { timeout: "Infinity" }, false, place))
   return Effect.uninterruptibleMask((restore) =>
     Effect.flatMap(Effect.orDie(prepared), (live) => execute(live, restore))

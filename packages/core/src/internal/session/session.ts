@@ -33,7 +33,7 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import { type Around, enclosed, once, receive, stoppable, storingRefusal } from "./receive.ts"
+import { type Around, enclosed, once, receive, stoppable, storingRefusal, type Where } from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import { begunIn } from "./stored.ts"
@@ -131,14 +131,14 @@ export class State {
   }
 
   private readonly receive: Effect.Effect<ReadonlyArray<Message>> = Effect.withFiber((fiber) => {
-    const { engine, mailbox } = this
-    if (mailbox === undefined) return Effect.succeed([])
+    if (this.mailbox === undefined) return Effect.succeed([])
     this.mustBeReplayed(fiber)
-    const place = `${this.place}.receive${++this.receives}`
-    const placement = { ...this.placement(this.epoch), place }
-    const turns = engine.storage!.turnsOf(placement.caller)
-    return turns.waitAt(place, (isFollowed) => receive(engine, mailbox, placement, isFollowed))
+    return receive(this.at(`${this.place}.receive${++this.receives}`))
   })
+
+  private at(place: string): Where {
+    return { storage: this.engine.storage!, caller: this.shared.caller, place }
+  }
 
   private once<A, E, R>(part: Effect.Effect<A, E, R>, success: Schema.ConstraintCodec<A, any>): Effect.Effect<A, E, R> {
     return Effect.withFiber((fiber) => {
@@ -148,7 +148,6 @@ export class State {
       if (places === undefined || program === undefined) return part
       this.mustBeReplayed(fiber)
       const around: Around = {
-        engine,
         own: `${this.place}.`,
         account: shared.account,
         counts: () => ({ epoch: this.epoch, parts: this.parts, receives: this.receives, requests: this.requests }),
@@ -157,12 +156,7 @@ export class State {
       const place = `${this.place}.part${++this.parts}`
       const inside = { engine, session: program.session, places: new Places(program.session, place) }
       const stored = Effect.suspend(() =>
-        once(
-          around,
-          { ...this.placement(this.epoch), place },
-          Effect.provideService(part, CurrentProgram, inside),
-          success
-        )
+        once(around, this.at(place), Effect.provideService(part, CurrentProgram, inside), success)
       )
       return Effect.acquireUseRelease(
         Effect.sync(() => (this.places = inside.places)),
@@ -187,7 +181,7 @@ export class State {
   private begun(plan: Plan.Any | undefined): Begun | undefined {
     const past = this.engine.storage?.past
     const [first] = past?.of(this.placement(this.epoch + 1).place) ?? []
-    const isRefused = past?.of(this.refusalAt(this.request(this.requests + 1))) !== undefined
+    const isRefused = past?.inputs.has(this.refusalAt(this.request(this.requests + 1))) === true
     // the session refuses the plan again
     if (first === undefined || (isRefused && plan !== undefined)) return undefined
     const begun = begunIn(first, plan)
@@ -334,12 +328,11 @@ export class State {
   }
 
   private refusalAt(request: string): string {
-    return this.engine.storage?.past.of(request + early) === undefined ? request : request + early
+    return this.engine.storage?.past.inputs.has(request + early) === true ? request + early : request
   }
 
   private storingRefusal<A>(place: string, request: () => Effect.Effect<A, Failure>): Effect.Effect<A, Failure> {
-    const { engine, epoch, shared } = this
-    return engine.storage === undefined ? request() : storingRefusal(engine, { ...shared, epoch, place }, request)
+    return this.engine.storage === undefined ? request() : storingRefusal(this.at(place), request)
   }
 
   private run(

@@ -47,12 +47,10 @@ interface Replayed {
 /** The fan-outs of the program in the order in which they began, without child runs and pauses. */
 export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredRun> =>
   replayAll("", ticks, unread).flatMap(({ plan, report, run: { opening }, startedAt, state }) =>
-    opening.top !== opening.place || !isShown(opening)
+    opening.top !== opening.place || isPause(opening)
       ? []
       : [{ state, startedAt, plan, report: Report.toJson(report!) }]
   )
-
-const isShown = (opening: Opening): boolean => opening.session !== "internal" && !isPause(opening)
 
 export const journalIn = (session: string, ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<Journal.Event> => {
   const journal = Journal.memory()
@@ -85,14 +83,14 @@ const replayAll = (
     const { opening, shown: plan } = decoded
     const run = restore(decoded)
     const caller = callerOf(opening, runs)
-    const own = typeof opening.session === "object" ? opening.session : undefined
-    const of = own ?? caller?.of ?? { id: session, epoch: isShown(opening) ? ++epoch : epoch }
+    const own = opening.session
+    const of = own ?? caller?.of ?? { id: session, epoch: isPause(opening) ? epoch : ++epoch }
     if (own?.epoch === 1 && caller !== undefined) {
       const opened = { type: "session.opened", budget: {}, limits: {}, ...insideOf(caller) } as const
       writeEvent({ id: own.id, journal }, now, 0, opened)
     }
     const source = {
-      journal: isShown(opening) ? journal : unread,
+      journal: isPause(opening) ? unread : journal,
       stored: Effect.void,
       session: of.id,
       epoch: of.epoch,
@@ -173,14 +171,16 @@ export class StoredPast implements Past {
   private byTop: Readonly<Record<string, ReadonlyArray<string>>> | undefined
 
   readonly tools: ReadonlyMap<string, Tool.Any>
+  readonly inputs = new Map<string, Schema.Json>()
 
   constructor(ticks: ReadonlyArray<Tick>, tools: ReadonlyArray<Tool.Any>) {
     this.tools = new Map(tools.map((tool) => [tool.name, tool]))
     this.runs = partsByRun(ticks)
     for (const run of this.runs.keys()) this.byCaller.add(run, run)
     const add = (turn: PastTurn) => this.turns.get(turn.of)?.push(turn) ?? this.turns.set(turn.of, [turn])
-    for (const { parts, turn } of ticks) {
-      if (turn !== undefined) add(turn)
+    for (const { input, parts, turn } of ticks) {
+      if (input !== undefined) this.inputs.set(input.place, input.value)
+      if (turn !== undefined) add(input === undefined ? turn : { ...turn, run: input.place })
       for (const { run, turn } of parts) if (turn !== undefined) add({ ...turn, run })
     }
   }

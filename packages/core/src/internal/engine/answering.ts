@@ -6,14 +6,14 @@
  *   closes its question.
  */
 import * as Cause from "effect/Cause"
+import type { Context } from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import { describe } from "../../CallError.ts"
 import type { Question } from "../../Question.ts"
 import type { Answers, Policy } from "../../Questions.ts"
 import { messageOf } from "../data/json.ts"
-import type { Listener } from "./board.ts"
-import type { RunContext } from "./context.ts"
+import type { Board, Listener } from "./board.ts"
 
 interface Asked {
   /** The callback is replying, so the close of its question must not interrupt it (W2). */
@@ -22,14 +22,14 @@ interface Asked {
 }
 
 export class Answering implements Listener {
-  private readonly context: RunContext
+  private readonly context: { readonly board: Board; readonly services: Context<never>; readonly top: string }
   private readonly ask: NonNullable<Policy["asked"]>
   private readonly scheduleWake: () => void
   private readonly asking = new Map<string, Asked>()
   private readonly fibers = new Set<Fiber.Fiber<unknown, unknown>>()
 
   /** Listens to the questions of an outermost run and its child runs. */
-  constructor(context: RunContext, ask: Answering["ask"], scheduleWake: () => void) {
+  constructor(context: Answering["context"], ask: Answering["ask"], scheduleWake: () => void) {
     this.context = context
     this.ask = ask
     this.scheduleWake = scheduleWake

@@ -17,8 +17,7 @@ import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event
 import { actedOf, asSeen, type CallFacts, withImplicit } from "../run/facts.ts"
 import * as Retry from "../run/retry.ts"
 import type { Attempt } from "./attempt.ts"
-import type { BoundUndo } from "./context.ts"
-import type { LiveRun } from "./live.ts"
+import type { BoundUndo, LiveRun } from "./live.ts"
 import { bounded } from "./timers.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }

@@ -3,6 +3,7 @@
  *
  * - A `LiveRun` owns the attempts and undos that it started, the child runs of its handlers, the events that the next tick will apply, and the
  *   stop that was asked for.
+ * - A `RunContext` holds what a run inherits from its session, its parent run and its owner.
  * - The `Engine` owns timers and ticks. `push` hands it an event; nothing here decides what follows from one.
  *
  * Rules, beside those of an attempt:
@@ -11,17 +12,27 @@
  * - **V3 Causes come first.** An attempt may end because of a stop that no tick has applied. That end is deferred until the stop is applied.
  */
 import type * as Cause from "effect/Cause"
-import type { Clock } from "effect/Clock"
+import { Clock } from "effect/Clock"
+import * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
+import type * as Option from "effect/Option"
+import type { Scope } from "effect/Scope"
 import { Current } from "../../Attempt.ts"
 import type { Acted } from "../../Decision.ts"
-import type { LeftBehind } from "../../Quarantine.ts"
-import type { Policy } from "../../Questions.ts"
-import type { StopReason } from "../../Report.ts"
-import { Member } from "../admission/admission.ts"
+import type { FanoutError } from "../../FanoutError.ts"
+import * as Journal from "../../Journal.ts"
+import * as Quarantine from "../../Quarantine.ts"
+import * as Questions from "../../Questions.ts"
+import type { Report, StopReason } from "../../Report.ts"
+import type { Approval } from "../../Tool.ts"
+import { Account } from "../admission/account.ts"
+import { Admission, Member, type Pace } from "../admission/admission.ts"
 import { encodePart } from "../log/encode.ts"
-import { type CallSpec, type Opening, placeInside } from "../plan/node.ts"
-import type { Recorder } from "../report/recorder.ts"
+import type { Limits, Permits, RunOptions } from "../plan/limits.ts"
+import { type CallSpec, type Compiled, type Identity, type Opening, placeInside } from "../plan/node.ts"
+import { readable, type Recorder, unread } from "../report/recorder.ts"
 import type { Event, Instant, Note } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import type { Retries } from "../run/retry.ts"
@@ -30,15 +41,39 @@ import type { Running } from "../tool/running.ts"
 import { type Telemetry, warn } from "../telemetry/spans.ts"
 import type { Answering } from "./answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
-import type { BoundUndo, Closed, Owner, RunContext, SessionContext, Undoing } from "./context.ts"
+import { Board } from "./board.ts"
 import type { Storage } from "./storage.ts"
 
-/** The identity and shared state that a session or a stored program gives a run. */
+/** The state that the runs of a session or a stored program share. */
+export interface SessionContext {
+  readonly id: string
+  readonly journal: Journal.Journal
+  readonly quarantine: Quarantine.Quarantine
+  readonly admission: Admission
+  readonly account: Account | undefined
+  readonly pace: Pace | undefined
+  readonly board: Board
+  /** The attempt whose handler opened the session. */
+  readonly caller: Caller | undefined
+}
+
+/** The place that a session or a stored program gives a run. */
 export interface Placement extends SessionContext {
+  readonly epoch: number
   readonly runId: string
   readonly place: string
-  readonly caller: Caller | undefined
   readonly session?: NonNullable<Opening["session"]>
+  readonly onSettled?: ((run: Run, call: CallFacts) => void) | undefined
+}
+
+/** A request for a run. `placement` is the place that a session or a stored program gives it. */
+export interface Request {
+  readonly fiber: Fiber.Fiber<unknown, unknown>
+  readonly engine: Engine
+  readonly placement: Placement | undefined
+  readonly caller: Caller | undefined
+  readonly options: RunOptions
+  readonly hasHandle: boolean
 }
 
 /** An attempt and its run, for what the handler begins: child runs, sessions, questions and effects. */
@@ -85,6 +120,133 @@ export interface Engine {
   /** Count the runs and late undos that need timers. */
   readonly opened: () => void
   readonly closed: () => void
+}
+
+/** Undoes an effect; everything it needs is provided. */
+export type BoundUndo = (value: Option.Option<unknown>) => Effect.Effect<unknown, unknown, Scope>
+
+/** An undo that runs, or has run, in this process. */
+export interface Undoing {
+  readonly isOver: boolean
+  readonly fiber: Fiber.Fiber<unknown, unknown> | undefined
+  /** Limits the undo to `millis` from now. */
+  readonly limit: (millis: number) => void
+  readonly leave: () => void
+}
+
+/** The code that waits for a run. */
+export interface Owner {
+  /** The plan has succeeded; calls that it no longer needs may still run. */
+  readonly succeeded: (() => void) | undefined
+  readonly closed: () => void
+}
+
+/** The result of a run, for its owner. */
+export interface Closed {
+  readonly report: () => Report
+  readonly exit: Exit.Exit<unknown, FanoutError<unknown>>
+}
+
+/**
+ * Set for all code that a stored run calls: handlers, undos, probes and question callbacks. A replay may skip that code,
+ * so it must not use up the program's places. This is a service of its own, because such code may bring services that it
+ * has captured in the program.
+ */
+export const IsInRun: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/core/internal/IsInRun", {
+  defaultValue: () => false
+})
+
+/**
+ * The environment of a run. A run inherits most of it from its session or its parent run. Any other run gets its own
+ * board and admission when it first needs them; most never do.
+ */
+export class RunContext {
+  readonly id: string
+  readonly epoch: number
+  readonly journal: Journal.Journal
+  /** If the owner has a handle, the journal is readable, and the run waits for replies by default. */
+  readonly hasHandle: boolean
+  readonly quarantine: Quarantine.Quarantine
+  readonly account: Account | undefined
+  /** The run's own budget. Without one, `account` is inherited. */
+  readonly ownAccount: Account | undefined
+  readonly pace: Pace | undefined
+  readonly onSettled: Placement["onSettled"]
+  /** The place of the outermost run, which may be this one. */
+  readonly top: string
+  readonly services: Context.Context<never>
+  readonly limits: Limits
+  readonly approval: Approval<never> | undefined
+  readonly questions: Questions.Policy | undefined
+  /** Whether a budget, a pace or a permit limits one of its calls. */
+  readonly isLimited: boolean
+  private readonly isAlone: boolean
+  private knownAdmission: Admission | undefined
+  private knownBoard: Board | undefined
+  private isClosed = false
+
+  constructor(
+    request: Request,
+    { id, place }: Identity,
+    { typical }: Compiled,
+    limits: Limits,
+    permits?: Permits,
+    budgetSince?: number
+  ) {
+    const { caller, engine, fiber, hasHandle, placement, options } = request
+    const parent = caller?.live.context
+    const session = placement ?? parent
+    const journal = placement?.journal ?? fiber.getRef(Journal.Current) ?? parent?.journal ?? unread
+    this.id = session?.id ?? id
+    this.epoch = session?.epoch ?? 1
+    this.journal = hasHandle ? readable(journal) : journal
+    this.hasHandle = hasHandle
+    this.quarantine = session?.quarantine ?? fiber.getRef(Quarantine.Current)
+    this.ownAccount = limits.budget && new Account(limits.budget, session?.account, budgetSince ?? engine.age())
+    this.account = this.ownAccount ?? session?.account
+    this.pace = session?.pace
+    this.onSettled = placement?.onSettled
+    this.top = parent?.top ?? place
+    // an undo or a probe is no part of the calling attempt, which may have ended
+    const services = caller === undefined ? fiber.context : Context.omit(Current)(fiber.context)
+    // handlers need the plain clock, because the clock of a stored program logs every sleep
+    this.services =
+      engine.storage === undefined
+        ? services
+        : services.pipe(Context.add(Clock, engine.clock), Context.add(IsInRun, true))
+    this.limits = limits
+    this.approval = options.approval ?? parent?.approval
+    this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
+    this.isAlone = session === undefined
+    this.knownAdmission = permits === undefined ? session?.admission : new Admission(permits.permits, permits.waiting)
+    this.knownBoard = session?.board
+    this.isLimited =
+      this.account !== undefined ||
+      this.pace !== undefined ||
+      this.knownAdmission?.hasLimits === true ||
+      typical.some((spec) => spec.terms.resource !== undefined && this.admission.isLimited(spec))
+  }
+
+  get admission(): Admission {
+    return (this.knownAdmission ??= new Admission(undefined, Infinity))
+  }
+
+  get board(): Board {
+    this.knownBoard ??= new Board()
+    if (this.isClosed) this.knownBoard.end()
+    return this.knownBoard
+  }
+
+  /** Whether any run that shares its board has asked a question. */
+  get hasQuestions(): boolean {
+    return this.knownBoard?.isEmpty === false
+  }
+
+  /** Ends the board, unless it belongs to a session. */
+  close(): void {
+    this.isClosed = this.isAlone
+    if (this.isClosed) this.knownBoard?.end()
+  }
 }
 
 /** Attempts and undos that were left behind and still run. */
@@ -286,7 +448,7 @@ export class LiveRun {
     caller?.live.noteDrained()
   }
 
-  get whenOnlyQuestionsRemain(): Policy["whenOnlyQuestionsRemain"] {
+  get whenOnlyQuestionsRemain(): Questions.Policy["whenOnlyQuestionsRemain"] {
     return this.context.questions?.whenOnlyQuestionsRemain ?? (this.context.hasHandle ? "wait" : "suspend")
   }
 
@@ -316,7 +478,7 @@ export class LiveRun {
   /** Lists an attempt or an undo in the quarantine until `fiber` ends. */
   keepInQuarantine(
     { id: call, tool }: CallSpec,
-    what: Pick<LeftBehind, "attempt" | "mayAct" | "undo">,
+    what: Pick<Quarantine.LeftBehind, "attempt" | "mayAct" | "undo">,
     fiber: Fiber.Fiber<unknown, unknown>
   ): void {
     const { context, engine, run } = this

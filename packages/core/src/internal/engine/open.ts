@@ -6,7 +6,6 @@
  *   keys and ids of questions omit the attempt, so they are the same in all of them.
  */
 import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -17,28 +16,33 @@ import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
 import { Current } from "../../Attempt.ts"
 import type { FanoutError } from "../../FanoutError.ts"
-import * as Journal from "../../Journal.ts"
 import { PlanError } from "../../PlanError.ts"
-import * as Quarantine from "../../Quarantine.ts"
 import { QuestionError, UnknownQuestion } from "../../QuestionError.ts"
-import * as Questions from "../../Questions.ts"
-import { Account } from "../admission/account.ts"
-import { Admission } from "../admission/admission.ts"
+import type * as Questions from "../../Questions.ts"
 import { compile } from "../plan/compile.ts"
-import { Faults, type Limits, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
+import { Faults, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
 import { isSamePlan } from "../log/encode.ts"
 import { type Compiled, type Identity, type Node, type Opening } from "../plan/node.ts"
-import { readable, Recorder, unread } from "../report/recorder.ts"
+import { Recorder } from "../report/recorder.ts"
 import { approvalOf } from "../run/questions.ts"
 import { Run } from "../run/run.ts"
 import { Telemetry } from "../telemetry/spans.ts"
 import { Answering } from "./answering.ts"
 import { enter } from "./attempts.ts"
-import type { Closed, RunContext, SessionContext } from "./context.ts"
-import { Board } from "./board.ts"
 import { TheEngine } from "./engine.ts"
-import { type Caller, callerOf, type Engine, type Placement, LiveRun, placeOfAttempt } from "./live.ts"
-import { CurrentProgram, IsInRun, type StoredProgram } from "./program.ts"
+import {
+  type Caller,
+  callerOf,
+  type Closed,
+  type Engine,
+  IsInRun,
+  LiveRun,
+  type Placement,
+  placeOfAttempt,
+  type Request,
+  RunContext
+} from "./live.ts"
+import { CurrentProgram, type StoredProgram } from "./program.ts"
 import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
 import { childHasClosed } from "./waiting.ts"
@@ -63,16 +67,6 @@ export const placeOfSession = (fiber: Fiber.Fiber<unknown, unknown>): string | u
 export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | undefined => {
   const tracer = fiber.getRef(Tracer.Tracer)
   return tracer !== Tracer.nativeTracer && fiber.getRef(References.TracerEnabled) ? tracer : undefined
-}
-
-/** A request for a run. `placement` is the place that a session or a stored program gives it. */
-interface Request {
-  readonly fiber: Fiber.Fiber<unknown, unknown>
-  readonly engine: Engine
-  readonly placement: Placement | undefined
-  readonly caller: Caller | undefined
-  readonly options: RunOptions
-  readonly hasHandle: boolean
 }
 
 /** Synchronous, so that no parallel branch takes a place between the request and its answer. */
@@ -107,7 +101,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
   const place = startsNothing && placement === undefined ? placeAfterStop(request, program) : placeOf(request, program)
   const stored = engine.storage?.past.openingOf(place.place)
-  const context = new Surroundings(request, place, program, limits, permits, stored?.opening.budgetSince)
+  const context = new RunContext(request, place, program, limits, permits, stored?.opening.budgetSince)
   const opening = stored?.opening ?? openingOf(place, program, context, placement)
   const run = new Run(program, opening)
   const tracer = tracerOf(fiber)
@@ -142,90 +136,6 @@ const placeAfterStop = (request: Request, program: Compiled): Identity => {
   if (stored === undefined || isSamePlan(program, stored.plan)) return place
   request.caller!.runs++
   return placeAfterStop(request, program)
-}
-
-/** A run outside of a session gets its own board and admission when it first needs them. Most runs never do. */
-class Surroundings implements RunContext {
-  readonly id
-  readonly epoch
-  readonly journal
-  readonly hasHandle
-  readonly quarantine
-  readonly account
-  readonly ownAccount
-  readonly pace
-  readonly onSettled
-  readonly top
-  readonly services
-  readonly limits
-  readonly approval
-  readonly questions
-  readonly isLimited
-  private readonly isAlone
-  private knownAdmission
-  private knownBoard
-  private isClosed = false
-
-  constructor(
-    request: Request,
-    { id, place }: Identity,
-    { typical }: Compiled,
-    limits: Limits,
-    permits?: Permits,
-    budgetSince?: number
-  ) {
-    const { caller, engine, fiber, hasHandle, placement, options } = request
-    const parent = caller?.live.context
-    const session = placement ?? parent
-    const journal = placement?.journal ?? fiber.getRef(Journal.Current) ?? parent?.journal ?? unread
-    this.id = session?.id ?? id
-    this.epoch = session?.epoch ?? 1
-    this.journal = hasHandle ? readable(journal) : journal
-    this.hasHandle = hasHandle
-    this.quarantine = session?.quarantine ?? fiber.getRef(Quarantine.Current)
-    this.ownAccount = limits.budget && new Account(limits.budget, session?.account, budgetSince ?? engine.age())
-    this.account = this.ownAccount ?? session?.account
-    this.pace = session?.pace
-    this.onSettled = placement?.onSettled
-    this.top = parent?.top ?? place
-    // an undo or a probe is no part of the calling attempt, which may have ended
-    const services = caller === undefined ? fiber.context : Context.omit(Current)(fiber.context)
-    // handlers need the plain clock, because the clock of a stored program logs every sleep
-    this.services =
-      engine.storage === undefined
-        ? services
-        : services.pipe(Context.add(Clock.Clock, engine.clock), Context.add(IsInRun, true))
-    this.limits = limits
-    this.approval = options.approval ?? parent?.approval
-    this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
-    this.isAlone = session === undefined
-    this.knownAdmission = permits === undefined ? session?.admission : new Admission(permits.permits, permits.waiting)
-    this.knownBoard = session?.board
-    this.isLimited =
-      this.account !== undefined ||
-      this.pace !== undefined ||
-      this.knownAdmission?.hasLimits === true ||
-      typical.some((spec) => spec.terms.resource !== undefined && this.admission.isLimited(spec))
-  }
-
-  get admission(): Admission {
-    return (this.knownAdmission ??= new Admission(undefined, Infinity))
-  }
-
-  get board(): Board {
-    this.knownBoard ??= new Board()
-    if (this.isClosed) this.knownBoard.end()
-    return this.knownBoard
-  }
-
-  get hasQuestions(): boolean {
-    return this.knownBoard?.isEmpty === false
-  }
-
-  close(): void {
-    this.isClosed = this.isAlone
-    if (this.isClosed) this.knownBoard?.end()
-  }
 }
 
 /** The permits of a fan-out that has `limits` of its own. */
@@ -481,7 +391,7 @@ const begin = (live: LiveRun): void => {
 
 /** The part of a board that the handle of a fan-out, or a session, may see and answer. Other runs may share the board. */
 export interface View {
-  readonly context: Pick<SessionContext, "board">
+  readonly context: Pick<RunContext, "board">
   readonly isOwn: (run: string) => boolean
   /** Waits for the end of the fan-out or the session. */
   readonly ended: Effect.Effect<unknown>

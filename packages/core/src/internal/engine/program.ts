@@ -8,15 +8,12 @@
 import * as Context from "effect/Context"
 import type { Identity } from "../plan/node.ts"
 import { unread } from "../report/recorder.ts"
-import type { Engine, Placement } from "./live.ts"
-
-/** The state that the runs of a session share. */
-export type SharedContext = Omit<Placement, "epoch" | "runId" | "place">
+import type { Engine, Placement, SessionContext } from "./live.ts"
 
 /** A program that survives its process. */
 export interface StoredProgram {
   readonly engine: Engine
-  readonly session: SharedContext
+  readonly session: SessionContext
   readonly places: Places
 }
 
@@ -24,15 +21,6 @@ export interface StoredProgram {
 export const CurrentProgram: Context.Reference<StoredProgram | undefined> = Context.Reference<
   StoredProgram | undefined
 >("@toolscope/core/Program", { defaultValue: () => undefined })
-
-/**
- * Set for all code that a stored run calls: handlers, undos, probes and question callbacks. A replay may skip that code,
- * so it must not use up the program's places. This is a service of its own, because such code may bring services that it
- * has captured in the program.
- */
-export const IsInRun: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/core/internal/IsInRun", {
-  defaultValue: () => false
-})
 
 /** Numbers runs, sessions and pauses separately, in the order of their requests (N1). */
 export class Places {
@@ -43,11 +31,11 @@ export class Places {
   private sessions = 0
   private pauses = 0
   private readonly named = new Map<string, number>()
-  private readonly shared: SharedContext
+  private readonly shared: SessionContext
   private readonly part: string | undefined
 
   /** `part` is the place of a `session.once`. A part numbers its runs itself, because a replay may skip them. */
-  constructor(shared: SharedContext, part?: string) {
+  constructor(shared: SessionContext, part?: string) {
     this.shared = shared
     this.part = part
   }

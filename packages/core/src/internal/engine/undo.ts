@@ -17,8 +17,7 @@ import * as Decision from "../../Decision.ts"
 import { describeCause, messageOf } from "../data/json.ts"
 import type { CallFacts, KnownEffect } from "../run/facts.ts"
 import { Attempt } from "./attempt.ts"
-import type { BoundUndo, Undoing } from "./context.ts"
-import type { LiveRun } from "./live.ts"
+import type { BoundUndo, LiveRun, Undoing } from "./live.ts"
 import type { Late } from "./storage.ts"
 
 interface Item {

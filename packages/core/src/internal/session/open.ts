@@ -8,7 +8,7 @@ import { PlanError } from "../../PlanError.ts"
 import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { Board } from "../engine/board.ts"
-import { callerOf } from "../engine/live.ts"
+import { callerOf, type SessionContext } from "../engine/live.ts"
 import { engineOf, newId, placeOfSession, programOf } from "../engine/open.ts"
 import { readable, unread } from "../report/recorder.ts"
 import { Loops, paceOf } from "./planners.ts"
@@ -16,7 +16,7 @@ import { Faults } from "../plan/limits.ts"
 import { settingsOf } from "./settings.ts"
 import { quarantineIn } from "./shared.ts"
 import type { Options, Session } from "./types.ts"
-import { type Shared, State } from "./session.ts"
+import { State } from "./session.ts"
 
 export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.Scope> =>
   Effect.withFiber((fiber) => {
@@ -34,7 +34,7 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const { budget, loop, permits, retryRatio, waiting } = settings
     const loops = new Loops(loop)
     const ownAccount = budget && new Account(budget, parent?.account, since)
-    const shared: Shared = {
+    const shared: SessionContext = {
       id,
       journal: readable(fiber.getRef(Journal.Current) ?? parent?.journal ?? unread),
       quarantine: quarantineIn(parent?.quarantine, id),

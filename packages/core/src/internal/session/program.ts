@@ -21,8 +21,8 @@ import { bounded } from "../engine/timers.ts"
 import { Board } from "../engine/board.ts"
 import { TheEngine } from "../engine/engine.ts"
 import { hasNews, isBusy, suspend } from "../engine/attempts.ts"
-import { type Caller, callerOf, type LiveRun, placeOfAttempt } from "../engine/live.ts"
-import { isPause, Places, type SharedContext, type StoredProgram } from "../engine/program.ts"
+import { type Caller, callerOf, type LiveRun, placeOfAttempt, type SessionContext } from "../engine/live.ts"
+import { isPause, Places, type StoredProgram } from "../engine/program.ts"
 import { Flushing, type Storage, Turns } from "../engine/storage.ts"
 import { leaveUndos } from "../engine/undo.ts"
 import type * as Tool from "../../Tool.ts"
@@ -43,7 +43,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly log: Opened
   readonly engine: TheEngine
   private readonly end: (why: End) => void
-  readonly session: SharedContext
+  readonly session: SessionContext
   readonly past: StoredPast
   private readonly turns = new Map<string, Turns>()
   /** The runs that the program itself has open. */
@@ -115,7 +115,6 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       account: undefined,
       pace: undefined,
       board: new Board(),
-      onSettled: undefined,
       caller: undefined
     }
     this.places = new Places(this.session)

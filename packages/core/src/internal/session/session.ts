@@ -24,9 +24,9 @@ import * as Refused from "../../SessionError.ts"
 import { Account } from "../admission/account.ts"
 import { suspension } from "../engine/attempt.ts"
 import { Hub } from "../engine/board.ts"
-import type { Engine, Placement, LiveRun } from "../engine/live.ts"
+import type { Engine, LiveRun, Placement, SessionContext } from "../engine/live.ts"
 import { execute, prepare, programOf, questionsInView, tracerOf } from "../engine/open.ts"
-import { CurrentProgram, Places, type SharedContext } from "../engine/program.ts"
+import { CurrentProgram, Places } from "../engine/program.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import { insideOf } from "../report/recorder.ts"
 import { callReport } from "../report/summary.ts"
@@ -39,11 +39,9 @@ import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts
 import { begunIn } from "./stored.ts"
 import type { Begun, FanoutOptions, Message, Session, Settled } from "./types.ts"
 
-export type Shared = Omit<SharedContext, "onSettled">
-
 export class State {
   readonly session: Session
-  private readonly shared: Shared
+  private readonly shared: SessionContext
   private readonly engine: Engine
   private readonly place: string
   private readonly settings: Checked
@@ -66,7 +64,7 @@ export class State {
   private isClosed = false
 
   constructor(
-    shared: Shared,
+    shared: SessionContext,
     engine: Engine,
     place: string,
     settings: Checked,
@@ -363,7 +361,7 @@ export class State {
   private prepare(
     plan: Plan.Any,
     options: FanoutOptions,
-    { account }: Pick<Shared, "account"> = this.shared
+    { account }: Pick<SessionContext, "account"> = this.shared
   ): Effect.Effect<LiveRun, PlanError> {
     const placement = { ...this.placement(this.epoch + 1), account }
     return Effect.withFiber((fiber) =>

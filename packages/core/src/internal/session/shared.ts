@@ -5,9 +5,8 @@ import type * as Fiber from "effect/Fiber"
 import type { Draft } from "../../Journal.ts"
 import { make as makeQuarantine, type Quarantine } from "../../Quarantine.ts"
 import { InsideHandler, OutsideProgram, type Reason } from "../../SessionError.ts"
-import { callerOf, type Engine } from "../engine/live.ts"
+import { callerOf, type Engine, type SessionContext } from "../engine/live.ts"
 import { programOf } from "../engine/open.ts"
-import type { SharedContext } from "../engine/program.ts"
 
 export type SessionEvent = Draft extends infer D
   ? D extends { type: `session.${string}` }
@@ -16,7 +15,7 @@ export type SessionEvent = Draft extends infer D
   : never
 
 export const writeEvent = (
-  { id, journal }: Pick<SharedContext, "id" | "journal">,
+  { id, journal }: Pick<SessionContext, "id" | "journal">,
   time: number,
   epoch: number,
   event: SessionEvent
@@ -42,7 +41,7 @@ export const isInside = (fiber: Fiber.Fiber<unknown, unknown>, quarantine: Quara
 export const refusalFor = (
   fiber: Fiber.Fiber<unknown, unknown>,
   engine: Engine,
-  { caller: owner, id, quarantine }: Pick<SharedContext, "caller" | "id" | "quarantine">
+  { caller: owner, id, quarantine }: Pick<SessionContext, "caller" | "id" | "quarantine">
 ): Reason | undefined => {
   const caller = callerOf(fiber)
   const program = programOf(fiber)

@@ -8,6 +8,7 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { CallError } from "../../CallError.ts"
+import type { Compensate, Contract } from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { ceiling, counted } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
@@ -153,10 +154,13 @@ const orderOf = ({ engine, run }: LiveRun, attempt: Attempt, before: number | un
   return order
 }
 
+/** The undo that a contract declares. Unlike an undo that is passed to a commit, it survives a restart. */
+export const compensateOf = (contract: Contract): Compensate | undefined =>
+  contract.effect !== "none" && typeof contract.compensate === "function" ? contract.compensate : undefined
+
 export const undoByContract = ({ contract, params }: CallSpec, key: string): BoundUndo | undefined => {
-  if (contract.effect === "none" || typeof contract.compensate !== "function") return undefined
-  const { compensate } = contract
-  return (value) => compensate({ key, params, value })
+  const compensate = compensateOf(contract)
+  return compensate && ((value) => compensate({ key, params, value }))
 }
 
 /** The effects so far of child runs that are still open, at any depth. */

@@ -23,6 +23,7 @@ import { keyOf } from "../plan/node.ts"
 import type { EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
 import type { Attempt } from "./attempt.ts"
+import { compensateOf } from "./ends.ts"
 import type { BoundUndo, Caller, LiveRun } from "./live.ts"
 import { IsAtGate } from "./questions.ts"
 import { undoOrphan } from "./undo.ts"
@@ -200,8 +201,7 @@ const undoOf = (
   key: string,
   { compensate }: AnyOptions
 ): ((context: Context.Context<never>) => BoundUndo) | undefined => {
-  // the cast is safe: with "atCommit", `violationOf` requires an undo in the options
-  const undo = (compensate ?? (contract as Contract.Acting).compensate) as Contract.Compensate | undefined
+  const undo = (compensate as Contract.Compensate | undefined) ?? compensateOf(contract)
   if (undo === undefined) return undefined
   return (context) => (value) =>
     Effect.updateContext(

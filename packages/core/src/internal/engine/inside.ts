@@ -12,7 +12,7 @@ import { keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact } from "../run/event.ts"
 import { asSeen, type CallFacts, hasActed } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
-import { undoByContract } from "./ends.ts"
+import { compensateOf, undoByContract } from "./ends.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
 import type { Past } from "./storage.ts"
 import { lostUndo } from "./undo.ts"
@@ -49,16 +49,14 @@ export const restoreUndos = (
 const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<readonly [string, BoundUndo]> =>
   [...calls.values()].flatMap(({ history, spec }) => {
     const tool = tools.get(spec.tool.name)
-    const contract = tool?.contract
+    const compensate = tool && compensateOf(tool.contract)
     const keys = [keyOf(opening, spec, 0), ...history.own.map(({ key }) => key)]
     const missing = Contract.canUndo(spec.contract) ? keys.map((key) => [key, lost] as const) : []
-    if (contract === undefined || contract.effect === "none" || typeof contract.compensate !== "function")
-      return missing
-    const { compensate } = contract
-    const params = codec.of(tool!.parameters).decode(spec.paramsJson)
+    if (tool === undefined || compensate === undefined) return missing
+    const params = codec.of(tool.parameters).decode(spec.paramsJson)
     if (Result.isFailure(params)) return missing
     // the gate stores the raw value of an effect, but the end of an attempt stores the encoded result
-    const read = Contract.actsAtStart(contract) ? codec.of(tool!.success).decode : Result.succeed
+    const read = Contract.actsAtStart(tool.contract) ? codec.of(tool.success).decode : Result.succeed
     return keys.map((key) => [
       key,
       (value) =>

@@ -20,7 +20,7 @@ import { keyOf } from "../plan/node.ts"
 import type { EffectFact, Event, Note, ProbeAnswer, Reply } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
-import { askAgain, refuse, withdrawAll, withdrawOpen } from "./ends.ts"
+import { askAgain, compensateOf, refuse, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos } from "./inside.ts"
 import type { LiveRun } from "./live.ts"
@@ -271,7 +271,7 @@ const conclude = (
   const isUnknown = actsAtStart
     ? mayHaveActed && answer !== "yes"
     : doubtful.some((_, i) => (answers[i] ?? "unknown") === "unknown")
-  if (isUnknown && !canRepeat && canUndo(contract)) {
+  if (isUnknown && !canRepeat && compensateOf(contract) !== undefined) {
     live.note({ type: "undoingOrphan", node, ...defined({ effect }) })
     return endAfterUndo(live, call)
   }
@@ -280,10 +280,6 @@ const conclude = (
 
 const isStillWanted = ({ run: { core } }: LiveRun, { spec: { index } }: CallFacts): boolean =>
   Decision.decision(core, index) === undefined && Decision.phase(core, index) !== "stopping"
-
-/** An undo that was given at a commit is lost with its process. */
-const canUndo = (contract: Contract.Contract): boolean =>
-  contract.effect !== "none" && typeof contract.compensate === "function"
 
 /** Nothing is decided before this undo is over, so that the outcome of the call says whether anything remains. */
 const endAfterUndo = (live: LiveRun, call: CallFacts): void => {

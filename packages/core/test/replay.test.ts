@@ -30,9 +30,9 @@ const stateOf = (run: Run): string => {
     if (typeof value !== "object" || value === null || Array.isArray(value)) return value
     return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
   }
-  const { calls, core, drainMillis, due, isDrained, now, questions, stopped } = run
+  const { calls, core, drainMillis, due, isDrained, now, stopped } = run
   const facts = [...calls.values()].map(({ spec, ...call }) => [spec.id, call])
-  return JSON.stringify([[...core.memory], facts, due, questions, stopped, drainMillis, isDrained, now], seen)
+  return JSON.stringify([[...core.memory], facts, due, stopped, drainMillis, isDrained, now], seen)
 }
 
 const compare = (

@@ -107,9 +107,8 @@ export const withdrawAll = (live: LiveRun, node: number, reason: string): void =
 export const withdrawOpen = (live: LiveRun, node: number, reason: string): void => {
   const { context, run } = live
   if (!context.hasQuestions) return
-  const { spec } = run.calls.get(node)!
-  for (const { id } of run.questionsOf(node))
-    if (run.questions.get(id)!.state === "open") withdraw(live, node, id, reason)
+  const { history, spec } = run.calls.get(node)!
+  for (const { id, state } of history.questions.values()) if (state === "open") withdraw(live, node, id, reason)
   for (const id of context.board.leftInside(run.opening, spec)) withdraw(live, node, id, reason)
 }
 

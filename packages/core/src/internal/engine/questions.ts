@@ -95,13 +95,12 @@ const waitFor = (
         resume(Effect.interrupt)
       })
       // after a restart, the question may already be open
-      const before = live.run.questions.get(id)
-      const isNew = before?.state !== "open" || before.prompt !== question.prompt
+      const isNew = stillOpen(live, node, id)?.prompt !== question.prompt
       if (isNew) live.note({ type: "question", node, attempt: attempt.number, ordinal, question })
       opened(live, node, id)
       live.context.board.ask({
         needsReply,
-        ...askerOf(live, question, answers, (reply, value) => {
+        ...askerOf(live, node, question, answers, (reply, value) => {
           isOpen = false
           live.note({ type: "reply", node, question: id, reply })
           closed(live, node, id, () => {
@@ -137,7 +136,7 @@ export const approve = (live: LiveRun, spec: CallSpec): void => {
   live.note({ type: "question", node, attempt: 0, ordinal: -1, question })
   opened(live, node, question.id)
   context.board.ask(
-    askerOf(live, question, codec.of(Answer), (reply) => decideApproval(live, spec, question.id, reply))
+    askerOf(live, node, question, codec.of(Answer), (reply) => decideApproval(live, spec, question.id, reply))
   )
 }
 
@@ -158,14 +157,25 @@ export const refuseDenied = (live: LiveRun, spec: CallSpec, { by, reason, state 
 /** Withdraws a different question that an intervening attempt asked under the same ordinal. */
 const withdrawOther = (live: LiveRun, { id: call, index: node }: CallSpec, ordinal: number): void => {
   const id = `${live.run.opening.questionIds}${call}?${ordinal}`
-  if (live.run.questions.get(id)?.state !== "open") return
+  if (stillOpen(live, node, id) === undefined) return
   withdraw(live, node, id, "its handler now asks something else")
   // the run may be idle now
   live.engine.hasChanged(live)
 }
 
-const askerOf = (live: LiveRun, { id }: Question, answers: codec.Codec, replied: Asker["replied"]): Asker => ({
-  question: () => live.run.questions.get(id)!,
+const stillOpen = ({ run }: LiveRun, node: number, id: string): Question | undefined => {
+  const question = run.calls.get(node)!.history.questions.get(id)
+  return question?.state === "open" ? question : undefined
+}
+
+const askerOf = (
+  live: LiveRun,
+  node: number,
+  { id }: Question,
+  answers: codec.Codec,
+  replied: Asker["replied"]
+): Asker => ({
+  question: () => live.run.calls.get(node)!.history.questions.get(id)!,
   of: live.context.top,
   run: live.run.opening.place,
   hasLeft: () => live.phase === "suspended",
@@ -175,7 +185,7 @@ const askerOf = (live: LiveRun, { id }: Question, answers: codec.Codec, replied:
 
 const questionOf = (
   live: LiveRun,
-  { id: call, tool }: CallSpec,
+  { id: call, index: node, tool }: CallSpec,
   suffix: string,
   expires: QuestionOptions<any>["expires"],
   rest: Pick<Question, "kind" | "prompt" | "schema" | "params">
@@ -183,10 +193,10 @@ const questionOf = (
   const { context, engine, run } = live
   const id = `${run.opening.questionIds}${call}${suffix}`
   const askedAt = engine.clock.currentTimeMillisUnsafe()
-  const before = run.questions.get(id)
+  const before = stillOpen(live, node, id)
   const millis = expires === undefined ? Infinity : (toMillis(expires) ?? Duration.toMillis(expires))
   // a repeated question keeps its original expiry
-  const isAgain = before?.state === "open" && before.prompt === rest.prompt
+  const isAgain = before?.prompt === rest.prompt
   const expiresAt = isAgain ? before.expiresAt : Number.isFinite(millis) ? askedAt + millis : undefined
   if (expiresAt !== undefined) expireAt(live, id, expiresAt)
   // a reply identifies its question by id and time, so a reused id needs a later time
@@ -197,12 +207,13 @@ const questionOf = (
 /** Puts an open question back on the board after a restart. Its schema is unknown until its handler asks (Q3). */
 export const restoreQuestion = (
   live: LiveRun,
+  node: number,
   question: Question,
   replied: (reply: Reply) => void,
   wake?: Asker["wake"]
 ): void => {
   const answers = codec.of(question.kind === "approval" ? Answer : Schema.Unknown)
-  live.context.board.ask({ ...askerOf(live, question, answers, replied), ...defined({ wake }) })
+  live.context.board.ask({ ...askerOf(live, node, question, answers, replied), ...defined({ wake }) })
   if (question.expiresAt !== undefined) expireAt(live, question.id, question.expiresAt)
 }
 

@@ -106,12 +106,11 @@ const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
 const stillOpen = new Set<Decision.Phase>(["waiting", "returning", "running", "stopping", "leaving"])
 
 /** Restores a call that was waiting for an approval, or for a permit of the session. */
-const restoreStart = (live: LiveRun, { spec, tries }: CallFacts): void => {
+const restoreStart = (live: LiveRun, { approval, spec, tries }: CallFacts): void => {
   const { run } = live
   const { index: node } = spec
   const phase = Decision.phase(run.core, node)
   if (phase === "stopping" || phase === "leaving") return refuse(live, spec, "stop")
-  const approval = run.questionsOf(node).find(({ kind }) => kind === "approval")
   // the process may have ended between a reply and what follows from it
   switch (approval?.state) {
     case undefined:
@@ -120,7 +119,7 @@ const restoreStart = (live: LiveRun, { spec, tries }: CallFacts): void => {
     case "open":
       live.waits.set(node, { state: "waiting", open: new Set([approval.id]), held: [] })
       if (phase === "running") live.push({ type: "asks", node })
-      return restoreQuestion(live, approval, (reply) => {
+      return restoreQuestion(live, node, approval, (reply) => {
         decideApproval(live, spec, approval.id, reply)
       })
     case "answered":
@@ -172,7 +171,7 @@ const revive = (live: LiveRun): void => {
       withdrawDropped(live, call)
       continue
     }
-    const questions = run.questionsOf(index).filter(({ state }) => state === "open")
+    const questions = call.openQuestions
     if (!call.isRunning) restoreStart(live, call)
     else if (
       phase !== "waiting" ||
@@ -192,7 +191,7 @@ const revive = (live: LiveRun): void => {
           live.note({ type: "reply", node: index, question: question.id, reply })
           wake()
         }
-        restoreQuestion(live, question, replied, wake)
+        restoreQuestion(live, index, question, replied, wake)
       }
     }
   }

@@ -6,11 +6,12 @@
  */
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
-import type { StopReason } from "../../Format.ts"
+import type { Question, StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
 import { type CallSpec, type Compiled, isAtOrInside } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { CallNote, EffectFact, EffectState, Event, Instant, Over, Reply } from "./event.ts"
+import { ordinalOf, withdrawn, withReply } from "./questions.ts"
 
 /** Why a call was stopped. */
 export interface Stop {
@@ -50,8 +51,8 @@ export class History {
   /** Attempts that ended after they had been left behind. */
   late: ReadonlyArray<number> = []
   cleanup: string | undefined
-  /** The ids of its questions. */
-  readonly questions = new Set<string>()
+  /** By id, including its approval. */
+  readonly questions = new Map<string, Question>()
   readonly answered = new Map<number, Answered>()
   /** How many attempts only repeat an orphan, and the number of the latest one. */
   orphans = 0
@@ -114,6 +115,14 @@ export class CallFacts {
     return leftBehind
       ? []
       : adopted.filter(({ isLeftover, state }) => isLeftover === true && (state === "committed" || state === "unknown"))
+  }
+
+  get openQuestions(): ReadonlyArray<Question> {
+    return [...this.history.questions.values()].filter(({ state }) => state === "open")
+  }
+
+  get approval(): Question | undefined {
+    return [...this.history.questions.values()].find(({ kind }) => kind === "approval")
   }
 
   get conclusion(): Conclusion | undefined {
@@ -199,11 +208,24 @@ export class CallFacts {
         return
       }
       case "question":
-        this.writable.questions.add(note.question.id)
+        this.writable.questions.set(note.question.id, note.question)
         // the handler asks again, so it could not use the earlier answer
         if (this.history.answered.get(note.ordinal)?.prompt === note.question.prompt)
           this.history.answered.delete(note.ordinal)
         return
+      case "reply": {
+        const { answered, questions } = this.writable
+        const { id, kind, prompt } = questions.get(note.question)!
+        questions.set(id, withReply(questions.get(id)!, note.reply))
+        if (kind === "question") answered.set(ordinalOf(id), { prompt, reply: note.reply })
+        return
+      }
+      case "withdrawn": {
+        // the question may belong to a child run
+        const question = this.history.questions.get(note.question)
+        if (question !== undefined) this.writable.questions.set(question.id, withdrawn(question, note.reason))
+        return
+      }
       case "childClosed":
         this.setAdopted(adopt(withoutDoubts(this.history.adopted, note.place), note.effects))
         if (note.hasLeftBehind) this.writable.leftBehind = true

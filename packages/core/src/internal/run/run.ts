@@ -12,21 +12,19 @@
 import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
 import * as Decision from "../../Decision.ts"
-import type { Question } from "../../Question.ts"
 import type { StopReason } from "../../Format.ts"
 import type { Encoded } from "../data/codec.ts"
 import type { CallSpec, Compiled, CompiledNode, Opening } from "../plan/node.ts"
 import { stopReason } from "./ending.ts"
-import type { Event, Instant, Note, Over, Reply } from "./event.ts"
+import type { Event, Instant, Note, Over } from "./event.ts"
 import { type CallFacts, Calls, Commands, type Due, type Trace } from "./facts.ts"
-import { ordinalOf, withdrawn, withReply } from "./questions.ts"
+
 export class Run {
   readonly opening: Opening
   readonly compiled: Compiled
   readonly core: Decision.State
   readonly calls: Calls
   readonly due = new Map<number, Due>()
-  readonly questions = new Map<string, Question>()
   /** Absent unless the journal has a reader. */
   trace: Trace | undefined
   /** The first error that the `agree` of a quorum threw, by its node. */
@@ -128,23 +126,11 @@ export class Run {
       case "compensating":
         this.tellEffect(call, note.order)
         break
-      case "question":
-        this.questions.set(note.question.id, note.question)
-        break
-      case "reply":
-        this.answer(call, note.question, note.reply)
-        break
       case "strayed":
         this.isDrained = false
         break
       case "childClosed":
         this.isDrained &&= !note.hasLeftBehind
-        break
-      case "withdrawn": {
-        // the question may belong to a child run
-        const question = this.questions.get(note.question)
-        if (question !== undefined) this.questions.set(question.id, withdrawn(question, note.reason))
-      }
     }
     call.note(note)
     if (call.history.leftBehind) this.leftBehind.add(call)
@@ -161,11 +147,6 @@ export class Run {
     const { agreed } = this
     this.agreed = next && new Map(next)
     return agreed
-  }
-
-  /** The questions that a call has asked, including its approval. */
-  questionsOf(node: number): ReadonlyArray<Question> {
-    return Array.from(this.calls.get(node)!.history.questions, (id) => this.questions.get(id)!)
   }
 
   get isClosed(): boolean {
@@ -225,7 +206,7 @@ export class Run {
     },
     undo: (scope) => void this.commands.undos.push(scope),
     start: (index) => {
-      if (this.opening.approvals.has(index) && !this.questionsOf(index).some(isApproval))
+      if (this.opening.approvals.has(index) && this.calls.get(index)!.approval?.state !== "answered")
         this.commands.approvals.push(index)
       else if (this.opening.isShared) this.commands.requests.push(index)
       else this.begin(index, undefined)
@@ -325,12 +306,6 @@ export class Run {
     if (event.delay !== undefined) this.arm("retryDue", event.node, event.delay)
   }
 
-  private answer(call: CallFacts, id: string, reply: Reply): void {
-    const question = this.questions.get(id)!
-    this.questions.set(id, withReply(question, reply))
-    if (question.kind === "question") call.writable.answered.set(ordinalOf(id), { prompt: question.prompt, reply })
-  }
-
   /** Writes the state of an effect to the journal once, before it is undone or its call settles. */
   private tellEffect(call: CallFacts, order: number): void {
     const effect = call.effectOf(order)
@@ -362,8 +337,7 @@ export class Run {
         this.provisional.add(call.spec.index)
         continue
       }
-      const hasAsked =
-        call.history.questions.size > 0 && this.questionsOf(call.spec.index).some(({ state }) => state === "open")
+      const hasAsked = call.history.questions.size > 0 && call.openQuestions.length > 0
       const hasLeftovers = call.leftovers.length > 0
       if (hasAsked) this.commands.withdrawals.push(call)
       if (hasLeftovers) withLeftovers.push(call)
@@ -394,8 +368,6 @@ export class Run {
     this.calls.pack(call)
   }
 }
-
-const isApproval = ({ kind, state }: Question): boolean => kind === "approval" && state === "answered"
 
 /** Answers from admission or a retry schedule. They bypass the decision core. */
 type Answer = Extract<Event, { readonly type: "granted" | "backoff" }>

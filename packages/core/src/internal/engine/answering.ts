@@ -49,7 +49,9 @@ export class Answering implements Listener {
     asking.set(question.id, one)
     const answered = Effect.suspend(() => this.ask(question, this.answersOf(one)))
     const asked = Effect.flatMap(answered, () =>
-      board.needsReply(question.id) ? failed("nobody answered, and the call cannot be suspended") : Effect.void
+      board.askerOf(question.id)?.needsReply === true
+        ? failed("nobody answered, and the call cannot be suspended")
+        : Effect.void
     )
     // a callback that fails denies (W1)
     const fiber = Effect.runForkWith(services)(Effect.catchCause(asked, (cause) => failed(Cause.squash(cause))))

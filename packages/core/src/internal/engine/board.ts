@@ -8,6 +8,7 @@
  * - **Q4 Closed stays closed.** A question opens again only if it is put on the board again.
  */
 import type * as Cause from "effect/Cause"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as Result from "effect/Result"
@@ -25,14 +26,14 @@ import {
   Withdrawn
 } from "../../QuestionError.ts"
 import type { Answers } from "../../Questions.ts"
-import { encodedBy, noMask, type Codec } from "../data/codec.ts"
+import { encodedBy, type Codec } from "../data/codec.ts"
 import { defined, sanitize } from "../data/json.ts"
 import { ByCaller, type CallSpec, type Identity, placeInside } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
 import { whyClosed, withdrawn } from "../run/questions.ts"
 
-/** A handler or an approval that waits for a reply. */
-export interface Asker {
+/** Where a question was asked. */
+export interface Source {
   /** The current state of the question. */
   readonly question: () => Question
   /** The place of the outermost run. */
@@ -41,6 +42,10 @@ export interface Asker {
   readonly run: string
   /** Whether the run that asked is suspended. Its parent runs may still be active. */
   readonly hasLeft: () => boolean
+}
+
+/** A handler or an approval that waits for a reply. */
+export interface Asker {
   /** The question must not stay open, because that would suspend a handler that may have acted. */
   readonly needsReply?: boolean
   readonly codec: Pick<Codec, "decode" | "mask">
@@ -56,13 +61,20 @@ export interface Listener {
   readonly closed: (id: string) => void
 }
 
-interface Entry extends Asker {
+interface Waiter extends Asker {
   /** A handler that runs again may ask something else under the same id. */
   readonly prompt: string
-  /** The run is suspended, so nothing in this process waits for the reply. */
-  isSuspended: boolean
   /** Whether observers have been notified of the question. */
   isAnnounced: boolean
+  /** Holds answers back until the handler asks again (Q3). */
+  unread?: Deferred.Deferred<void, QuestionError> | undefined
+}
+
+interface Entry extends Source {
+  /** Ids are numbered in the order in which they were first asked. */
+  readonly position: number
+  /** Absent if nothing in this process waits for the reply, for example because the run is suspended. */
+  waiter: Waiter | undefined
 }
 
 export class Board implements Answers {
@@ -70,13 +82,9 @@ export class Board implements Answers {
   private readonly byCaller = new ByCaller()
   /** The same entries, by the place of their outermost run. */
   private readonly byTop = new Map<string, Map<string, Entry>>()
-  /** The position of each id, in the order in which they were first asked. */
-  private readonly positions = new Map<string, number>()
   /** The ids that may still be open. `listOpen` removes the others, so that a long session need not search them again (Q4). */
   private readonly maybeOpen = new Set<string>()
   private readonly hub = new Hub<Question>()
-  /** Answers that wait until their handlers ask again (Q3). */
-  private readonly unread = new Map<string, Set<(why?: string) => void>>()
   /** Returns whether a reply is already in the mailbox. If so, the question is not announced. */
   onReady: ((question: Question) => boolean) | undefined
   /** Routes a reply through the mailbox, where other processes reply too. Returns whether it was the first. */
@@ -84,51 +92,44 @@ export class Board implements Answers {
   /** By the place of an outermost run. A stored program may have several, each with its own callback. */
   readonly listeners = new Map<string, Listener>()
 
-  ask(asker: Asker): void {
-    const question = { ...asker.question() }
+  ask(source: Source, asker: Asker): void {
+    const question = { ...source.question() }
     const { id, prompt } = question
-    const before = this.entries.get(id)
-    const entry: Entry = { ...asker, prompt, isSuspended: false, isAnnounced: false }
-    this.put(question, entry)
+    const before = this.entries.get(id)?.waiter
+    const waiter: Waiter = { ...asker, prompt, isAnnounced: false }
+    this.put(source, waiter)
     // the handler is running again, and can decode answers now (Q3)
-    const isAgain = before?.wake !== undefined && !before.isSuspended
-    const isSame = isAgain && before.prompt === prompt
-    if (isAgain) this.read(id, isSame ? undefined : "its handler now asks something else")
+    const isSame = before?.wake !== undefined && before.prompt === prompt
+    release(before, isSame ? undefined : new Withdrawn({ id, why: "its handler now asks something else" }))
     if (this.onReady?.(question) === true) return
-    entry.isAnnounced = true
+    waiter.isAnnounced = true
     if (isSame && before.isAnnounced) return
     this.hub.tell(() => question)
-    this.listeners.get(asker.of)?.asked(question)
+    this.listeners.get(source.of)?.asked(question)
   }
 
   /** Lists a question for which nothing in this process waits, such as one from an earlier process. */
   remember(question: Question, of: string, run: string): void {
-    const asker: Asker = {
-      question: () => question,
-      of,
-      run,
-      hasLeft: () => true,
-      codec: { decode: Result.succeed, mask: noMask },
-      replied: () => {}
-    }
-    this.put(question, { ...asker, prompt: question.prompt, isSuspended: true, isAnnounced: false })
+    this.put({ question: () => question, of, run, hasLeft: () => true }, undefined)
   }
 
-  private put({ call, id }: Question, entry: Entry): void {
-    if (!this.entries.has(id)) this.positions.set(id, this.entries.size)
+  private put(source: Source, waiter: Waiter | undefined): void {
+    const { call, id } = source.question()
+    const entry: Entry = { ...source, waiter, position: this.entries.get(id)?.position ?? this.entries.size }
     this.entries.set(id, entry)
     this.maybeOpen.add(id)
     this.byTop.set(entry.of, (this.byTop.get(entry.of) ?? new Map<string, Entry>()).set(id, entry))
     this.byCaller.add(placeInside({ place: entry.run }, { id: call }), id)
   }
 
-  askedAt(id: string): number | undefined {
-    return this.entries.get(id)?.question().askedAt
+  sourceOf(id: string): Source | undefined {
+    return this.entries.get(id)
   }
 
-  /** The place of the run that asked a question. */
-  runOf(id: string): string | undefined {
-    return this.entries.get(id)?.run
+  /** Returns the asker while the question accepts a reply (Q1). */
+  askerOf(id: string): Asker | undefined {
+    const entry = this.entries.get(id)
+    return entry?.question().state === "open" ? entry.waiter : undefined
   }
 
   get isEmpty(): boolean {
@@ -136,69 +137,39 @@ export class Board implements Answers {
   }
 
   isOpen(id: string): boolean {
-    const entry = this.entries.get(id)
-    return entry?.isSuspended === false && entry.question().state === "open"
-  }
-
-  needsReply(id: string): boolean {
-    return this.isOpen(id) && this.entries.get(id)?.needsReply === true
-  }
-
-  wakerOf(id: string): Asker["wake"] {
-    return this.entries.get(id)?.wake
+    return this.askerOf(id) !== undefined
   }
 
   withdrawn(id: string, reason: string): void {
     const entry = this.entries.get(id)
+    if (entry === undefined) return
     // the entry shows an old state if its run is suspended, or has not asked again since a restart
-    if (entry?.question().state === "open") this.remember(withdrawn(entry.question(), reason), entry.of, entry.run)
-    if (entry !== undefined) this.listeners.get(entry.of)?.closed(id)
-    this.read(id)
-  }
-
-  /** Releases the answers that wait for this question, or refuses them with `why`. */
-  private read(id: string, why?: string): void {
-    const unread = this.unread.get(id)
-    this.unread.delete(id)
-    for (const give of unread ?? []) give(why)
-  }
-
-  private readonly askedAgain = (id: string, wake: () => void): Effect.Effect<void, QuestionError> =>
-    Effect.callback((resume) => {
-      const unread = this.unread.get(id) ?? new Set()
-      this.unread.set(id, unread)
-      const give = (why?: string) => {
-        resume(why === undefined ? Effect.void : refuse(new Withdrawn({ id, why })))
-      }
-      unread.add(give)
-      wake()
-      return Effect.sync(() => unread.delete(give))
-    })
-
-  /** Expires a question, unless it has since been asked again with another expiry. */
-  expire(id: string, at: number): void {
-    const entry = this.entries.get(id)
-    const question = entry?.question()
-    if (entry === undefined || entry.isSuspended || question?.state !== "open" || question.expiresAt !== at) return
-    entry.replied({ _tag: "denied", reason: "nobody answered in time", expired: true }, undefined)
+    if (entry.question().state === "open") this.remember(withdrawn(entry.question(), reason), entry.of, entry.run)
     this.listeners.get(entry.of)?.closed(id)
+    release(entry.waiter)
   }
 
-  /** Closes an open question whose time was up before this process could see it. */
-  expireNow(id: string, now: number): boolean {
-    const expiresAt = this.entries.get(id)?.question().expiresAt ?? Infinity
-    if (expiresAt > now) return false
-    this.expire(id, expiresAt)
+  /** Expires a question whose time is up. Returns whether it is overdue and accepts no reply. */
+  expire(id: string, now: number): boolean {
+    if ((this.entries.get(id)?.question().expiresAt ?? Infinity) > now) return false
+    if (this.isOpen(id)) this.close(id, { _tag: "denied", reason: "nobody answered in time", expired: true })
     return !this.isOpen(id)
+  }
+
+  private close(id: string, reply: Reply, value?: unknown): void {
+    const { of, waiter } = this.entries.get(id)!
+    waiter!.replied(reply, value)
+    this.listeners.get(of)?.closed(id)
   }
 
   /** Stops accepting replies for a run and its child runs (Q1). Their questions stay open. */
   suspend(of: string): void {
-    for (const entry of this.byTop.get(of)?.values() ?? [])
-      if (entry.question().state === "open") {
-        entry.isSuspended = true
-        this.read(entry.question().id)
-      }
+    for (const entry of this.byTop.get(of)?.values() ?? []) {
+      if (entry.question().state !== "open") continue
+      const { waiter } = entry
+      entry.waiter = undefined
+      release(waiter)
+    }
   }
 
   /** Lists questions in the order asked. `of` selects one outermost run, with its child runs. */
@@ -208,12 +179,12 @@ export class Board implements Answers {
   }
 
   listOpen(of?: string): ReadonlyArray<Question> {
-    const { entries, maybeOpen, positions } = this
+    const { entries, maybeOpen } = this
     if (of !== undefined) return this.list(of).filter(({ state }) => state === "open")
     for (const id of maybeOpen) if (entries.get(id)!.question().state !== "open") maybeOpen.delete(id)
-    return [...maybeOpen]
-      .sort((a, b) => positions.get(a)! - positions.get(b)!)
-      .map((id) => ({ ...entries.get(id)!.question() }))
+    return Array.from(maybeOpen, (id) => entries.get(id)!)
+      .sort((a, b) => a.position - b.position)
+      .map((entry) => ({ ...entry.question() }))
   }
 
   /** The ids of the open questions of a call and of its child runs. */
@@ -239,48 +210,41 @@ export class Board implements Answers {
   /** Checks a reply (Q1, Q2) and delivers it, through `first` if that is given. */
   reply(id: string, mail: Mail["reply"], first?: Board["onReply"]): Effect.Effect<void, QuestionError> {
     return Effect.suspend(() => {
-      const found = this.find(id)
-      if (Result.isFailure(found)) return refuse(found.failure)
-      const entry = found.success
+      const entry = this.entries.get(id)
+      if (entry === undefined) return refuse(unknownAmong(this.listOpen(), id))
+      const { waiter } = entry
+      const question = entry.question()
+      const why = whyClosed(question)
+      if (why !== undefined) return refuse(why)
+      if (waiter === undefined) return refuse(new Withdrawn({ id, why: "its fan-out was suspended" }))
       const by = defined({ by: mail.by })
       const close = (reply: Reply, value?: unknown): Effect.Effect<void, QuestionError> => {
         if (first !== undefined)
-          return Effect.flatMap(first(entry.question(), mail), (isFirst) =>
+          return Effect.flatMap(first(question, mail), (isFirst) =>
             isFirst ? Effect.void : refuse(new AlreadyAnswered({ id }))
           )
-        entry.replied(reply, value)
-        this.listeners.get(entry.of)?.closed(id)
+        this.close(id, reply, value)
         return Effect.void
       }
       if ("denied" in mail) {
         const reason = mail.denied === "" ? {} : { reason: mail.denied }
         return close({ _tag: "denied", expired: false, ...by, ...reason })
       }
-      if (entry.wake !== undefined)
-        return Effect.andThen(
-          this.askedAgain(id, entry.wake),
-          Effect.suspend(() => this.reply(id, mail, first))
-        )
-      const value = entry.codec.decode(mail.answer)
+      if (waiter.wake !== undefined) {
+        const unread = (waiter.unread ??= Deferred.makeUnsafe())
+        waiter.wake()
+        return Effect.andThen(Deferred.await(unread), this.reply(id, mail, first))
+      }
+      const value = waiter.codec.decode(mail.answer)
       if (Result.isFailure(value)) {
         const issues = value.failure.map(({ message, pointer }) => ({ pointer, message }))
         return refuse(new MalformedAnswer({ id, issues }))
       }
-      const no = entry.question().kind === "approval" ? refusalIn(value.success) : undefined
+      const no = question.kind === "approval" ? refusalIn(value.success) : undefined
       return no === undefined
-        ? close({ _tag: "answer", ...encodedBy(entry.codec.mask, sanitize(mail.answer)), ...by }, value.success)
+        ? close({ _tag: "answer", ...encodedBy(waiter.codec.mask, sanitize(mail.answer)), ...by }, value.success)
         : close({ _tag: "denied", expired: false, ...no, ...by })
     })
-  }
-
-  private find(id: string): Result.Result<Entry, Reason> {
-    const entry = this.entries.get(id)
-    if (entry === undefined) return Result.fail(new UnknownQuestion({ id, open: this.listOpen().map(({ id }) => id) }))
-    const why = whyClosed(entry.question())
-    if (why !== undefined) return Result.fail(why)
-    return entry.isSuspended
-      ? Result.fail(new Withdrawn({ id, why: "its fan-out was suspended" }))
-      : Result.succeed(entry)
   }
 
   /**
@@ -328,7 +292,20 @@ export class Hub<A> {
   }
 }
 
-const refuse = (reason: Reason): Effect.Effect<never, QuestionError> => Effect.fail(new QuestionError({ reason }))
+/** Releases the answers that wait for a handler (Q3), or refuses them with `why`. */
+const release = (waiter: Waiter | undefined, why?: Reason): void => {
+  if (waiter?.unread === undefined) return
+  const { unread } = waiter
+  waiter.unread = undefined
+  Deferred.doneUnsafe(unread, why === undefined ? Effect.void : refuse(why))
+}
+
+export const refuse = (reason: Reason): Effect.Effect<never, QuestionError> =>
+  Effect.fail(new QuestionError({ reason }))
+
+/** The reason for refusing a reply to an id that none of these questions has. */
+export const unknownAmong = (questions: ReadonlyArray<Question>, id: string): Reason =>
+  new UnknownQuestion({ id, open: questions.flatMap(({ id, state }) => (state === "open" ? [id] : [])) })
 
 /** Does this answer to an approval say no? */
 const refusalIn = (answer: unknown): { readonly reason?: string } | undefined => {

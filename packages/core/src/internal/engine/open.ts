@@ -17,7 +17,7 @@ import * as Tracer from "effect/Tracer"
 import { Current } from "../../Attempt.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import { PlanError } from "../../PlanError.ts"
-import { QuestionError, UnknownQuestion } from "../../QuestionError.ts"
+import type { QuestionError } from "../../QuestionError.ts"
 import type * as Questions from "../../Questions.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
@@ -29,6 +29,7 @@ import { Run } from "../run/run.ts"
 import { Telemetry } from "../telemetry/spans.ts"
 import { Answering } from "./answering.ts"
 import { enter } from "./attempts.ts"
+import { refuse, unknownAmong } from "./board.ts"
 import { TheEngine } from "./engine.ts"
 import {
   type Caller,
@@ -400,14 +401,10 @@ export interface View {
 }
 
 export const questionsInView = ({ context, ended, isOwn, reads }: View): Questions.Questions => {
-  const isVisible = (id: string) => isOwn(context.board.runOf(id) ?? "")
+  const isVisible = (id: string) => isOwn(context.board.sourceOf(id)?.run ?? "")
   const questions = () => context.board.list().filter(({ id }) => isVisible(id))
   const ifVisible = (id: string, reply: () => Effect.Effect<void, QuestionError>) =>
-    Effect.suspend(() => {
-      if (isVisible(id)) return reply()
-      const open = questions().flatMap(({ id, state }) => (state === "open" ? [id] : []))
-      return Effect.fail(new QuestionError({ reason: new UnknownQuestion({ id, open }) }))
-    })
+    Effect.suspend(() => (isVisible(id) ? reply() : refuse(unknownAmong(questions(), id))))
   const questionStream = Effect.gen(function* () {
     yield* Effect.acquireRelease(
       Effect.sync(() => reads?.(1)),

@@ -18,7 +18,7 @@ import type { Reply } from "../run/event.ts"
 import { Answer } from "../run/questions.ts"
 import type { QuestionOptions } from "../tool/running.ts"
 import type { Attempt } from "./attempt.ts"
-import type { Asker } from "./board.ts"
+import type { Asker, Source } from "./board.ts"
 import { refuse, withdraw } from "./ends.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { closed, opened } from "./waiting.ts"
@@ -98,17 +98,14 @@ const waitFor = (
       const isNew = stillOpen(live, node, id)?.prompt !== question.prompt
       if (isNew) live.note({ type: "question", node, attempt: attempt.number, ordinal, question })
       opened(live, node, id)
-      live.context.board.ask({
-        needsReply,
-        ...askerOf(live, node, question, answers, (reply, value) => {
-          isOpen = false
-          live.note({ type: "reply", node, question: id, reply })
-          closed(live, node, id, () => {
-            forget()
-            resume(Effect.succeed(reactionTo(reply, value)))
-          })
+      const replied = (reply: Reply, value: unknown) => {
+        isOpen = false
+        closed(live, node, id, () => {
+          forget()
+          resume(Effect.succeed(reactionTo(reply, value)))
         })
-      })
+      }
+      putOnBoard(live, node, id, { codec: answers, needsReply, replied })
       return Effect.sync(() => {
         // with concurrent questions, the first one to see a stop may interrupt the others
         leave(attempt.signal.reason?.reason ?? "its handler continued without an answer")
@@ -135,21 +132,13 @@ export const approve = (live: LiveRun, spec: CallSpec): void => {
   })
   live.note({ type: "question", node, attempt: 0, ordinal: -1, question })
   opened(live, node, question.id)
-  context.board.ask(
-    askerOf(live, node, question, codec.of(Answer), (reply) => decideApproval(live, spec, question.id, reply))
-  )
+  putOnBoard(live, node, question.id, { codec: codec.of(Answer), replied: () => decideApproval(live, spec) })
 }
 
-export const decideApproval = (live: LiveRun, spec: CallSpec, id: string, reply: Reply): void => {
-  const { index: node } = spec
-  live.note({ type: "reply", node, question: id, reply })
-  if (reply._tag === "answer") return closed(live, node, id, () => {})
-  live.waitsOf(node).open.delete(id)
-  refuse(live, spec, "denied", new CallError({ reason: denied(reply) }))
-}
-
-/** Refuses a call whose stored approval was denied, expired or withdrawn. */
-export const refuseDenied = (live: LiveRun, spec: CallSpec, { by, reason, state }: Question): void => {
+/** Starts or refuses a call whose approval has closed. */
+export const decideApproval = (live: LiveRun, spec: CallSpec): void => {
+  const { by, id, reason, state } = live.run.calls.get(spec.index)!.approval!
+  if (state === "answered") return closed(live, spec.index, id, () => {})
   const why = new Denied({ expired: state === "expired", ...defined({ by, why: reason }) })
   refuse(live, spec, "denied", new CallError({ reason: why }))
 }
@@ -168,20 +157,22 @@ const stillOpen = ({ run }: LiveRun, node: number, id: string): Question | undef
   return question?.state === "open" ? question : undefined
 }
 
-const askerOf = (
-  live: LiveRun,
-  node: number,
-  { id }: Question,
-  answers: codec.Codec,
-  replied: Asker["replied"]
-): Asker => ({
-  question: () => live.run.calls.get(node)!.history.questions.get(id)!,
-  of: live.context.top,
-  run: live.run.opening.place,
-  hasLeft: () => live.phase === "suspended",
-  codec: answers,
-  replied
-})
+/** Puts a question on the board. Its reply is noted in the run before the asker receives it. */
+const putOnBoard = (live: LiveRun, node: number, id: string, asker: Asker): void => {
+  const { context, run } = live
+  const { questions } = run.calls.get(node)!.history
+  const source: Source = {
+    question: () => questions.get(id)!,
+    of: context.top,
+    run: run.opening.place,
+    hasLeft: () => live.phase === "suspended"
+  }
+  const replied = (reply: Reply, value: unknown) => {
+    live.note({ type: "reply", node, question: id, reply })
+    asker.replied(reply, value)
+  }
+  context.board.ask(source, { ...asker, replied })
+}
 
 const questionOf = (
   live: LiveRun,
@@ -200,7 +191,7 @@ const questionOf = (
   const expiresAt = isAgain ? before.expiresAt : Number.isFinite(millis) ? askedAt + millis : undefined
   if (expiresAt !== undefined) expireAt(live, id, expiresAt)
   // a reply identifies its question by id and time, so a reused id needs a later time
-  const asked = isAgain ? before.askedAt : Math.max(askedAt, 1 + (context.board.askedAt(id) ?? 0))
+  const asked = isAgain ? before.askedAt : Math.max(askedAt, 1 + (context.board.sourceOf(id)?.question().askedAt ?? 0))
   return { id, runId: run.id, call, tool: tool.name, ...rest, state: "open", askedAt: asked, ...defined({ expiresAt }) }
 }
 
@@ -209,16 +200,19 @@ export const restoreQuestion = (
   live: LiveRun,
   node: number,
   question: Question,
-  replied: (reply: Reply) => void,
+  replied: () => void,
   wake?: Asker["wake"]
 ): void => {
   const answers = codec.of(question.kind === "approval" ? Answer : Schema.Unknown)
-  live.context.board.ask({ ...askerOf(live, node, question, answers, replied), ...defined({ wake }) })
+  putOnBoard(live, node, question.id, { codec: answers, replied, ...defined({ wake }) })
   if (question.expiresAt !== undefined) expireAt(live, question.id, question.expiresAt)
 }
 
-const expireAt = ({ context, engine }: LiveRun, question: string, at: number): void => {
-  engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), () => context.board.expire(question, at))
+const expireAt = ({ context: { board }, engine }: LiveRun, id: string, at: number): void => {
+  engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), () => {
+    // the question may have been asked again with another expiry
+    if (board.sourceOf(id)?.question().expiresAt === at) board.expire(id, at)
+  })
 }
 
 /** Whether this handler or an ancestor commits at start, and so cannot be suspended and run again. */

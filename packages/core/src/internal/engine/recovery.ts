@@ -17,14 +17,14 @@ import type { Account } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
 import { costsIn, decodeEvent, decodeOpening, isSamePlan, type PastPart } from "../log/encode.ts"
 import { keyOf } from "../plan/node.ts"
-import type { EffectFact, Event, Note, ProbeAnswer, Reply } from "../run/event.ts"
+import type { EffectFact, Event, Note, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { askAgain, compensateOf, refuse, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos } from "./inside.ts"
 import type { LiveRun } from "./live.ts"
-import { approve, decideApproval, refuseDenied, restoreQuestion } from "./questions.ts"
+import { approve, decideApproval, restoreQuestion } from "./questions.ts"
 import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
 import { arm, watchBudget } from "./waiting.ts"
 
@@ -119,15 +119,13 @@ const restoreStart = (live: LiveRun, { approval, spec, tries }: CallFacts): void
     case "open":
       live.waits.set(node, { state: "waiting", open: new Set([approval.id]), held: [] })
       if (phase === "running") live.push({ type: "asks", node })
-      return restoreQuestion(live, node, approval, (reply) => {
-        decideApproval(live, spec, approval.id, reply)
-      })
+      return restoreQuestion(live, node, approval, () => decideApproval(live, spec))
     case "answered":
       if (phase === "running" && !run.opening.isShared) live.push({ type: "asks", node })
       if (phase === "waiting" || !run.opening.isShared) return live.push({ type: "answered", node })
       break
     default:
-      return refuseDenied(live, spec, approval!)
+      return decideApproval(live, spec)
   }
   if (phase === "running" && run.opening.isShared) live.member?.request(spec, tries === 0)
 }
@@ -186,13 +184,7 @@ const revive = (live: LiveRun): void => {
         if (isAsleep) adoptOrphan(live, call)
         return isAsleep
       }
-      for (const question of questions) {
-        const replied = (reply: Reply) => {
-          live.note({ type: "reply", node: index, question: question.id, reply })
-          wake()
-        }
-        restoreQuestion(live, index, question, replied, wake)
-      }
+      for (const question of questions) restoreQuestion(live, index, question, wake, wake)
     }
   }
   for (const scope of Decision.undoing(run.core)) undoScope(live, scope)

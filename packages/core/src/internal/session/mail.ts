@@ -12,8 +12,8 @@ import type { Json } from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import type { Question } from "../../Question.ts"
-import { AlreadyAnswered, QuestionError, type Reason, UnknownQuestion, Withdrawn } from "../../QuestionError.ts"
-import type { Board } from "../engine/board.ts"
+import { AlreadyAnswered, QuestionError, Withdrawn } from "../../QuestionError.ts"
+import { type Board, refuse, unknownAmong } from "../engine/board.ts"
 import type { Tick } from "../log/encode.ts"
 import type { Event, Note } from "../run/event.ts"
 import { runningIn } from "../log/mailbox.ts"
@@ -51,13 +51,9 @@ export const post = (
 ): Effect.Effect<void, QuestionError | LogError> =>
   Effect.flatMap(log.read(id), (ticks) => {
     const { question } = mail
-    const refuse = (reason: Reason) => Effect.fail(new QuestionError({ reason }))
     const all = questionsIn(ticks)
     const asked = all.find(({ id }) => id === question)
-    if (asked === undefined) {
-      const open = all.flatMap(({ id, state }) => (state === "open" ? [id] : []))
-      return refuse(new UnknownQuestion({ id: question, open }))
-    }
+    if (asked === undefined) return refuse(unknownAmong(all, question))
     const why = whyClosed(asked)
     if (why !== undefined) return refuse(why)
     return Effect.flatMap(log.post(id, { ...mail, askedAt: asked.askedAt }), (isFirst) =>
@@ -136,7 +132,7 @@ export class Replies {
   private deliverAll(): boolean {
     const now = this.now()
     const { board } = this
-    return board.listOpen().filter((question) => this.deliver(question) || board.expireNow(question.id, now)).length > 0
+    return board.listOpen().filter((question) => this.deliver(question) || board.expire(question.id, now)).length > 0
   }
 
   /** Delivers the waiting reply to a question. Returns whether the question closed or its handler was woken. */
@@ -144,8 +140,8 @@ export class Replies {
     const { board } = this
     const mail = this.mail.get(question)
     if (mail === undefined || !board.isOpen(question)) return false
-    const isOver = board.expireNow(question, this.now())
-    const wake = isOver ? undefined : board.wakerOf(question)
+    const isOver = board.expire(question, this.now())
+    const wake = board.askerOf(question)?.wake
     if (wake !== undefined) return wake()
     this.mail.delete(question)
     // the question may have been asked again since (M4)

@@ -71,6 +71,8 @@ export class Replies {
   private mail: Map<string, Mail>
   /** Pending removals, which must end before we read the mailbox again. */
   private readonly dropping = new Set<Fiber.Fiber<void, LogError>>()
+  /** Admits one reader at a time, so that no reply is delivered twice. */
+  private readonly turn = Semaphore.makeUnsafe(1)
 
   constructor(
     log: Opened,
@@ -111,12 +113,6 @@ export class Replies {
 
   /** Delivers waiting replies and expires overdue questions. Returns whether anything changed. */
   readonly look: Effect.Effect<boolean> = Effect.suspend(() =>
-    // one reader at a time, so that no reply is delivered twice
-    this.turn.withPermits(1)(this.lookNow)
-  )
-
-  private readonly turn = Semaphore.makeUnsafe(1)
-  private readonly lookNow: Effect.Effect<boolean> = Effect.suspend(() =>
     Effect.andThen(
       Fiber.awaitAll([...this.dropping]),
       Effect.match(this.log.mail, {
@@ -127,7 +123,7 @@ export class Replies {
         }
       })
     )
-  )
+  ).pipe(this.turn.withPermits(1))
 
   private deliverAll(): boolean {
     const now = this.now()

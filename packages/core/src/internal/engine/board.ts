@@ -145,6 +145,8 @@ export class Board implements Answers {
     if (entry === undefined) return
     // the entry shows an old state if its run is suspended, or has not asked again since a restart
     if (entry.question().state === "open") this.remember(withdrawn(entry.question(), reason), entry.of, entry.run)
+    // a retry that asks this question again must be announced again
+    if (entry.waiter !== undefined) entry.waiter.isAnnounced = false
     this.listeners.get(entry.of)?.closed(id)
     release(entry.waiter)
   }
@@ -160,6 +162,7 @@ export class Board implements Answers {
     const { of, waiter } = this.entries.get(id)!
     waiter!.replied(reply, value)
     this.listeners.get(of)?.closed(id)
+    release(waiter)
   }
 
   /** Stops accepting replies for a run and its child runs (Q1). Their questions stay open. */

@@ -42,3 +42,27 @@ for (const at of ["TurnBegan", "Called", "Started", "Results", "Text"])
       }
     })
   )
+
+it.effect("a chat answers all later messages, wherever a timeout has interrupted it", () =>
+  Effect.gen(function* () {
+    for (let millis = 1; millis < 60; millis += 2) {
+      const memory = Log.memory()
+      const log: Log.Log = {
+        ...memory,
+        open: (id) =>
+          Effect.map(memory.open(id), (opened) => ({
+            ...opened,
+            flush: Effect.delay(opened.flush, 2),
+            mail: Effect.delay(opened.mail, 2)
+          }))
+      }
+      const run = Effect.provide(Session.run(Agent.run({ chat: true, tools: [Slow] }), { id: "chat", log }), model)
+      yield* Agent.send(log, "chat", "one")
+      yield* exitOf(Effect.timeout(run, millis))
+      for (const text of ["two", "three"]) {
+        yield* Agent.send(log, "chat", text)
+        assert.strictEqual((yield* exitOf(run))?._tag, "Success", `${text}, after a timeout of ${millis} ms`)
+      }
+    }
+  })
+)

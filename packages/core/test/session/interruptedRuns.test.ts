@@ -3,7 +3,9 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Fanout, Log } from "@toolscope/core"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import { read, runOnce, step } from "./replays.ts"
 
@@ -33,5 +35,28 @@ it.effect("a run waits for a timeout that a replay reaches late", () =>
     const isReady = Latch.makeUnsafe()
     yield* Effect.forkChild(Effect.delay(isReady.open, 5_000))
     assert.strictEqual(yield* runOnce(timedOut(isReady.await), log), "timed out")
+  })
+)
+
+it.effect("a pause that is not interrupted again lasts as long as it asked", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const program = (isGone: Effect.Effect<void>) => Effect.raceFirst(Effect.timed(Effect.sleep(10_000)), isGone)
+    const isGone = Latch.makeUnsafe()
+    yield* Effect.forkChild(Effect.delay(isGone.open, 100))
+    yield* runOnce(program(isGone.await), log)
+    const [duration] = (yield* runOnce(program(Effect.never), log)) as [Duration.Duration]
+    assert.isAtLeast(Duration.toMillis(duration), 10_000)
+  })
+)
+
+it.effect("a program that is interrupted in the middle of its replay ends at once", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    // a replay yields between the results of parallel steps
+    const steps = Effect.andThen(Effect.all([step(20), step(10), step(30)], { concurrency: 3 }), step(10))
+    yield* runOnce(steps, log)
+    const left = Effect.flatMap(Effect.forkChild(steps, { startImmediately: true }), Fiber.interrupt)
+    assert.strictEqual(yield* runOnce(Effect.andThen(left, Effect.fail({ _tag: "Left" })), log), "Left")
   })
 )

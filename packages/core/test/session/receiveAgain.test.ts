@@ -122,3 +122,66 @@ describe("parallel branches keep their results", () => {
       )
   }
 })
+
+describe("a program that ends with an empty mailbox reads the next message, although it runs beside", () => {
+  const timer = Effect.forkChild(Effect.sleep("1 hour"), { startImmediately: true })
+  const wrappers: Record<string, (inbox: Effect.Effect<void, unknown>) => Effect.Effect<unknown, unknown>> = {
+    "a timer": (inbox) => Effect.andThen(timer, inbox),
+    "two timers": (inbox) => Effect.all([timer, timer, inbox], { discard: true }),
+    "a timeout": Effect.timeout("1 hour")
+  }
+  for (const [name, wrap] of Object.entries(wrappers))
+    it.effect(name, () =>
+      Effect.gen(function* () {
+        const [log, done] = [Log.memory(), [] as Array<string>]
+        const inbox = inSession((session) =>
+          Effect.gen(function* () {
+            for (let messages = yield* contents(session); messages.length > 0; messages = yield* contents(session))
+              yield* Effect.andThen(step(5_000), session.fanout(act(done, messages[0] as string)))
+          })
+        )
+        for (const content of ["a", "b", "c"]) {
+          yield* Session.send(log, "s", content)
+          for (const time of ["first", "second"]) assert.isUndefined(yield* runOnce(wrap(inbox), log), time)
+        }
+        assert.deepStrictEqual(done, ["a", "b", "c"])
+      })
+    )
+})
+
+it.effect("only one of two branches receives a message", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const slow = wrapLog(slowMail(log, 10), (opened) => ({ flush: Effect.delay(opened.flush, 10) }))
+    const program = inSession((session) => Effect.all([contents(session), contents(session)], { concurrency: 2 }))
+    yield* Session.send(log, "s", "pay")
+    for (const time of ["first", "second"]) assert.deepStrictEqual(yield* runOnce(program, slow), [["pay"], []], time)
+  })
+)
+
+it.effect("a replay waits as long as a nested program needs", () =>
+  Effect.gen(function* () {
+    const nested = Effect.suspend(() => Session.run(step(40_000), { id: "inner" }))
+    const program = Effect.andThen(Effect.all([nested, step(50_000)], { concurrency: 2 }), Fanout.run(ask("Go on?")))
+    assert.strictEqual(yield* finish(program), "Go on?")
+  })
+)
+
+it.effect("a branch that waited for a suspended program takes no place of another branch", () =>
+  Effect.gen(function* () {
+    const [log, done] = [Log.memory(), [] as Array<string>]
+    const branch = (id: string, plan: Plan.Plan<unknown>) =>
+      Effect.exit(Effect.andThen(Session.run(Fanout.run(plan), { id, log }), Fanout.run(act(done, id))))
+    const both = Effect.all([branch("a", ask("Go on?")), branch("b", read(Effect.sleep(100)))], { concurrency: 2 })
+    const program = Effect.flatMap(both, (exits) => Effect.all(exits))
+    assert.strictEqual(yield* runOnce(program, log), "Suspended")
+    yield* Session.answer(log, "a", "a.1/?0", "yes")
+    assert.deepStrictEqual(
+      [yield* runOnce(program, log), done],
+      [
+        ["a", "b"],
+        ["b", "a"]
+      ]
+    )
+  })
+)

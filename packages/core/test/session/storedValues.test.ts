@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import { afterEveryCrash } from "./everyCrash.ts"
 import { finish } from "./replays.ts"
 
 const marked = Contract.make({ effect: "additive", commit: "marked" })
@@ -28,7 +29,10 @@ const booking = new Booking({ id: 7, at: new Date(0) })
 describe("a commit returns its value again", () => {
   const values = {
     "without its undefined fields": [{ id: 7, note: undefined }, { id: 7 }],
-    "with its dates as text": [{ id: 7, at: booking.at }, { id: 7, at: "1970-01-01T00:00:00.000Z" }],
+    "with its dates as text": [
+      { id: 7, at: booking.at },
+      { id: 7, at: "1970-01-01T00:00:00.000Z" }
+    ],
     "unless it is an instance of a class, which may contain credentials": [booking, undefined]
   }
   for (const [name, [value, replayed]] of Object.entries(values))
@@ -101,3 +105,18 @@ it.effect("a commit inside a commit is refused, because a replay would give its 
     assert.strictEqual(acts, 0)
   })
 )
+
+it("a commit with a success schema is repeated if only a probe knows of it, because that gives no value", () =>
+  afterEveryCrash(
+    ({ act }) => {
+      const contract = Contract.make({
+        effect: "additive",
+        commit: "marked",
+        repeat: "keyed",
+        probe: () => Effect.succeed(true)
+      })
+      return Fanout.run(Plan.effect(Commit.run(Effect.as(act("charge"), "id"), { success: Schema.String }), contract))
+    },
+    ({ end }) => end,
+    "id"
+  ))

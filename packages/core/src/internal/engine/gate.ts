@@ -53,8 +53,11 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
       if (known !== undefined && known.order < engine.firstOrder && repeats === number) {
         // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
         if (undo !== undefined) engine.undos.set(known.order, undo(context))
-        if (known.state === "committed") return Effect.succeed(known.value)
-        if (known.state !== "absent" && !Contract.mayRepeat(spec.contract, true))
+        const mayRepeat = Contract.mayRepeat(spec.contract, true)
+        // a probe may have confirmed the effect, but only a repetition can supply its value
+        const needsValue = options.success !== undefined && !known.hasValue && mayRepeat
+        if (known.state === "committed" && !needsValue) return Effect.succeed(known.value)
+        if (known.state !== "absent" && !mayRepeat)
           // the handler has now supplied its undos, so undo all effects of the call
           return Effect.andThen(undone(live, attempt), Effect.die(new CallError({ reason: new NotRepeated({ key }) })))
       }

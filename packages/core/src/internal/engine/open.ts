@@ -238,7 +238,7 @@ export const valueComes = (
 ): Effect.Effect<void> => {
   const turns = live.engine.storage?.turnsOf(live.caller)
   if (turns === undefined) return decided
-  const saved = Effect.andThen(decided, stored(live))
+  const saved = Effect.andThen(decided, () => (live.wasClosed ? Effect.void : stored(live)))
   const program = programOf(owner)
   let waits = 0
   return Effect.withFiber((fiber) => {
@@ -292,7 +292,7 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
     live.wasClosed ? Effect.void : live.engine.storage!.whileBusy(Effect.andThen(stored(live), kept(live)))
   )
   let hasCome = false
-  const take = (place: string) => turns.take(place, () => (hasCome = true))
+  const take = (place: string) => turns.take(place, { came: () => (hasCome = true) })
   const turn = Effect.suspend(() =>
     live.run.isLeftByProgram ? Effect.andThen(notInterrupted(live, turns), take(`${place}!`)) : take(place)
   )
@@ -302,7 +302,7 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
       // deliver a result only once, even if the owner happens to be interrupted at that moment
       if (hasCome) return Effect.void
       turns.skip(place)
-      return Effect.andThen(leaves(live, watch), Effect.andThen(saved, turns.take(`${place}!`)))
+      return Effect.andThen(leaves(live, watch), Effect.andThen(saved, turns.takeInterruption(place)))
     })
   }
 }
@@ -314,7 +314,9 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
 const notInterrupted = ({ caller, engine, run }: LiveRun, turns: Turns): Effect.Effect<void> => {
   const look = (wasDue: boolean): Effect.Effect<void> =>
     Effect.flatMap(engine.clock.sleep(Duration.millis(500)), () => {
-      const isDue = turns.isDue(`${run.opening.place}!`)
+      const turn = `${run.opening.place}!`
+      // a turn that is not stored blocks nothing, and other runs may still lead to the interruption
+      const isDue = turns.isDue(turn) && (turns.isStored(turn) || engine.storage!.isQuiet)
       return wasDue && isDue ? Effect.void : look(isDue)
     })
   return caller === undefined ? look(false) : Effect.never

@@ -100,6 +100,8 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   readonly turnsOf: (caller: Live["caller"]) => Turns
   /** Stores an input unless the log has it, and waits for its turn. Nothing interrupts this. */
   readonly keep: (caller: Live["caller"], input: Input) => Effect.Effect<void>
+  /** Whether the program waits for nothing but pauses. */
+  readonly isQuiet: boolean
   /** Ends a program that no longer matches its log. */
   readonly diverged: (run: string, why: string) => void
   /** A run of the program itself begins, or has closed. If it was suspended, its owner will not continue in this process. */
@@ -123,11 +125,26 @@ export interface Host {
   readonly store: (after: ReadonlyArray<string>) => void
   /** Receives the place of the run that the replay is waiting for (R3). */
   readonly stuck: ((run: string) => void) | undefined
+  /** Whether the program waits for its log or for a nested program. */
+  readonly isBusy: () => boolean
+}
+
+/**
+ * The name of a turn is a place with an optional suffix: `!` for an interruption, `=NUMBER` for an early value or the
+ * end of a wait, and `+AGE` for a place that was taken without a run.
+ */
+const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "")
+
+interface Waiter {
+  readonly deliver: () => void
+  /** Whether the turn is stored only with a later one. */
+  readonly isLazy: boolean
 }
 
 export class Turns {
-  /** The stored order of results, each with how many of the stored runs must begin first. */
-  private readonly next: Array<{ readonly place: string; readonly begun: number }> = []
+  /** The stored turns that are still to come, last one first. `begun` says how many stored runs must begin before. */
+  private readonly next: Array<{ readonly turn: string; readonly begun: number }> = []
+  private readonly stored = new Set<string>()
   /** The places of the stored runs, in the order in which they began. */
   private readonly past: Array<string> = []
   /** The index of the first stored run that has neither begun again nor been left out. */
@@ -135,11 +152,11 @@ export class Turns {
   /** The runs after that index that have begun or been left out. */
   private readonly ahead = new Set<string>()
   private readonly leftOut = new Set<string>()
-  /** How many runs have begun whose results are not delivered. */
-  private open = 0
+  /** The runs that have begun, and whose results are not delivered. */
+  private readonly open = new Set<string>()
   /** The turns that are not stored yet. */
   private readonly came: Array<string> = []
-  private readonly waiting = new Map<string, () => void>()
+  private readonly waiting = new Map<string, Waiter>()
   /** `busy`: a result is about to be delivered, or the next one has to wait (R4). */
   private phase: "idle" | "busy" | "over" = "idle"
   private watch: Fiber.Fiber<void> | undefined
@@ -148,16 +165,20 @@ export class Turns {
   constructor(past: ReadonlyArray<PastTurn>, host: Host) {
     this.host = host
     for (const { after, run } of past) {
-      for (const place of after) this.next.push({ place, begun: this.past.length })
+      for (const turn of after) {
+        this.next.push({ turn, begun: this.past.length })
+        this.stored.add(turn)
+      }
       if (run !== undefined) this.past.push(run)
     }
+    this.next.reverse()
   }
 
   /** Counts a new run. Returns the results delivered since the previous one, or `undefined` after `end`. */
   begins(place: string): ReadonlyArray<string> | undefined {
     if (this.phase === "over") return undefined
     if (this.missing !== undefined) this.pass(place)
-    this.open++
+    this.open.add(place)
     this.stopWatching()
     this.schedule()
     return this.came.splice(0)
@@ -168,19 +189,29 @@ export class Turns {
     while (this.ahead.delete(this.past[this.begun]!)) this.begun++
   }
 
-  /** Waits for the turn of a result. Calls `came` on delivery, even if the waiter is interrupted at that moment. */
-  readonly take = (place: string, came?: () => void): Effect.Effect<void> =>
+  /** Waits for a turn. Calls `came` on delivery, even if the waiter is interrupted at that moment. */
+  readonly take = (
+    turn: string,
+    { came, isLazy = false }: { came?: () => void; isLazy?: boolean } = {}
+  ): Effect.Effect<void> =>
     Effect.callback((resume) => {
       const deliver = () => {
         came?.()
         resume(Effect.void)
       }
       if (this.phase === "over") return deliver()
-      this.waiting.set(place, deliver)
-      if (this.phase === "idle" && this.free === place) this.deliver()
+      this.waiting.set(turn, { deliver, isLazy })
+      if (this.phase === "idle" && this.free === turn) this.deliver()
       else this.schedule()
-      return Effect.sync(() => this.skip(place))
+      return Effect.sync(() => this.skip(turn))
     })
+
+  /** Waits for the turn of a run whose owner was interrupted. */
+  takeInterruption(place: string): Effect.Effect<void> {
+    // if an earlier process delivered the result, this interruption is new, and the code will not replay its later runs
+    if (!this.stored.has(place)) return this.take(`${place}!`, { isLazy: true })
+    return Effect.sync(() => this.open.delete(place))
+  }
 
   /**
    * Counts a place that was taken without a run, by a session or a refused plan (R1). Returns the age of the session at
@@ -194,57 +225,62 @@ export class Turns {
   }
 
   private markOf(place: string): string | undefined {
-    return this.next.find((one) => one.place.startsWith(`${place}+`))?.place
+    return this.next.findLast(({ turn }) => turn.startsWith(`${place}+`))?.turn
   }
 
   /**
    * Runs a wait, and delivers its exit in turn if `isFinal` (R5). `wait` learns whether the log continues after it. If
-   * so, it must accept no new input.
+   * so, it must accept no new input. A wait that the next process may have to continue must be `isLazy`.
    */
   waitAt<A, E, R>(
     place: string,
     wait: (isFollowed: boolean) => Effect.Effect<A, E, R>,
-    isFinal: (exit: Exit.Exit<A, E>) => boolean = () => true
+    { isFinal = () => true, isLazy = false }: { isFinal?: (exit: Exit.Exit<A, E>) => boolean; isLazy?: boolean } = {}
   ): Effect.Effect<A, E, R> {
     return Effect.uninterruptibleMask((restore) => {
       // the code did not wait here when it stored the next run, so this wait has no turn
       if (this.missing !== undefined && this.markOf(place) === undefined) return restore(wait(true))
       const turn = `${place}=1`
       this.takenWithoutRun(place)
-      const isFollowed = this.next.some((one) => one.place === turn)
-      return Effect.onExit(restore(wait(isFollowed)), (exit) => (isFinal(exit) ? this.take(turn) : Effect.void))
+      const waited = restore(wait(this.stored.has(turn)))
+      return Effect.onExit(waited, (exit) => (isFinal(exit) ? this.take(turn, { isLazy }) : Effect.void))
     })
   }
 
-  /** Whether the replay has delivered every result that came before this one. */
-  isDue(place: string): boolean {
+  /** Whether the replay has delivered every result that came before this turn. */
+  isDue(turn: string): boolean {
     const { first } = this
-    return first === undefined ? this.missing === undefined : this.begun >= first.begun && first.place === place
+    return first === undefined ? this.missing === undefined : this.begun >= first.begun && first.turn === turn
   }
 
-  /** Gives up the turn of a result that nobody waits for. */
-  skip(place: string): void {
-    const index = this.next.findIndex((one) => one.place === place)
+  isStored(turn: string): boolean {
+    return this.stored.has(turn)
+  }
+
+  /** Gives up a turn that nobody waits for. */
+  skip(turn: string): void {
+    const index = this.stored.has(turn) ? this.next.findLastIndex((one) => one.turn === turn) : -1
     if (index !== -1) this.next.splice(index, 1)
-    this.waiting.delete(place)
+    this.waiting.delete(turn)
     this.schedule()
   }
 
-  /** Skips the runs before `next` that match `isOwn`. Returns their places. */
-  leaveOut(isOwn: (run: string) => boolean, next: string): ReadonlyArray<string> {
-    const end = this.past.indexOf(next, this.begun)
-    const own = this.past.slice(this.begun, Math.max(0, end)).filter((run) => isOwn(run) && !this.ahead.has(run))
-    for (const run of own) {
+  /** Skips the runs and turns before `end` that match `isOwn`, except those of open runs. Returns the places of the runs. */
+  leaveOut(isOwn: (place: string) => boolean, end: string): ReadonlyArray<string> {
+    const { next, past } = this
+    const index = past.indexOf(end, this.begun)
+    const runs = past.slice(this.begun, Math.max(0, index)).filter((run) => isOwn(run) && !this.ahead.has(run))
+    for (const run of runs) {
       this.leftOut.add(run)
       this.pass(run)
     }
-    // the suffix `+AGE` marks a place without a run
-    for (let i = 0; i < this.next.length && this.next[i]!.begun <= end; i++) {
-      const [mark, place] = /^(.*)\+[\d.e-]+$/s.exec(this.next[i]!.place) ?? []
-      if (place !== undefined && isOwn(place)) this.leftOut.add(mark!).add(place)
+    // sessions, waits and runs that began while the program was ending have turns, but are not in `past`
+    for (let i = next.length - 1; i >= 0 && next[i]!.begun <= index; i--) {
+      const { turn } = next[i]!
+      if (isOwn(turn) && !this.open.has(placeOf(turn)) && !this.waiting.has(turn)) this.leftOut.add(placeOf(turn))
     }
     this.schedule()
-    return own
+    return runs
   }
 
   /** Stops ordering results, because the owner is ending. Only finalizers can begin runs after this. */
@@ -253,12 +289,12 @@ export class Turns {
     this.phase = "over"
     this.waiting.clear()
     this.stopWatching()
-    for (const deliver of waiting) deliver()
+    for (const { deliver } of waiting) deliver()
   }
 
   /** Delivers the next result soon, or starts the watchdog if no waiting result can be delivered yet (R3). */
   private schedule(): void {
-    const { clock, stuck } = this.host
+    const { clock, isBusy, stuck } = this.host
     if (this.waiting.size === 0) return this.stopWatching()
     if (this.phase !== "idle") return
     if (this.free !== undefined) {
@@ -267,26 +303,31 @@ export class Turns {
       return queueMicrotask(this.deliver)
     }
     if (this.watch !== undefined || stuck === undefined) return
-    const watch = (this.watch = Effect.runFork(clock.sleep(patience)))
+    const watch = (this.watch = Effect.runFork(
+      Effect.repeat(
+        Effect.suspend(() => clock.sleep(patience)),
+        { while: isBusy }
+      )
+    ))
     watch.addObserver(() => {
-      if (this.watch === watch) stuck(this.missing ?? this.next[0]!.place)
+      if (this.watch === watch) stuck(this.missing ?? this.first!.turn)
     })
   }
 
   private readonly deliver = (): void => {
-    const place = this.free
-    if (place === undefined) return this.becomeIdle()
-    const deliver = this.waiting.get(place)!
-    this.waiting.delete(place)
-    if (!/=\d+$/.test(place)) this.open--
+    const { came, free: turn, host, open } = this
+    if (turn === undefined) return this.becomeIdle()
+    const { deliver, isLazy } = this.waiting.get(turn)!
+    this.waiting.delete(turn)
+    open.delete(turn.replace(/!$/, ""))
     // a stored turn must not be stored again, or the next replay would wait for its result twice
-    if (this.next.shift() === undefined) this.came.push(place)
+    if (this.next.pop() === undefined) came.push(turn)
     // store the order now: another result could overtake this one on replay, and there might be no next run
-    if (this.open > 0 && this.came.length > 0) this.host.store(this.came.splice(0))
+    if (open.size > 0 && came.length > 0 && !isLazy) host.store(came.splice(0))
     this.stopWatching()
-    this.phase = this.open > 0 ? "busy" : "idle"
+    this.phase = open.size > 0 ? "busy" : "idle"
     // twice, because the fibers that this result wakes are not ready yet
-    if (this.open > 0) this.host.later(() => this.host.later(this.becomeIdle))
+    if (open.size > 0) host.later(() => host.later(this.becomeIdle))
     else this.schedule()
     deliver()
   }
@@ -309,16 +350,15 @@ export class Turns {
 
   /** The next stored turn that is not left out. */
   private get first(): Turns["next"][number] | undefined {
-    // the suffix `=NUMBER` marks an early value or the end of a wait, and `!` an interruption
-    while (this.leftOut.size > 0 && this.leftOut.has(this.next[0]?.place.replace(/(=\d+|!)$/, "") ?? ""))
-      this.next.shift()
-    return this.next[0]
+    const { leftOut, next } = this
+    while (leftOut.size > 0 && leftOut.has(placeOf(next.at(-1)?.turn ?? ""))) next.pop()
+    return next.at(-1)
   }
 
-  /** The place of the waiting result whose turn has come (R1, R2). */
+  /** The turn that has come, if somebody waits for it (R1, R2). */
   private get free(): string | undefined {
-    const place = this.first?.place ?? this.waiting.keys().next().value
-    return place !== undefined && this.waiting.has(place) && this.isDue(place) ? place : undefined
+    const turn = this.first?.turn ?? this.waiting.keys().next().value
+    return turn !== undefined && this.waiting.has(turn) && this.isDue(turn) ? turn : undefined
   }
 }
 

@@ -78,8 +78,8 @@ export const send = (log: Log, id: string, content: Json): Effect.Effect<number,
 export class Mailbox {
   /** The number of the last message that the program has taken, in any process. */
   private last: number
-  /** The messages that an earlier process has taken, and not removed from the mailbox. */
-  private readonly undropped: ReadonlySet<number>
+  /** The messages that may still be in the mailbox. */
+  private readonly undropped: Set<number>
   private readonly log: Opened
   /** Ends the program if its log fails. */
   private readonly guarded: <A>(effect: Effect.Effect<A, LogError>) => Effect.Effect<A>
@@ -112,17 +112,21 @@ export class Mailbox {
     )
   })
 
+  /** Claims the waiting messages, so that no parallel branch gets them too (M2). */
+  readonly take: Effect.Effect<ReadonlyArray<Message>> = Effect.map(this.waiting, (messages) => {
+    const own = messages.filter(({ number }) => number > this.last)
+    for (const { number } of own) this.undropped.add((this.last = number))
+    return own
+  })
+
   /** Waits until a message may have arrived. Other processes do not notify us, so we poll every second. */
   readonly news: Effect.Effect<void> = Effect.suspend(() =>
     Effect.provideService(Effect.raceFirst(this.hasMail.await, Effect.sleep("1 second")), Clock.Clock, this.clock)
   )
 
   /** Removes a message from the mailbox. Call this only after the message is stored in the log. */
-  took(message: Message): Effect.Effect<void> {
-    const { number } = message
-    if (number <= this.last && !this.undropped.has(number)) return Effect.void
-    this.last = Math.max(this.last, number)
-    return this.guarded(this.log.drop(mailOf(message), true))
+  drop(message: Message): Effect.Effect<void> {
+    return this.undropped.delete(message.number) ? this.guarded(this.log.drop(mailOf(message), true)) : Effect.void
   }
 }
 

@@ -193,7 +193,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
         this.append([], this.engine.instant(), { turn: { of: ownerPlace, after } })
       },
       // no watchdog for a handler: it has a timeout, and its code is allowed to change
-      stuck: caller === undefined ? this.isMissing : undefined
+      stuck: caller === undefined ? this.isMissing : undefined,
+      isBusy: () => this.busy > 0
     })
     this.turns.set(ownerPlace, turns)
     caller?.own.signal.onStop(() => {
@@ -362,6 +363,10 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       this.lookForReplies()
       this.lookLater()
     })
+  }
+
+  get isQuiet(): boolean {
+    return this.busy === 0 && [...this.open].every((live) => isPause(live.run.opening))
   }
 
   private get isIdle(): boolean {

@@ -36,24 +36,25 @@ export interface Where {
 }
 
 /** Takes messages until none is left. If the log continues after this place, only replays the stored ones. */
-export const receive = ({ caller, place: first, storage }: Where): Effect.Effect<ReadonlyArray<Message>> =>
-  storage.turnsOf(caller).waitAt(first, (isFollowed) =>
-    Effect.gen(function* () {
-      const { mailbox, past } = storage
-      const taken: Array<Message> = []
-      for (;;) {
-        const place = `${first}~${taken.length}`
-        const stored = past.inputs.get(place) as ReadonlyArray<Message> | undefined
-        const messages = stored ?? (isFollowed ? [] : yield* mailbox.waiting)
-        if (messages.length === 0) return taken
-        yield* storage.keep(caller, { kind: "messages", place, value: sanitizeWhole(messages) })
-        for (const message of messages) {
-          yield* mailbox.took(message)
-          taken.push(message)
-        }
+export const receive = ({ caller, place: first, storage }: Where): Effect.Effect<ReadonlyArray<Message>> => {
+  const { mailbox, past } = storage
+  const takeAll = Effect.fnUntraced(function* (isFollowed: boolean) {
+    const taken: Array<Message> = []
+    for (;;) {
+      const place = `${first}~${taken.length}`
+      const stored = past.inputs.get(place) as ReadonlyArray<Message> | undefined
+      const messages = stored ?? (isFollowed ? [] : yield* mailbox.take)
+      if (messages.length === 0) return taken
+      yield* storage.keep(caller, { kind: "messages", place, value: sanitizeWhole(messages) })
+      for (const message of messages) {
+        yield* mailbox.drop(message)
+        taken.push(message)
       }
-    })
-  )
+    }
+  })
+  // lazy, because a program that ends here reads its next messages here
+  return storage.turnsOf(caller).waitAt(first, takeAll, { isLazy: true })
+}
 
 // ---- refusals
 

@@ -164,7 +164,7 @@ const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A,
     const yielding = Effect.ensuring(effect, Effect.yieldNow)
     const nested = storage.whileBusy(Effect.provideService(yielding, Clock.Clock, engine.clock))
     const place = placeOfSession(fiber)
-    return place === undefined ? nested : storage.turnsOf(callerOf(fiber)).waitAt(place, () => nested, isFinal)
+    return place === undefined ? nested : storage.turnsOf(callerOf(fiber)).waitAt(place, () => nested, { isFinal })
   })
 
 /** Whether a nested program has ended for good. Otherwise it continues on replay, and takes its turn then (R5). */
@@ -179,9 +179,10 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
     // a finalizer may sleep while its program is being suspended
     if (program === undefined || program.engine.storage!.hasEnded) return sleep
     const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => sleep })
-    // do not trace a pause as a fan-out
-    return Effect.withTracerEnabled(
-      Effect.asVoid(Effect.orDie(runAlone(tool, { engine: program.engine, placement: program.places.pause() }))),
-      false
-    )
+    const paused = runAlone(tool, { engine: program.engine, placement: program.places.pause() })
+    // do not trace a pause as a fan-out; it fails only if a replay has not repeated its interruption
+    return Effect.matchEffect(Effect.withTracerEnabled(paused, false), {
+      onSuccess: () => Effect.void,
+      onFailure: () => sleep
+    })
   })

@@ -1,12 +1,14 @@
 /**
- * With a log in memory, a fan-out can return before a parallel branch of its program has begun. A replay must keep that order.
+ * With a fast log, a fan-out can end before a parallel branch of its program has begun. A replay must keep their places.
  */
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 import { ok } from "../support.ts"
+import { act, runOnce, step } from "./replays.ts"
 
 const resultOf = Effect.fn(function* <A, E>(program: Effect.Effect<A, E>, log: Log.Log) {
   const fiber = yield* Effect.forkChild(Session.run(program, { id: "s", log }))
@@ -67,5 +69,32 @@ it.effect("a plan that its budget refused is refused again, although the next fa
     const program = Effect.all([within(1), within(2)])
     for (const time of ["first", "second"])
       assert.deepStrictEqual(yield* resultOf(program, log), ["refused", ["a", 1]], time)
+  })
+)
+
+it.effect("parallel branches keep their results if their runs end at once, and the replay is slower", () =>
+  Effect.gen(function* () {
+    const [log, done] = [Log.memory(), [] as Array<string>]
+    const first = Effect.andThen(Fanout.run(act(done, "a")), Fanout.run(act(done, "b")))
+    const branches = both(first, Fanout.run(act(done, "c")))
+    // another open run delays the results of the replay
+    const program = (before: Effect.Effect<unknown>) => Effect.andThen(before, Effect.tap(branches, step(0)))
+    const other = Effect.forkChild(Effect.sleep("1 hour"), { startImmediately: true })
+    for (const before of [Effect.void, other]) assert.deepStrictEqual(yield* runOnce(program(before), log), ["b", "c"])
+    assert.sameMembers(done, ["a", "b", "c"])
+  })
+)
+
+it.effect("a loop of steps that never wait lets other fibers run", () =>
+  Effect.gen(function* () {
+    let [steps, isOver] = [0, false]
+    const look = Session.step(
+      "look",
+      Effect.sync(() => isOver || ++steps === 1_000),
+      { success: Schema.Boolean }
+    )
+    yield* Effect.forkChild(Effect.sync(() => (isOver = true)))
+    yield* Session.run(Effect.repeat(look, { until: (isOver) => isOver }), { id: "s" })
+    assert.isBelow(steps, 1_000)
   })
 )

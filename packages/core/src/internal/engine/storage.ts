@@ -11,6 +11,8 @@
  *   wakes, for example through a semaphore, run before the next result arrives, however fast the log is.
  * - **R5 Waits take turns too.** Reading the mailbox or running a nested program is no run, but takes time. So we store
  *   when such a wait began and when it ended.
+ * - **R6 Never at once.** A new result does not arrive in the synchronous step that asked for it. A replay may be slower,
+ *   and a branch that starts in the same step would then overtake it.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -159,6 +161,9 @@ export class Turns {
   private readonly waiting = new Map<string, Waiter>()
   /** `busy`: a result is about to be delivered, or the next one has to wait (R4). */
   private phase: "idle" | "busy" | "over" = "idle"
+  /** Whether a run or a wait has begun in this synchronous step (R6). */
+  private isFresh = false
+  private freshDeliveries = 0
   private watch: Fiber.Fiber<void> | undefined
   private readonly host: Host
 
@@ -179,9 +184,15 @@ export class Turns {
     if (this.phase === "over") return undefined
     if (this.missing !== undefined) this.pass(place)
     this.open.add(place)
+    this.markFresh()
     this.stopWatching()
     this.schedule()
     return this.came.splice(0)
+  }
+
+  private markFresh(): void {
+    if (!this.isFresh) queueMicrotask(() => (this.isFresh = false))
+    this.isFresh = true
   }
 
   private pass(run: string): void {
@@ -201,7 +212,8 @@ export class Turns {
       }
       if (this.phase === "over") return deliver()
       this.waiting.set(turn, { deliver, isLazy })
-      if (this.phase === "idle" && this.free === turn) this.deliver()
+      const isTooSoon = this.isFresh && !this.stored.has(turn)
+      if (this.phase === "idle" && !isTooSoon && this.free === turn) this.deliver()
       else this.schedule()
       return Effect.sync(() => this.skip(turn))
     })
@@ -242,6 +254,7 @@ export class Turns {
       if (this.missing !== undefined && this.markOf(place) === undefined) return restore(wait(true))
       const turn = `${place}=1`
       this.takenWithoutRun(place)
+      this.markFresh()
       const waited = restore(wait(this.stored.has(turn)))
       return Effect.onExit(waited, (exit) => (isFinal(exit) ? this.take(turn, { isLazy }) : Effect.void))
     })
@@ -299,6 +312,8 @@ export class Turns {
     if (this.phase !== "idle") return
     if (this.free !== undefined) {
       this.phase = "busy"
+      // a loop of runs that never wait must not starve the event loop
+      if (this.isFresh && ++this.freshDeliveries % 64 === 0) return this.host.later(this.deliver)
       // not inside the fiber of another branch, which may be about to append the opening of its run
       return queueMicrotask(this.deliver)
     }

@@ -160,9 +160,7 @@ const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A,
     const engine = fiber.getRef(CurrentProgram)?.engine
     if (engine === undefined) return effect
     const storage = engine.storage!
-    // never end at once: a replay may take longer, and a branch that starts in this instant would then overtake it
-    const yielding = Effect.ensuring(effect, Effect.yieldNow)
-    const nested = storage.whileBusy(Effect.provideService(yielding, Clock.Clock, engine.clock))
+    const nested = storage.whileBusy(Effect.provideService(effect, Clock.Clock, engine.clock))
     const place = placeOfSession(fiber)
     return place === undefined ? nested : storage.turnsOf(callerOf(fiber)).waitAt(place, () => nested, { isFinal })
   })

@@ -20,7 +20,8 @@ export class TimedOut extends Data.TaggedClass("TimedOut")<{ readonly millis: nu
 }
 
 /**
- * The answer does not fit the `success` schema of the tool. Toolscope does not use it. The tool has done its work all
+ * The answer does not fit the `success` schema of the tool, commit or part. Toolscope does not use it. The tool has
+ * done its work all
  * the same.
  *
  * @since 0.1.0
@@ -128,7 +129,7 @@ const violations = {
     "it committed or asked after its attempt had ended: wait for everything that the handler starts, and do neither in a finalizer",
   asks: 'it asked a question, but may already have acted: set commit to "marked", or ask before the call',
   asksAtGate: "it asked a question inside the gate: ask before it commits",
-  commitsAtGate: "it committed inside another commit, which a replay would skip: commit one effect after the other"
+  commitsAtGate: "it nested one commit inside another: finish the first commit before starting the second"
 } as const
 
 /**

@@ -3,8 +3,7 @@
  * written as JSON.
  *
  * This module needs no Effect, so that programs without Effect can use its types. `@toolscope/trace` has the
- * schemas of reports and events. The types are aliases, because TypeScript accepts no interface where it expects
- * {@link Json}.
+ * schemas of reports and events. These are type aliases, because an interface is not assignable to {@link Json}.
  *
  * @since 0.1.0
  */

@@ -45,8 +45,9 @@ export interface Questions extends Answers {
   /** Streams the open questions, then each new one. Ends with the fan-out or the session. */
   readonly questionStream: Effect.Effect<Stream.Stream<Question>, never, Scope.Scope>
   /**
-   * Runs `asked` for each question of the stream, each in its own fiber, until the scope closes. This does not change the
-   * policy: under a session's default policy, provide {@link deferred}, or a fan-out may suspend before `asked` answers.
+   * Runs `asked` for each question of the stream, each in its own fiber, until the scope closes. This does not keep a
+   * fan-out waiting. By default, a session's fan-out may suspend before `asked` answers; provide {@link deferred} to
+   * prevent that.
    */
   readonly onQuestion: <X, Y, R>(
     asked: (question: Question) => Effect.Effect<X, Y, R>

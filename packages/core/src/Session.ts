@@ -215,8 +215,8 @@ export const runs = (log: Log, id: string): Effect.Effect<ReadonlyArray<StoredRu
  * Reads the journal of a session from its log, in any process, without the program or its tools. `@toolscope/trace` can
  * draw the journal.
  *
- * Unlike a journal recorded while the session runs, this one omits the events of sessions, such as `session.closed`. It
- * has `session.opened` only where a handler opened a session, and without the budget and the limits.
+ * Unlike a journal recorded while the session runs, this one omits session events such as `session.closed`. The one
+ * exception is `session.opened` for a session that a handler opened; its `budget` and `limits` are empty.
  *
  * @example
  * ```ts

@@ -65,7 +65,7 @@ const ofCalls: ReadonlyArray<readonly [reason: CallError.Reason, message: string
   ],
   [
     violation("commitsAtGate"),
-    "the handler broke its contract: it committed inside another commit, which a replay would skip: commit one effect after the other"
+    "the handler broke its contract: it nested one commit inside another: finish the first commit before starting the second"
   ]
 ]
 

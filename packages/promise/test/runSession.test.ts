@@ -344,7 +344,7 @@ describe("code that a replay skips", () => {
     })
   }
 
-  it("may run beside the program's other steps, and may run a program of its own", async () => {
+  it("may run in parallel with other steps, and may run a nested program", async () => {
     const [outer, inner] = [await start(), await start()]
     const values = await outer.run(({ step }) =>
       Promise.all([

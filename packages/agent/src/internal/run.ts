@@ -26,7 +26,7 @@ export interface Run {
   readonly sink: Sink | undefined
   /** Has this process asked the model? Before, the agent repeats what its log has. */
   hasAsked: boolean
-  /** Whether its tools may differ from those in the log. That is allowed in chats and in handlers. */
+  /** Whether the agent's tools may differ from those in the log. True for chats and sub-agents. */
   readonly mayChange: boolean
 }
 

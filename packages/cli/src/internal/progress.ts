@@ -17,7 +17,7 @@ export class Lines {
   private readonly reported = new Map<string, number>()
   private run: string | undefined
   private calls = 0
-  /** The path of the call whose handler opened a session, by the id of that session and by the ids of its runs. */
+  /** Maps the id of a sub-agent's session, and of each of its runs, to the path of the call that opened it. */
   private readonly callers = new Map<string, string>()
   private ended = 0
   private toldAt: number

@@ -38,7 +38,7 @@ it.effect("a run waits for a timeout that a replay reaches late", () =>
   })
 )
 
-it.effect("a pause that is not interrupted again lasts as long as it asked", () =>
+it.effect("a pause that is not interrupted again lasts its full duration", () =>
   Effect.gen(function* () {
     const log = Log.memory()
     const program = (isGone: Effect.Effect<void>) => Effect.raceFirst(Effect.timed(Effect.sleep(10_000)), isGone)

@@ -12,7 +12,7 @@ const budget = { costs: { usd: 1 } }
 const cost = { usd: 1 }
 const marked = Contract.make({ effect: "additive", commit: "marked" })
 
-describe("only one of two calls pays from a budget for one, if a crash comes", () => {
+describe("a budget for one call never pays for two after a crash", () => {
   const programs: Record<string, (pay: (name: string, millis: number) => Plan.Plan<unknown>) => Program> = {
     "while the other waits for a permit of the session": (pay) =>
       Effect.flatMap(Session.make({ budget, limits: { concurrency: 1 } }), (session) =>

@@ -56,7 +56,7 @@ it.effect("a fiber that is detached from a part takes no places after the part",
   })
 )
 
-it.effect("the value of an earlier handle keeps its turn in a part that runs again, or is skipped", () =>
+it.effect("a part that awaits an earlier handle keeps the order of results, whether it reruns or is skipped", () =>
   Effect.gen(function* () {
     const done: Array<string> = []
     const program = inSession((session) =>
@@ -119,7 +119,7 @@ it.effect("a replan that still waits when a part begins is refused, on replay to
   })
 )
 
-it.effect("a finished part is skipped beside a branch of the unfinished part around it", () =>
+it.effect("a replay skips a finished nested part, but not a parallel branch of its parent", () =>
   Effect.gen(function* () {
     const program = inSession((session) => {
       const both = Effect.all([session.once(step(2_000), { success }), step(600)], { concurrency: 2 })

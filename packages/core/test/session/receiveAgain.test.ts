@@ -63,7 +63,7 @@ describe("a replay receives each message in the same call as before", () => {
     })
   )
 
-  it.effect("and none in a call that the program has gained since", () =>
+  it.effect("and receives none in a newly added call", () =>
     Effect.gen(function* () {
       const log = Log.memory()
       yield* runOnce(

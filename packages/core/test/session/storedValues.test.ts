@@ -101,12 +101,12 @@ it.effect("a commit inside a commit is refused, because a replay would give its 
     let acts = 0
     const nested = Commit.run(Commit.run(Effect.sync(() => acts++)))
     const { message } = yield* Effect.flip(Fanout.run(Plan.effect(nested, marked)))
-    assert.include(message, "it committed inside another commit")
+    assert.include(message, "it nested one commit inside another")
     assert.strictEqual(acts, 0)
   })
 )
 
-it("a commit with a success schema is repeated if only a probe knows of it, because that gives no value", () =>
+it("repeats a commit with a success schema if a probe confirmed it but its value was not stored", () =>
   afterEveryCrash(
     ({ act }) => {
       const contract = Contract.make({

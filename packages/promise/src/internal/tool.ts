@@ -153,8 +153,7 @@ export type ModelOutput =
         }
     >
 
-const nestedCommit =
-  "cannot be called inside another commit, which a replay would skip: commit one effect after the other"
+const nestedCommit = "cannot be called inside another commit: await the first commit before starting the second"
 
 const known = [
   "name",

@@ -54,7 +54,10 @@ export class Account {
     }
   }
 
-  /** Restores the reservation of an earlier process, whatever the limits. `known` and its ancestors counted it as used. */
+  /**
+   * Restores an earlier process's reservation, even if it exceeds the limits. Refunds `known` and its ancestors, which
+   * have already counted it as used.
+   */
   restore(amounts: Amounts, known: Account | undefined): void {
     this.change(amounts, 1)
     for (const account of known?.chain ?? [])

@@ -308,8 +308,9 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
 }
 
 /**
- * Waits for the owner to be interrupted as it was before. Returns if a program has not done that although its replay
- * has reached this point, for example because the cause was a client that left (R3). A handler has its own timeout.
+ * Waits for the owner to be interrupted as it was before. Gives up about a second after the replay reaches this point,
+ * because the cause, such as a client disconnecting, may not recur (R3). In a handler we never give up, because the
+ * handler has its own timeout.
  */
 const notInterrupted = ({ caller, engine, run }: LiveRun, turns: Turns): Effect.Effect<void> => {
   const look = (wasDue: boolean): Effect.Effect<void> =>

@@ -26,7 +26,10 @@ export const CurrentProgram: Context.Reference<StoredProgram | undefined> = Cont
 export class Places {
   /** How many runs the program has asked for. */
   runs = 0
-  /** Whether their part has ended. A replay skips the part, so fibers that outlive it get no more places. */
+  /**
+   * Whether the part that owns these places has ended. A replay skips the part, so fibers that outlive it get no more
+   * places.
+   */
   hasEnded = false
   private sessions = 0
   private pauses = 0

@@ -9,10 +9,10 @@
  *   If the program omits a stored interruption, the run fails as `Stopped` after about a second.
  * - **R4 One at a time.** Between the results of parallel runs, we yield to the scheduler. So the fibers that one result
  *   wakes, for example through a semaphore, run before the next result arrives, however fast the log is.
- * - **R5 Waits take turns too.** Reading the mailbox or running a nested program is no run, but takes time. So we store
- *   when such a wait began and when it ended.
+ * - **R5 Waits take turns too.** A mailbox read or a nested program is not a run, but it takes time. So its start and
+ *   its end each get a turn.
  * - **R6 Never at once.** A new result does not arrive in the synchronous step that asked for it. A replay may be slower,
- *   and a branch that starts in the same step would then overtake it.
+ *   and a branch that starts in the same step would then overtake that result.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -100,7 +100,10 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   readonly past: Past
   /** The `Turns` of a handler, or of the program. */
   readonly turnsOf: (caller: Live["caller"]) => Turns
-  /** Stores an input unless the log has it, and waits for its turn. Nothing interrupts this. */
+  /**
+   * Stores an input unless the log has it, and waits for its turn. Cannot be interrupted from outside, but interrupts
+   * itself if its owner is ending or the log fails.
+   */
   readonly keep: (caller: Live["caller"], input: Input) => Effect.Effect<void>
   /** Whether the program waits for nothing but pauses. */
   readonly isQuiet: boolean
@@ -241,8 +244,9 @@ export class Turns {
   }
 
   /**
-   * Runs a wait, and delivers its exit in turn if `isFinal` (R5). `wait` learns whether the log continues after it. If
-   * so, it must accept no new input. A wait that the next process may have to continue must be `isLazy`.
+   * Runs `wait`. If `isFinal` accepts its exit, holds that exit until its turn (R5). `isFollowed` is true if the log
+   * continues past this wait; `wait` must then accept no new input. Set `isLazy` if the next process may need to
+   * continue the wait.
    */
   waitAt<A, E, R>(
     place: string,
@@ -250,7 +254,7 @@ export class Turns {
     { isFinal = () => true, isLazy = false }: { isFinal?: (exit: Exit.Exit<A, E>) => boolean; isLazy?: boolean } = {}
   ): Effect.Effect<A, E, R> {
     return Effect.uninterruptibleMask((restore) => {
-      // the code did not wait here when it stored the next run, so this wait has no turn
+      // the earlier process reached the next stored run without waiting here, so this wait has no turn
       if (this.missing !== undefined && this.markOf(place) === undefined) return restore(wait(true))
       const turn = `${place}=1`
       this.takenWithoutRun(place)

@@ -52,7 +52,7 @@ export const receive = ({ caller, place: first, storage }: Where): Effect.Effect
       }
     }
   })
-  // lazy, because a program that ends here reads its next messages here
+  // lazy: if this is the program's last `receive`, the next process must be able to take new messages in it
   return storage.turnsOf(caller).waitAt(first, takeAll, { isLazy: true })
 }
 

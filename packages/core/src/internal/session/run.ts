@@ -178,9 +178,10 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
     if (program === undefined || program.engine.storage!.hasEnded) return sleep
     const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => sleep })
     const paused = runAlone(tool, { engine: program.engine, placement: program.places.pause() })
-    // do not trace a pause as a fan-out; it fails only if a replay has not repeated its interruption
+    // do not trace a pause as a fan-out
     return Effect.matchEffect(Effect.withTracerEnabled(paused, false), {
       onSuccess: () => Effect.void,
+      // the replay did not repeat the stored interruption, so sleep for the full time
       onFailure: () => sleep
     })
   })

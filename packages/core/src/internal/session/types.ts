@@ -175,7 +175,7 @@ export interface Session extends Questions {
   /**
    * Takes the messages that were sent to the program with `Session.send`, in order. It does not wait for any. Only a
    * session under `Session.run` gets messages. Let one session at a time take them. Do not race this or give it a
-   * timeout: if it is interrupted, the messages that it has taken are lost.
+   * timeout: an interrupted `receive` loses the messages that it has already taken.
    */
   readonly receive: Effect.Effect<ReadonlyArray<Message>>
   /**

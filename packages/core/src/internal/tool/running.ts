@@ -22,9 +22,10 @@ import { asHandler } from "./regions.ts"
  */
 export interface CommitOptions<A, RUndo = never, RProbe = never> {
   /**
-   * Encodes the value for the log of a stored session. If the handler runs again, the commit returns the decoded value.
-   * Without a schema, a `Date` comes back as text, and a value that contains any other class comes back as `undefined`.
-   * The `compensate` of the contract receives the encoded value.
+   * The schema of the commit's value. `Commit.run` always encodes and then decodes the value, so the first run and a
+   * replay return the same result. Without a schema, a replay returns a `Date` as text, and `undefined` for a value
+   * that contains an instance of any other class. The option `compensate` receives the decoded value, but the
+   * contract's `compensate` receives the encoded one.
    */
   readonly success?: Schema.ConstraintCodec<A, any>
   /**

@@ -10,6 +10,7 @@ import {
   contract,
   LogError,
   openLog,
+  run as runOnce,
   runSession,
   type RunSessionOptions,
   type SessionContext,
@@ -343,6 +344,39 @@ describe("code that a replay skips", () => {
       assert.include(value, `TypeError: ${name}(): cannot be called inside a tool`)
     })
   }
+
+  it("may not call step inside an undo or a question callback", async () => {
+    const said: Array<string> = []
+    let session: SessionContext
+    const refused = async () => void said.push(await session.step("inner", () => "accepted").catch(String))
+    const books = agent(
+      async ({ commit }) => {
+        await commit(() => {})
+        await commit(() => {}, { compensate: refused })
+        throw new Error("sold out")
+      },
+      { effect: "additive", commit: "marked", compensate: refused }
+    )
+    const { run } = await start({
+      tools: [books],
+      onQuestion: ({ id }, { answer }) => refused().then(() => answer(id, true))
+    })
+    await run((given) => (session = given).run(atomic(call(books)), { approval: "always" }))
+    assert.lengthOf(said, 3)
+    for (const text of said) assert.include(text, "TypeError: step(): cannot be called inside a callback")
+  })
+
+  it("may start a commit from a queue that another commit drains, if nothing is stored", async () => {
+    const queued = agent(
+      ({ commit }) =>
+        new Promise((resolve) => {
+          const next = () => resolve(commit(() => "second"))
+          void commit(() => sleep(1).then(next))
+        }),
+      { effect: "additive", commit: "marked" }
+    )
+    assert.strictEqual((await runOnce(call(queued), { tools: [queued] })).value, "second")
+  })
 
   it("may run in parallel with other steps, and may run a nested program", async () => {
     const [outer, inner] = [await start(), await start()]

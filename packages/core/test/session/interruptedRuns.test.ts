@@ -2,12 +2,13 @@
  * A replay waits for the program to interrupt a run as it did before, but not forever.
  */
 import { assert, it } from "@effect/vitest"
-import { Fanout, Log } from "@toolscope/core"
-import * as Duration from "effect/Duration"
+import { Fanout, Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
-import { read, runOnce, step } from "./replays.ts"
+import { TestClock } from "effect/testing"
+import { act, read, runOnce, step } from "./replays.ts"
 
 for (const isLast of [true, false])
   it.effect(`a run that is not interrupted again fails as Stopped${isLast ? "" : ", and later runs replay"}`, () =>
@@ -38,17 +39,32 @@ it.effect("a run waits for a timeout that a replay reaches late", () =>
   })
 )
 
-it.effect("a pause that is not interrupted again lasts its full duration", () =>
+it.effect("a program that was stopped during a pause does not continue after that pause", () =>
   Effect.gen(function* () {
-    const log = Log.memory()
-    const program = (isGone: Effect.Effect<void>) => Effect.raceFirst(Effect.timed(Effect.sleep(10_000)), isGone)
-    const isGone = Latch.makeUnsafe()
-    yield* Effect.forkChild(Effect.delay(isGone.open, 100))
-    yield* runOnce(program(isGone.await), log)
-    const [duration] = (yield* runOnce(program(Effect.never), log)) as [Duration.Duration]
-    assert.isAtLeast(Duration.toMillis(duration), 10_000)
+    const [log, done] = [Log.memory(), [] as Array<string>]
+    const program = Effect.delay(Fanout.run(act(done, "mail")), 10_000)
+    yield* Effect.forkChild(Effect.timeout(Session.run(program, { id: "s", log }), 1_000))
+    for (let i = 0; i < 10; i++) yield* TestClock.adjust(500)
+    assert.isTrue(Exit.hasDies(yield* Effect.exit(runOnce(program, log))))
+    assert.isEmpty(done)
   })
 )
+
+for (const [name, finalizer] of Object.entries({
+  "runs a plan": Fanout.run(read(Effect.void)),
+  pauses: Effect.sleep(5)
+}))
+  it.effect(`a program replays after it was interrupted, although its finalizer ${name}`, () =>
+    Effect.gen(function* () {
+      const [log, done] = [Log.memory(), [] as Array<string>]
+      const stopped = Effect.ensuring(Effect.exit(Fanout.run(read(Effect.never))), Effect.orDie(finalizer))
+      const program = Effect.andThen(stopped, Fanout.run(act(done, "tell")))
+      yield* Effect.forkChild(Effect.timeout(Session.run(program, { id: "s", log }), 100))
+      for (let i = 0; i < 10; i++) yield* TestClock.adjust(100)
+      for (const time of ["first", "second"]) assert.strictEqual(yield* runOnce(program, log), "tell", time)
+      assert.deepStrictEqual(done, ["tell"])
+    })
+  )
 
 it.effect("a program that is interrupted in the middle of its replay ends at once", () =>
   Effect.gen(function* () {

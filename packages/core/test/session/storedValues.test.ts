@@ -120,3 +120,11 @@ it("repeats a commit with a success schema if a probe confirmed it but its value
     ({ end }) => end,
     "id"
   ))
+
+it.effect("a part returns the same value at first and on replay, even if its schema does not restore it", () =>
+  Effect.gen(function* () {
+    const part = (session: Session.Session) => session.once(Effect.succeed(new Date(0)), { success: Schema.Unknown })
+    const run = Session.run(Effect.scoped(Effect.flatMap(Session.make(), part)), { id: "s", log: Log.memory() })
+    assert.deepStrictEqual(yield* run, yield* run)
+  })
+)

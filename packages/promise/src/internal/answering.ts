@@ -6,6 +6,7 @@ import * as Contract from "@toolscope/core/Contract"
 import type * as CoreError from "@toolscope/core/QuestionError"
 import * as Questions from "@toolscope/core/Questions"
 import type { Approval as CoreApproval } from "@toolscope/core/Tool"
+import { asCallback, within } from "./around.ts"
 import { checkFunction, checkOptions, checkText, mustBe, wrong } from "./arguments.ts"
 import { handled } from "./promises.ts"
 import type { Answers, Approval, QuestionOptions } from "./question.ts"
@@ -24,10 +25,12 @@ export const provideQuestions = <A, E, R>(
         ? undefined
         : (question, desk) =>
             // The core interrupts this when somebody else closes the question. The promise then sees its signal abort, and nobody waits for it.
-            Effect.tryPromise({
-              try: (signal) => Promise.resolve(onQuestion(question, { ...answersOf(desk), signal })),
-              catch: (error) => error
-            })
+            asCallback((around) =>
+              Effect.tryPromise({
+                try: (signal) => within(around, () => onQuestion(question, { ...answersOf(desk), signal })),
+                catch: (error) => error
+              })
+            )
   }
   return Effect.provideService(effect, Questions.Current, policy)
 }

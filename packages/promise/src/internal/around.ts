@@ -1,18 +1,19 @@
 /**
- * Tells which step, handler or commit the current asynchronous code belongs to. A replay may skip these, so whatever
+ * Tells which step, handler, commit or callback the current asynchronous code belongs to. A replay may skip these, so whatever
  * they start must not take a place of the code around them.
  */
 import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import type { AsyncLocalStorage } from "node:async_hooks"
 
-/** Identifies the `runSession` that a fiber belongs to. */
+/** Identifies the stored session that a fiber belongs to. */
 export const CurrentSession: Context.Reference<object | undefined> = Context.Reference<object | undefined>(
   "@toolscope/promise/CurrentSession",
   { defaultValue: () => undefined }
 )
 
 export interface Around {
-  readonly kind: "step" | "tool"
+  readonly kind: "step" | "tool" | "callback"
   readonly session: object | undefined
   /** Only inside a commit: the context of its handler, and the services of the commit. */
   readonly commit?: { readonly of: object; readonly services: Context.Context<never> }
@@ -34,3 +35,7 @@ export const within = async <A>(around: Around, call: () => A | PromiseLike<A>):
     store.around = undefined
   }
 }
+
+/** Gives `use` the `Around` for an undo, a probe or a question callback of the current fiber. */
+export const asCallback = <A, E>(use: (around: Around) => Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Effect.withFiber((fiber) => use({ kind: "callback", session: fiber.getRef(CurrentSession) }))

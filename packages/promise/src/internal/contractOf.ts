@@ -7,6 +7,7 @@ import type * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import { asCallback, within } from "./around.ts"
 import { fromFunction } from "./promises.ts"
 
 const AnyFunction = Schema.declare((u: unknown): u is (done: PromiseDone) => unknown => typeof u === "function", {
@@ -31,7 +32,11 @@ const read = Schema.decodeUnknownResult(
 const asEffect =
   (call: (done: PromiseDone) => unknown) =>
   ({ key, params, value }: Core.Done): Effect.Effect<any, unknown> =>
-    fromFunction(() => call({ key, params, ...(Option.isSome(value) ? { value: value.value } : {}) }))
+    asCallback((around) =>
+      fromFunction(() =>
+        within(around, () => call({ key, params, ...(Option.isSome(value) ? { value: value.value } : {}) }))
+      )
+    )
 
 /** The core's contract, or a message that says what is wrong. */
 export const toCore = (fields: unknown): Result.Result<Core.Contract, string> =>

@@ -1,15 +1,34 @@
 /**
- * Fan-outs inside a handler: started through its context, they are part of the attempt that runs the handler.
+ * Commits and fan-outs inside a handler: started through its context, they are part of the attempt that runs the handler.
  */
-import type { PromiseContext } from "@toolscope/core/Tool"
+import type { PromiseCommitOptions, PromiseContext } from "@toolscope/core/Tool"
 import * as Effect from "effect/Effect"
-import { checkOptions, checkText } from "./arguments.ts"
-import { current } from "./around.ts"
+import { checkOptions, checkText, wrong } from "./arguments.ts"
+import { type Around, current, within } from "./around.ts"
 import { checkFanout, knownOptions, start } from "./fanout.ts"
 import type { FanoutInside, InsideOptions } from "./fanoutTypes.ts"
 import { handled } from "./promises.ts"
 
 const known = [...knownOptions, "runId"]
+
+const nestedCommit =
+  "cannot be called inside another commit: await the first commit before starting the second; if a queue calls it, wrap that callback in AsyncResource.bind"
+
+export const commitIn =
+  (context: PromiseContext, around: Around) =>
+  <A>(effect: (key: string) => A | PromiseLike<A>, { ...options }: PromiseCommitOptions<A> = {}): Promise<A> => {
+    // a replay would skip the inner commit, and give its value to the next one
+    if (around.session !== undefined && current()?.commit?.of === context)
+      return Promise.reject(wrong("commit()", nestedCommit))
+    const { compensate, probe } = options
+    const callback = { ...around, kind: "callback" } as const
+    if (compensate !== undefined) options.compensate = (done) => within(callback, () => compensate(done))
+    if (probe !== undefined) options.probe = (done) => within(callback, () => probe(done))
+    return context.commit(
+      (key, services) => within({ ...around, commit: { of: context, services } }, () => effect(key)),
+      options
+    )
+  }
 
 export const fanoutInside =
   (context: PromiseContext): FanoutInside =>

@@ -4,6 +4,7 @@
 import * as Session from "@toolscope/core/Session"
 import * as Effect from "effect/Effect"
 import { checkOptions, checkText, isObject, mustBe } from "./arguments.ts"
+import { CurrentSession } from "./around.ts"
 import { checkFanout, coreTools, knownOptions, start } from "./fanout.ts"
 import { checkStored, coreLog, logError } from "./logOf.ts"
 import type { LogError } from "./logError.ts"
@@ -57,7 +58,11 @@ const stored = (
 ): Effect.Effect<Report, LogError> => {
   let report: Effect.Effect<Report> = Effect.never
   const program = Effect.scoped(Effect.flatMap(started, (itsReport) => (report = itsReport)))
-  return Session.run(program, { id, log: coreLog(log), tools: coreTools(tools) }).pipe(
+  return Session.run(Effect.provideService(program, CurrentSession, {}), {
+    id,
+    log: coreLog(log),
+    tools: coreTools(tools)
+  }).pipe(
     Effect.catchTag("Suspended", () => report),
     Effect.mapError(logError)
   )

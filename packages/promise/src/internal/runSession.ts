@@ -34,7 +34,8 @@ const StepAnswer = Schema.Struct({ value: Schema.optionalKey(Schema.Json) })
  * `TypeError` if an option is wrong, with the reason of `signal` if that was aborted, and otherwise with what the program throws.
  *
  * The program runs again from the top each time, so it must ask for the same runs and steps in the same order. Put everything that may
- * differ into `step`. Inside a step or a tool, `run` and `step` reject with a `TypeError`, because a replay would skip them.
+ * differ into `step`. Inside a step, a tool, an undo, a probe or `onQuestion`, `run` and `step` reject with a
+ * `TypeError`, because a replay would skip them.
  *
  * @example
  * ```ts
@@ -138,15 +139,17 @@ export const runSession = async <A>(
   return result.success
 }
 
-/** A replay skips finished steps and tools, so it would never repeat their requests. */
+const advice = {
+  step: "call it before or after that step",
+  tool: "use the fanout() of the tool's context",
+  callback: "do the work of an undo, a probe or onQuestion directly"
+}
+
+/** A replay skips finished steps, tools and callbacks, so it would never repeat their requests. */
 const checkCaller = (where: string, session: object): void => {
   const around = current()
   if (around?.session !== session) return
-  const advice = around.kind === "step" ? "call it before or after that step" : "use the fanout() of the tool's context"
-  throw wrong(
-    where,
-    `cannot be called inside a ${around.kind}, because a replay skips finished ${around.kind}s: ${advice}`
-  )
+  throw wrong(where, `cannot be called inside a ${around.kind}, because a replay would skip it: ${advice[around.kind]}`)
 }
 
 /** Rebuilds an error from its stored name and message. */

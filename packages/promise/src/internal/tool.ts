@@ -7,13 +7,13 @@ import * as Core from "@toolscope/core/Tool"
 import { answerSchema, check } from "./answer.ts"
 import { approvalOf, checkApproval } from "./answering.ts"
 import { checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
-import { current, CurrentSession, within } from "./around.ts"
+import { CurrentSession, within } from "./around.ts"
 import { askingOf, refusalOf } from "./asking.ts"
 import type { Amounts, Duration, Progress } from "@toolscope/core/Format"
 import type { Contract } from "./contract.ts"
 import { toCore } from "./contractOf.ts"
 import type { FanoutInside } from "./fanoutTypes.ts"
-import { fanoutInside } from "./inside.ts"
+import { commitIn, fanoutInside } from "./inside.ts"
 import { readSchema } from "./jsonSchema.ts"
 import type { Approval, Ask, AskForResult } from "./question.ts"
 import type { AnySchema, InputOf, OutputOf, StandardSchema } from "./schema.ts"
@@ -153,8 +153,6 @@ export type ModelOutput =
         }
     >
 
-const nestedCommit = "cannot be called inside another commit: await the first commit before starting the second"
-
 const known = [
   "name",
   "description",
@@ -247,16 +245,12 @@ export const tool: {
     contract: contract.success,
     success: answerSchema,
     execute: (params, context) => {
-      const { attempt, call, commit, idempotencyKey, progress, runId, services, signal, spend } = context
+      const { attempt, call, idempotencyKey, progress, runId, services, signal, spend } = context
       const around = { kind: "tool", session: Context.get(services, CurrentSession) } as const
       const given: ExecuteContext = {
         attempt,
         call,
-        commit: (effect, options) => {
-          if (current()?.commit?.of === context) return Promise.reject(wrong("commit()", nestedCommit))
-          const own = (services: typeof context.services) => ({ ...around, commit: { of: context, services } })
-          return commit((key, services) => within(own(services), () => effect(key)), options)
-        },
+        commit: commitIn(context, around),
         fanout: fanoutInside(context),
         ...askingOf(context),
         idempotencyKey,

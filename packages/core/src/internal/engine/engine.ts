@@ -148,7 +148,7 @@ export class TheEngine implements Engine {
     attempts.enter(live)
     if (caller === undefined) this.storage?.opened(live)
     else if (!caller.own.isDone) waiting.childHasBegun(caller.live, caller.own)
-    const after = this.storage?.turnsOf(caller).begins(live.run.opening.place)
+    const after = this.storage?.turnsOf(caller).begins(live.run.opening.place, past !== undefined)
     if (live.member !== undefined) this.admissions.add(live.member.admission)
     if (past !== undefined) {
       recover(live, past)

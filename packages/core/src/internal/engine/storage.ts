@@ -182,15 +182,18 @@ export class Turns {
     this.next.reverse()
   }
 
-  /** Counts a new run. Returns the results delivered since the previous one, or `undefined` after `end`. */
-  begins(place: string): ReadonlyArray<string> | undefined {
+  /**
+   * Counts a run. Returns the turns to store with it, or `undefined` after `end`. If the run is already stored, those
+   * turns stay for the next one.
+   */
+  begins(place: string, isStored: boolean): ReadonlyArray<string> | undefined {
     if (this.phase === "over") return undefined
     if (this.missing !== undefined) this.pass(place)
     this.open.add(place)
     this.markFresh()
     this.stopWatching()
     this.schedule()
-    return this.came.splice(0)
+    return isStored ? [] : this.came.splice(0)
   }
 
   private markFresh(): void {

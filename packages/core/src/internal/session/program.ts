@@ -162,8 +162,9 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       if (caller?.live.isPutOff(caller.own) === true) return resume(Effect.interrupt)
       if (caller === undefined && this.isEnding) return this.postpone(() => resume(Effect.interrupt))
       const turns = this.turnsOf(caller)
-      const after = turns.begins(input.place)
-      if (this.past.inputs.has(input.place)) return resume(turns.take(input.place))
+      const isStored = this.past.inputs.has(input.place)
+      const after = turns.begins(input.place, isStored)
+      if (isStored) return resume(turns.take(input.place))
       this.announce()
       this.append([], this.engine.instant(), { input, ...(after && { turn: { of: placeOfAttempt(caller), after } }) })
       resume(

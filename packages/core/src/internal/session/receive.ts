@@ -153,6 +153,8 @@ export interface Around {
 /** The counters of a session. Later places depend on them, so the result of a part includes them. */
 type Counts = Readonly<Record<"epoch" | "parts" | "receives" | "requests", number>>
 
+type PartResult = Readonly<{ counts: Counts; json: Schema.Json }>
+
 /** Runs a part in a fiber and a scope of its own. A replay would not continue any fiber or handle that outlived it. */
 export const enclosed = <A, E, R>(part: Effect.Effect<A, E, R>): Effect.Effect<A, E, Exclude<R, Scope>> =>
   Effect.acquireUseRelease(
@@ -170,10 +172,15 @@ export const once = <A, E, R>(
 ): Effect.Effect<A, E, R> => {
   const { decode, encode } = codec.of(success)
   const { past } = storage
-  const keep = (value: Schema.Json) => storage.keep(undefined, { kind: "part", place, value })
-  const stored = past.inputs.get(place) as { readonly counts: Counts; readonly json: Schema.Json } | undefined
+  // the first run returns the decoded value too, so that it cannot differ from that of a replay
+  const keep = (value: PartResult) =>
+    Effect.map(storage.keep(undefined, { kind: "part", place, value }), () => {
+      continueAfter(value.counts)
+      return Result.getOrElse(decode(value.json), () => value.json) as A
+    })
+  const stored = past.inputs.get(place) as PartResult | undefined
   if (stored === undefined)
-    return Effect.tap(part, (value) =>
+    return Effect.flatMap(part, (value) =>
       Result.match(encode(value), {
         onSuccess: (json) => keep({ counts: counts(), json: sanitizeWhole(json) }),
         onFailure: (issues) => Effect.die(new CallError({ reason: new MalformedResult({ issues }) }))
@@ -187,8 +194,5 @@ export const once = <A, E, R>(
   const fanouts = skipped.filter((top) => /^\d+$/.test(top.slice(own.length)))
   if (account !== undefined)
     for (const run of fanouts.flatMap((top) => past.placesOf(top))) chargeAgain(account, past.of(run)!)
-  return Effect.map(keep(stored), () => {
-    continueAfter(stored.counts)
-    return Result.getOrElse(decode(stored.json), () => stored.json) as A
-  })
+  return keep(stored)
 }

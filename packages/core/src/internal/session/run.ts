@@ -179,9 +179,5 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
     const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => sleep })
     const paused = runAlone(tool, { engine: program.engine, placement: program.places.pause() })
     // do not trace a pause as a fan-out
-    return Effect.matchEffect(Effect.withTracerEnabled(paused, false), {
-      onSuccess: () => Effect.void,
-      // the replay did not repeat the stored interruption, so sleep for the full time
-      onFailure: () => sleep
-    })
+    return Effect.withTracerEnabled(Effect.asVoid(Effect.orDie(paused)), false)
   })

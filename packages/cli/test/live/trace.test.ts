@@ -55,8 +55,8 @@ describe("toolscope trace", () => {
     const stored = Effect.flatMap(SqliteLog.make(it.path("log.db")), (log) => Session.run(program, { id: "chat", log }))
     await Effect.runPromise(Effect.scoped(stored))
     const { code, stdout } = await it.trace(it.path("log.db"), "--session", "chat", "--svg", "-")
-    assert.deepStrictEqual([code, stdout.split("<svg ").length], [0, 2])
-    for (const name of ["first", "agent", "inner"]) assert.include(stdout, name)
+    assert.deepStrictEqual([code, stdout.split("<svg xmlns").length], [0, 2])
+    for (const name of ["first", "agent", "inner"]) assert.include(stdout, `/${name}`)
   })
 
   it("draws what is left of a journal that was cut off, and skips lines that are no events", async () => {

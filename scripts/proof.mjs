@@ -197,6 +197,10 @@ ${table(
       "runs 1,500 random programs through crashes and handovers; they use child runs, sessions, budgets and questions"
     ],
     [
+      "[parts](../packages/core/test/proof/parts.test.ts)",
+      "kills 40 random programs after every tick; they use parallel branches, parts, pauses and nested programs"
+    ],
+    [
       "[kill](../packages/durable/test/proof/kill.test.ts)",
       "kills a process with SIGKILL at every write to its SQLite log"
     ]

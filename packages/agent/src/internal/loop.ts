@@ -50,7 +50,7 @@ const open = (
       Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools) ? {} : { tools: [...tools.byName.values()] }
     const run: Run = {
       hasAsked: false,
-      mayChange: options.chat === true || (yield* Attempt.Current) !== undefined,
+      toolsMayChange: options.chat === true || (yield* Attempt.Current) !== undefined,
       tools,
       texts: new Map(Ai.textsIn(history)),
       limits: { call, turn },
@@ -227,7 +227,7 @@ const addResults = (run: Run, state: State, all: ReadonlyArray<Ai.Result>): Effe
 const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.End | undefined, RunError, any> =>
   Effect.suspend(() => {
     const plan = turn.planned.length === 0 ? undefined : planOf(run, turn)
-    const begun = run.mayChange ? run.session.begun(plan) : undefined
+    const begun = run.toolsMayChange ? run.session.begun(plan) : undefined
     if (begun !== undefined && !isModelCall(begun.plan)) return giveUp(run, state, turn, begun)
     if (turn.planned.length === 0) return addResults(run, state, refuseAll(turn, "this turn has no valid calls"))
     // the model was called next, so nothing ran

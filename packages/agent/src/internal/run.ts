@@ -27,7 +27,7 @@ export interface Run {
   /** Has this process asked the model? Before, the agent repeats what its log has. */
   hasAsked: boolean
   /** Whether the agent's tools may differ from those in the log. True for chats and sub-agents. */
-  readonly mayChange: boolean
+  readonly toolsMayChange: boolean
 }
 
 export interface State {

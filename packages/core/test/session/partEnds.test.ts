@@ -8,11 +8,9 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import { afterEveryCrash, type Played } from "./everyCrash.ts"
-import { act, ask, finish, read, step } from "./replays.ts"
+import { act, ask, finish, inSession, read, step } from "./replays.ts"
 
 const success = Schema.Void
-const inSession = <A, E>(body: (session: Session.Session) => Effect.Effect<A, E, Scope>) =>
-  Effect.scoped(Effect.flatMap(Session.make(), body))
 
 describe("a part stops and undoes", () => {
   const starts: Record<

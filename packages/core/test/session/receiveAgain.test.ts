@@ -7,10 +7,8 @@ import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { wrapLog } from "./process.ts"
-import { act, ask, finish, read, runOnce, step } from "./replays.ts"
+import { act, ask, finish, inSession, read, runOnce, step } from "./replays.ts"
 
-const inSession = <A, E>(body: (session: Session.Session) => Effect.Effect<A, E>) =>
-  Effect.scoped(Effect.flatMap(Session.make(), body))
 const contents = (session: Session.Session) =>
   Effect.map(session.receive, (messages) => messages.map(({ content }) => content))
 const sendAt = (log: Log.Log, millis: number, content: string) =>

@@ -4,6 +4,7 @@
 import { Contract, Log, Plan, Question, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
 import { TestClock } from "effect/testing"
 
 export const read = <A, E>(effect: Effect.Effect<A, E>) => Plan.effect(effect, Contract.readOnly)
@@ -17,6 +18,8 @@ export const act = (done: Array<string>, name: string) =>
     ),
     Contract.irreversible
   )
+export const inSession = <A, E>(body: (session: Session.Session) => Effect.Effect<A, E, Scope>) =>
+  Effect.scoped(Effect.flatMap(Session.make(), body))
 export const ask = (prompt: string) => read(Question.ask({ prompt, schema: Schema.String }))
 
 /** One process. Returns the value, the tag of the error, or "hangs" after two virtual minutes. */

@@ -32,7 +32,7 @@ import { ByCaller, type CallSpec, type Identity, placeInside } from "../plan/nod
 import type { Reply } from "../run/event.ts"
 import { whyClosed, withdrawn } from "../run/questions.ts"
 
-/** Where a question was asked. */
+/** The run that asked a question. */
 export interface Source {
   /** The current state of the question. */
   readonly question: () => Question

@@ -114,6 +114,7 @@ export class Mailbox {
 
   /** Claims the waiting messages, so that no parallel branch gets them too (M2). */
   readonly take: Effect.Effect<ReadonlyArray<Message>> = Effect.map(this.waiting, (messages) => {
+    // another branch may have claimed some since `waiting` read them
     const own = messages.filter(({ number }) => number > this.last)
     for (const { number } of own) this.undropped.add((this.last = number))
     return own

@@ -28,15 +28,15 @@ import { chargeAgain } from "../engine/recovery.ts"
 import type { Storage } from "../engine/storage.ts"
 import type { Mailbox, Message } from "../log/mailbox.ts"
 
-/** A place in a stored program, or in the handler of `caller`. */
-export interface Where {
+/** The place of an input: in a stored program, or in the handler of `caller`. */
+export interface InputPlace {
   readonly storage: Storage<LiveRun>
   readonly caller: Caller | undefined
   readonly place: string
 }
 
 /** Takes messages until none is left. If the log continues after this place, only replays the stored ones. */
-export const receive = ({ caller, place: first, storage }: Where): Effect.Effect<ReadonlyArray<Message>> => {
+export const receive = ({ caller, place: first, storage }: InputPlace): Effect.Effect<ReadonlyArray<Message>> => {
   const { mailbox, past } = storage
   const takeAll = Effect.fnUntraced(function* (isFollowed: boolean) {
     const taken: Array<Message> = []
@@ -80,7 +80,7 @@ const refusalIn = (json: Schema.Json): PlanError | SessionError => {
  * Otherwise it could run the refused plan as well as the one that was chosen instead.
  */
 export const storingRefusal = <A, E>(
-  { caller, place, storage }: Where,
+  { caller, place, storage }: InputPlace,
   request: () => Effect.Effect<A, E>
 ): Effect.Effect<A, E> => {
   const refuse = (value: Schema.Json) =>
@@ -166,7 +166,7 @@ export const enclosed = <A, E, R>(part: Effect.Effect<A, E, R>): Effect.Effect<A
 /** Runs a part and stores its result at `place`, or skips the part if the log has that result. */
 export const once = <A, E, R>(
   { account, continueAfter, counts, own }: Around,
-  { place, storage }: Where,
+  { place, storage }: InputPlace,
   part: Effect.Effect<A, E, R>,
   success: Schema.ConstraintCodec<A, any>
 ): Effect.Effect<A, E, R> => {

@@ -33,7 +33,7 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import { type Around, enclosed, once, receive, stoppable, storingRefusal, type Where } from "./receive.ts"
+import { type Around, enclosed, once, receive, stoppable, storingRefusal, type InputPlace } from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import { begunIn } from "./stored.ts"
@@ -134,7 +134,7 @@ export class State {
     return receive(this.at(`${this.place}.receive${++this.receives}`))
   })
 
-  private at(place: string): Where {
+  private at(place: string): InputPlace {
     return { storage: this.engine.storage!, caller: this.shared.caller, place }
   }
 

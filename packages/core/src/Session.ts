@@ -120,7 +120,8 @@ export const run = <A, E, R>(
  *
  * A step needs no approval, and a budget does not count it as a call.
  *
- * The log stores an error too. Without a `failure` schema, an instance of a class comes back as its `_tag` and `message`.
+ * The log stores an error too. Without a `failure` schema, the error loses its class, and any field that is neither JSON
+ * nor an error.
  *
  * @example
  * ```ts

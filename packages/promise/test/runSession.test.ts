@@ -2,12 +2,14 @@
  * Programs of several runs that survive their process. Each `runSession` over the same log stands for another process.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { Fanout, Plan, Session, type Tool } from "@toolscope/core"
 import {
   all,
   answer,
   atomic,
   call,
   contract,
+  type ExecuteContext,
   LogError,
   openLog,
   run as runOnce,
@@ -18,6 +20,7 @@ import {
   SuspendedError,
   tool
 } from "@toolscope/promise"
+import * as Effect from "effect/Effect"
 import { setTimeout as sleep } from "node:timers/promises"
 import { agent, noUnhandled, room } from "./asking.ts"
 
@@ -309,14 +312,58 @@ describe("code that a replay skips", () => {
     assert.deepStrictEqual([await run(program), paid], [[1, 2], 2])
   })
 
-  it("may not commit inside a commit", async () => {
-    const nested = agent(({ commit }) => commit(() => sleep(1).then(() => commit(() => 1).then(String, String))), {
-      effect: "additive",
-      commit: "marked"
+  const marked = { effect: "additive", commit: "marked" } as const
+  const inside = {
+    commit: ({ commit }: ExecuteContext) => commit(() => 1),
+    ask: ({ ask }: ExecuteContext) => ask(room)
+  }
+  for (const [name, request] of Object.entries(inside)) {
+    const nested = agent(
+      (given) => given.commit(() => sleep(1).then(() => request(given).then(String, String))),
+      marked
+    )
+    const refusal = `TypeError: ${name}(): cannot be called inside a commit`
+
+    it(`may not ${name} inside a commit`, async () => {
+      const { run } = await start({ tools: [nested] })
+      assert.include((await run(({ run }) => run(call(nested)))).value, refusal)
     })
-    const { run } = await start({ tools: [nested] })
-    const { value } = await run(({ run }) => run(call(nested)))
-    assert.include(value, "TypeError: commit(): cannot be called inside another commit")
+
+    it(`may not ${name} inside a commit, if an Effect program stores the session`, async () => {
+      const program = Fanout.run(Plan.call(nested as unknown as Tool.Tool<string, {}, string, never, never>))
+      assert.include(await Effect.runPromise(Session.run(program, { id: "s" })), refusal)
+    })
+  }
+
+  it("runs the fan-out of an undo, although the attempt has ended", async () => {
+    let cancelled = 0
+    const cancel = tool({ name: "cancel", contract: contract.idempotent, execute: () => ++cancelled })
+    const books = agent(
+      async ({ commit, fanout }) => {
+        await commit(() => {}, { compensate: () => fanout(call(cancel)) })
+        throw new Error("sold out")
+      },
+      { ...marked, compensate: "atCommit" }
+    )
+    await runOnce(atomic(call(books)), { tools: [books, cancel] })
+    await (await start({ tools: [books, cancel] })).run(({ run }) => run(atomic(call(books))))
+    assert.strictEqual(cancelled, 2)
+  })
+
+  it("keeps the fan-out of a probe apart from those of its handler, and rejects the failed commit again", async () => {
+    let mails = 0
+    const lookup = tool({ name: "lookup", contract: contract.readOnly, execute: () => true })
+    const mail = tool({ name: "mail", contract: contract.irreversible, execute: () => ++mails })
+    const pays = agent(async ({ ask, commit, fanout }) => {
+      const lost = () => Promise.reject(Object.assign(new Error("no answer"), { code: "ECONNRESET" }))
+      const probe = async () => (await fanout(call(lookup))).value === true
+      const code = await commit(lost, { probe }).catch((error: { code: string }) => error.code)
+      return [code, (await fanout(call(mail))).value, await ask(room)]
+    }, marked)
+    const { answer, run } = await start({ tools: [pays, lookup, mail] })
+    const program = async ({ run }: SessionContext) => (await run(call(pays))).value
+    await answer((await questionsOf(run(program)))[0]!, 204)
+    assert.deepStrictEqual(await run(program), ["ECONNRESET", 1, 204])
   })
 
   const requests: Record<string, (session: SessionContext) => Promise<unknown>> = {

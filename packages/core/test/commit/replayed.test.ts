@@ -176,13 +176,13 @@ describe("the undo of a commit made before a suspension", () => {
 })
 
 describe("after a resume, a commit that may or may not have happened", () => {
-  /** Gives no answer the first time. */
+  /** Ends with neither a value nor an error the first time, so the log has nothing to replay. */
   const plan = (contract: Contract.Contract, second: Effect.Effect<string, unknown> = Effect.succeed("second")) => {
     const runs: Array<string> = []
-    const commit = Commit.run((key) => Effect.suspend(() => (runs.push(key) === 1 ? Effect.fail("no answer") : second)))
+    const commit = Commit.run((key) => Effect.suspend(() => (runs.push(key) === 1 ? Effect.interrupt : second)))
     const handler = Effect.gen(function* () {
-      const answer = yield* Effect.catch(commit, (error) =>
-        error === "no answer" ? Effect.succeed(error) : Effect.fail(error)
+      const answer = yield* Effect.catchCause(commit, (cause) =>
+        Cause.hasInterruptsOnly(cause) ? Effect.succeed("no answer") : Effect.failCause(cause)
       )
       yield* room
       return answer
@@ -208,7 +208,7 @@ describe("after a resume, a commit that may or may not have happened", () => {
       const commit = (end: Effect.Effect<string, string>) =>
         Effect.exit(Commit.run((key) => Effect.suspend(() => (runs.push(key), end))))
       const handler = Effect.gen(function* () {
-        yield* commit(runs.length === 0 ? Effect.fail("no answer") : Effect.succeed("second"))
+        yield* commit(runs.length === 0 ? Effect.interrupt : Effect.succeed("second"))
         yield* commit(Effect.succeed("later"))
         return yield* room
       })

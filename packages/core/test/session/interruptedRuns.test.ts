@@ -50,6 +50,29 @@ it.effect("a program that was stopped during a pause does not continue after tha
   })
 )
 
+it.effect("a program that was stopped during a step dies with an error that says so", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    yield* Effect.forkChild(Effect.timeout(Session.run(step(10_000), { id: "s", log }), 1_000))
+    for (let i = 0; i < 10; i++) yield* TestClock.adjust(500)
+    const exit = yield* Effect.exit(runOnce(step(10_000), log))
+    assert.include(String(exit), 'the program cannot continue, because it was stopped during its step "think"')
+  })
+)
+
+it.effect("a pause starts again if the failure that interrupted it has been corrected", () =>
+  Effect.gen(function* () {
+    const [log, done] = [Log.memory(), [] as Array<string>]
+    const reminder = Effect.delay(Fanout.run(act(done, "remind")), 60_000)
+    const program = (concurrency: number) =>
+      Effect.all([reminder, Fanout.run(act(done, "book"), { concurrency })], { concurrency: 2 })
+    assert.strictEqual(yield* runOnce(program(0), log), "PlanError")
+    for (const time of ["first", "second"])
+      assert.deepStrictEqual(yield* runOnce(program(1), log), ["remind", "book"], time)
+    assert.deepStrictEqual(done, ["book", "remind"])
+  })
+)
+
 for (const [name, finalizer] of Object.entries({
   "runs a plan": Fanout.run(read(Effect.void)),
   pauses: Effect.sleep(5)

@@ -15,7 +15,7 @@ export const CurrentSession: Context.Reference<object | undefined> = Context.Ref
 export interface Around {
   readonly kind: "step" | "tool" | "callback"
   readonly session: object | undefined
-  /** Only inside a commit: the context of its handler, and the services of the commit. */
+  /** Only inside a commit, its undo or its probe: the context of its handler, and the services for its fan-outs. */
   readonly commit?: { readonly of: object; readonly services: Context.Context<never> }
 }
 

@@ -5,6 +5,7 @@ import * as Result from "effect/Result"
 import { isCallError } from "@toolscope/core/CallError"
 import type { AnySchema, PromiseContext } from "@toolscope/core/Tool"
 import { checkDuration, checkOptions, mustBe, wrong } from "./arguments.ts"
+import { checkOutsideCommit } from "./inside.ts"
 import { handled } from "./promises.ts"
 import { readSchema } from "./jsonSchema.ts"
 import type { Ask, AskForResult } from "./question.ts"
@@ -19,22 +20,28 @@ export const refusalOf = (rejection: unknown): unknown =>
 
 export const askingOf = (context: PromiseContext): { readonly ask: Ask; readonly askResult: AskForResult } => ({
   ask: (options): Promise<any> =>
-    checked("ask()", options, (options) =>
+    checked("ask()", context, options, (options) =>
       context.ask(options as never).catch((error: unknown) => {
         throw shown(error)
       })
     ),
   askResult: (options): Promise<any> =>
-    checked("askResult()", options, async (options) => {
+    checked("askResult()", context, options, async (options) => {
       const answer: Result.Result<unknown, object> = await context.askResult<AnySchema>(options as never)
       return Result.isSuccess(answer) ? { _tag: "Answered", value: answer.success } : { ...answer.failure }
     })
 })
 
 /** Wrong options reject with a `TypeError` that nobody can ignore. */
-const checked = <A>(where: string, options: unknown, asked: (options: object) => Promise<A>): Promise<A> => {
+const checked = <A>(
+  where: string,
+  context: PromiseContext,
+  options: unknown,
+  asked: (options: object) => Promise<A>
+): Promise<A> => {
   let read: object
   try {
+    checkOutsideCommit(where, context)
     read = check(where, options)
   } catch (error) {
     return Promise.reject(error)

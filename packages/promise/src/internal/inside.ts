@@ -1,7 +1,9 @@
 /**
  * Commits and fan-outs inside a handler: started through its context, they are part of the attempt that runs the handler.
  */
+import * as Attempt from "@toolscope/core/Attempt"
 import type { PromiseCommitOptions, PromiseContext } from "@toolscope/core/Tool"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { checkOptions, checkText, wrong } from "./arguments.ts"
 import { type Around, current, within } from "./around.ts"
@@ -11,19 +13,31 @@ import { handled } from "./promises.ts"
 
 const known = [...knownOptions, "runId"]
 
-const nestedCommit =
-  "cannot be called inside another commit: await the first commit before starting the second; if a queue calls it, wrap that callback in AsyncResource.bind"
+/** A replay skips finished commits, with their undos and probes. A later request would get the result of a skipped one. */
+export const checkOutsideCommit = (where: string, context: PromiseContext): void => {
+  if (context.isStored && current()?.commit?.of === context)
+    throw wrong(
+      where,
+      "cannot be called inside a commit, its undo or its probe: call it before or after the commit; if a queue calls it, wrap that callback in AsyncResource.bind"
+    )
+}
 
 export const commitIn =
   (context: PromiseContext, around: Around) =>
   <A>(effect: (key: string) => A | PromiseLike<A>, { ...options }: PromiseCommitOptions<A> = {}): Promise<A> => {
-    // a replay would skip the inner commit, and give its value to the next one
-    if (around.session !== undefined && current()?.commit?.of === context)
-      return Promise.reject(wrong("commit()", nestedCommit))
+    try {
+      checkOutsideCommit("commit()", context)
+    } catch (error) {
+      return Promise.reject(error)
+    }
     const { compensate, probe } = options
-    const callback = { ...around, kind: "callback" } as const
-    if (compensate !== undefined) options.compensate = (done) => within(callback, () => compensate(done))
-    if (probe !== undefined) options.probe = (done) => within(callback, () => probe(done))
+    // an undo or a probe is no part of the attempt, which may have ended
+    const asCallback = <B>(call: () => B | PromiseLike<B>) => {
+      const services = Context.omit(Attempt.Current)(context.services)
+      return within({ ...around, kind: "callback", commit: { of: context, services } }, call)
+    }
+    if (compensate !== undefined) options.compensate = (done) => asCallback(() => compensate(done))
+    if (probe !== undefined) options.probe = (done) => asCallback(() => probe(done))
     return context.commit(
       (key, services) => within({ ...around, commit: { of: context, services } }, () => effect(key)),
       options

@@ -465,6 +465,9 @@ class InHandler implements Caller {
   get signal(): Caller["signal"] {
     return this.own.signal
   }
+  get isStored(): boolean {
+    return this.live.engine.storage !== undefined
+  }
   get guards(): number {
     return this.own.guards
   }

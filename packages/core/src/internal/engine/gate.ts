@@ -20,9 +20,9 @@ import { Current } from "../../Attempt.ts"
 import { CallError, ContractViolation, NotRepeated, TimedOut } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import { keyOf } from "../plan/node.ts"
-import type { EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
+import type { CommitFailure, EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
-import type { Attempt } from "./attempt.ts"
+import { type Attempt, suspension } from "./attempt.ts"
 import { compensateOf } from "./ends.ts"
 import type { BoundUndo, Caller, LiveRun } from "./live.ts"
 import { IsAtGate } from "./questions.ts"
@@ -47,12 +47,16 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
       }
       const violation = caller.inCommit === "" ? violationOf(attempt, options) : "commitsAtGate"
       if (violation !== undefined) return violated(violation)
-      const { own, repeats } = live.callOf(attempt).history
+      const { failures, own, repeats } = live.callOf(attempt).history
       const known = own.find((effect) => effect.ordinal === ordinal)
       const undo = undoOf(attempt, key, options)
       if (known !== undefined && known.order < engine.firstOrder && repeats === number) {
         // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
         if (undo !== undefined) engine.undos.set(known.order, undo(context))
+        const failure = failures.get(known.order)
+        // the handler must take the same path as before; the yield lets parallel commits take their numbers first
+        if (failure !== undefined)
+          return Effect.andThen(Effect.yieldNow, (failure.isDefect ? Effect.die : Effect.fail)(failure.error))
         const mayRepeat = Contract.mayRepeat(spec.contract, true)
         // a probe may have confirmed the effect, but only a repetition can supply its value
         const needsValue = options.success !== undefined && !known.hasValue && mayRepeat
@@ -152,7 +156,7 @@ const conclude = (
 ): Effect.Effect<unknown, unknown> => {
   const { number, spec } = attempt
   const note = (fields: Pick<Extract<Note, { readonly type: "effect" }>, "state" | "value" | "why" | "probed">) => {
-    live.note({ type: "effect", node: spec.index, attempt: number, order, ...fields })
+    live.note({ type: "effect", node: spec.index, attempt: number, order, ...fields, ...failureOf(attempt, exit) })
   }
   // the effect was recorded as unknown at the bound; the attempt's end is journaled as late
   if (attempt.phase === "leftBehind") return exit
@@ -175,6 +179,12 @@ const conclude = (
     return exit
   })
 }
+
+/** A failure after a suspension is not stored, because the suspension may have caused it. */
+const failureOf = ({ signal }: Attempt, exit: Exit.Exit<unknown, unknown>): { readonly failure?: CommitFailure } =>
+  exit._tag === "Success" || Cause.hasInterruptsOnly(exit.cause) || signal.reason === suspension
+    ? {}
+    : { failure: { error: Cause.squash(exit.cause), isDefect: !Cause.hasFails(exit.cause) } }
 
 const stateBy = {
   yes: { state: "committed" },

@@ -43,7 +43,7 @@ import {
   type Request,
   RunContext
 } from "./live.ts"
-import { CurrentProgram, isPause, type StoredProgram } from "./program.ts"
+import { CurrentProgram, type StoredProgram } from "./program.ts"
 import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
 import { childHasClosed } from "./waiting.ts"
@@ -310,7 +310,7 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
 /**
  * Waits for the owner to be interrupted as it was before. Gives up about a second after the replay reaches this point,
  * because the cause, such as a client disconnecting, may not recur (R3). We never give up in a handler, which has its
- * own timeout, nor for a pause, which cannot fail.
+ * own timeout.
  */
 const notInterrupted = ({ caller, engine, run }: LiveRun, turns: Turns): Effect.Effect<void> => {
   const look = (wasDue: boolean): Effect.Effect<void> =>
@@ -320,7 +320,7 @@ const notInterrupted = ({ caller, engine, run }: LiveRun, turns: Turns): Effect.
       const isDue = turns.isDue(turn) && (turns.isStored(turn) || engine.storage!.isQuiet)
       return wasDue && isDue ? Effect.void : look(isDue)
     })
-  return caller === undefined && !isPause(run.opening) ? look(false) : Effect.never
+  return caller === undefined ? look(false) : Effect.never
 }
 
 /** Begins the run, and waits until it has closed. */

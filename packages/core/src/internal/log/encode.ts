@@ -175,6 +175,10 @@ const encodeEvent = (event: Event | Note, { calls }: Compiled): object => {
     case "childClosed":
       return { ...event, effects: event.effects.map(encodeEffect) }
     case "effect":
+      if (event.failure !== undefined) {
+        const error = saveError(event.failure.error, calls.get(event.node)!.tool)
+        return { ...event, failure: { ...event.failure, error } }
+      }
       if (!("value" in event)) return event
       return {
         ...event,
@@ -204,6 +208,10 @@ export const decodeEvent = (json: Json, { calls }: Compiled): Event | Note => {
       return { ...event, end: restoreEnd(end as unknown as SavedEnd, calls.get(event.node)!.tool) }
     }
     case "effect": {
+      if (event.failure !== undefined) {
+        const error = restoreError(event.failure.error as SavedError, calls.get(event.node)!.tool)
+        return { ...event, failure: { ...event.failure, error } }
+      }
       const { hasNoValue, value: _, ...rest } = event as typeof event & { readonly hasNoValue?: true }
       return hasNoValue === true ? rest : event
     }
@@ -217,7 +225,12 @@ export const decodeEvent = (json: Json, { calls }: Compiled): Event | Note => {
 type SavedError =
   | { readonly of: "toolscope"; readonly tag: string; readonly fields: { readonly [key: string]: Json } }
   | { readonly of: "tool" | "json"; readonly error: Json; readonly shown?: Json }
-  | { readonly of: "other"; readonly tag: string; readonly message: string }
+  | {
+      readonly of: "other"
+      readonly tag?: string
+      readonly message: string
+      readonly fields?: { readonly [key: string]: SavedError }
+    }
 
 interface SavedEnd {
   readonly end: AttemptEnd["_tag"]
@@ -238,11 +251,23 @@ const saveError = (error: unknown, tool: Tool.Any): SavedError => {
     const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
+  return saveUndeclared(error, 3)
+}
+
+/** Keeps the fields that are JSON or errors. Omits instances of other classes, which may contain credentials. */
+const saveUndeclared = (error: unknown, depth: number): SavedError => {
   if (isPlain(error)) return { of: "json", error: sanitizeWhole(error) }
+  const isKept = (u: unknown) => isPlain(u) || (depth > 0 && (u instanceof Error || text(u, "_tag") !== undefined))
+  const fields = Result.try(() =>
+    Object.entries({ name: text(error, "name"), ...(error as object) }).flatMap(([key, value]) =>
+      isKept(value) ? [[key, saveUndeclared(value, depth - 1)] as const] : []
+    )
+  )
   return {
     of: "other",
-    tag: text(error, "_tag") ?? "Error",
-    message: text(error, "message") ?? CallErrors.describe(error)
+    ...defined({ tag: text(error, "_tag") }),
+    message: text(error, "message") ?? CallErrors.describe(error),
+    fields: Object.fromEntries(Result.getOrElse(fields, () => []))
   }
 }
 
@@ -262,8 +287,10 @@ const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
     }
     case "json":
       return saved.error
-    case "other":
-      return { _tag: saved.tag, message: saved.message }
+    case "other": {
+      const fields = Object.entries(saved.fields ?? {}).map(([key, value]) => [key, restoreError(value, tool)])
+      return Object.assign(new Error(saved.message), defined({ _tag: saved.tag }), Object.fromEntries(fields))
+    }
   }
 }
 

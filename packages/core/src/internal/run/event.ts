@@ -77,6 +77,12 @@ export interface Over {
   readonly isOrphan?: true
 }
 
+/** The error that a handler received from a commit. */
+export interface CommitFailure {
+  readonly error: unknown
+  readonly isDefect: boolean
+}
+
 export type ProbeAnswer = "yes" | "no" | "unknown"
 
 export type Reply =
@@ -120,6 +126,7 @@ export type CallNote =
       /** Why nothing happened. */
       readonly why?: EffectRefusal
       readonly probed?: ProbeAnswer
+      readonly failure?: CommitFailure
     }
   /** The gate did not let an effect pass. */
   | {

@@ -10,7 +10,7 @@ import type { Question, StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
 import { type CallSpec, type Compiled, isAtOrInside } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
-import type { CallNote, EffectFact, EffectState, Event, Instant, Over, Reply } from "./event.ts"
+import type { CallNote, CommitFailure, EffectFact, EffectState, Event, Instant, Over, Reply } from "./event.ts"
 import { ordinalOf, withdrawn, withReply } from "./questions.ts"
 
 /** Why a call was stopped. */
@@ -54,6 +54,8 @@ export class History {
   /** By id, including its approval. */
   readonly questions = new Map<string, Question>()
   readonly answered = new Map<number, Answered>()
+  /** The failed commits of the latest attempt, by the order of their effects. */
+  readonly failures = new Map<number, CommitFailure>()
   /** How many attempts only repeat an orphan, and the number of the latest one. */
   orphans = 0
   repeats: number | undefined
@@ -179,7 +181,10 @@ export class CallFacts {
     if (isOrphan === true) {
       more.orphans++
       more.repeats = this.attempts + 1
-    } else more.last = { end, error: this.lastError, stop: this.stop }
+    } else {
+      more.last = { end, error: this.lastError, stop: this.stop }
+      more.failures.clear()
+    }
     this.end = undefined
     this.stop = undefined
   }
@@ -262,6 +267,7 @@ export class CallFacts {
 
   /** Records the end of an effect, or of its undo. */
   private learn(note: Extract<CallNote, { readonly type: "effect" }>): void {
+    if (note.failure !== undefined) this.writable.failures.set(note.order, note.failure)
     this.changeEffect(note.order, ({ orderBefore, ...effect }) => ({
       ...effect,
       ...(orderBefore !== undefined && note.state === "absent" && note.why !== "failure" ? { orderBefore } : {}),

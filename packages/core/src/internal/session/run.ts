@@ -17,11 +17,12 @@ import { type Log, LogError, memory, type Opened } from "../../Log.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
 import * as Tool from "../../Tool.ts"
 import { suspension } from "../engine/attempt.ts"
-import { callerOf, IsInRun } from "../engine/live.ts"
+import { callerOf, IsInRun, type LiveRun, type Placement } from "../engine/live.ts"
 import { execute, placeOfSession, prepare, programOf, tracerOf } from "../engine/open.ts"
 import { CurrentProgram } from "../engine/program.ts"
 import { notADuration, toMillis } from "../plan/limits.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
+import type { Run } from "../run/run.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type End, Program } from "./program.ts"
 import type { ProgramOptions } from "./types.ts"
@@ -99,17 +100,31 @@ const withMail = (opened: Opened) => Effect.map(opened.mail, (mail) => [opened, 
 
 // ---- steps and pauses
 
-/** Runs this tool as a step: the only call of a run. */
+/** Runs this tool as a step: the only call of a run. Calls `stopped` if that run was stopped. */
 const runAlone = (
   tool: Tool.Any,
+  stopped: (run: Run, error: FanoutError<unknown>) => Effect.Effect<unknown>,
   place?: Parameters<typeof prepare>[4]
-): Effect.Effect<unknown, FanoutError<unknown>> => {
+): Effect.Effect<unknown, unknown> => {
   const call = { policy: "call", tool, params: {}, encoded: false, inline: false, options: { isStep: true } } as const
   const prepared = Effect.withFiber((fiber) => prepare(fiber, call, { timeout: "Infinity" }, false, place))
+  const failed = ({ run }: LiveRun, error: FanoutError<unknown>) => {
+    const [failed] = error.reason.calls
+    if (failed === undefined) return stopped(run, error)
+    // the effect's own error goes to the program; anything else is a defect
+    return isCallError(failed.error) ? Effect.die(failed.error) : Effect.fail(failed.error)
+  }
   return Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(Effect.orDie(prepared), (live) => execute(live, restore))
+    Effect.flatMap(Effect.orDie(prepared), (live) =>
+      Effect.catch(execute(live, restore), (error) => restore(failed(live, error)))
+    )
   )
 }
+
+const cannotContinue = (where: string, cause: FanoutError<unknown>): Effect.Effect<never> =>
+  Effect.die(
+    new Error(`the program cannot continue, because it was stopped during ${where}: run it as a new session`, { cause })
+  )
 
 export const step = <A, E, R>(
   name: string,
@@ -127,12 +142,7 @@ export const step = <A, E, R>(
       contract: Contract.readOnly,
       handler: () => effect as Effect.Effect<A, never, R>
     })
-    return Effect.catch(runAlone(tool), ({ reason }) => {
-      const [failed] = reason.calls
-      // the effect's own error goes to the program; anything else is a defect
-      if (failed === undefined || isCallError(failed.error)) return Effect.die(failed?.error ?? reason)
-      return Effect.fail(failed.error as E)
-    }) as Effect.Effect<A, E, R>
+    return runAlone(tool, (_, error) => cannotContinue(`its step "${name}"`, error)) as Effect.Effect<A, E, R>
   })
 
 /**
@@ -177,7 +187,16 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
     // a finalizer may sleep while its program is being suspended
     if (program === undefined || program.engine.storage!.hasEnded) return sleep
     const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => sleep })
-    const paused = runAlone(tool, { engine: program.engine, placement: program.places.pause() })
+    // if the replay does not repeat a stored interruption, the pause starts again
+    const pauseAt = (placement: Placement): Effect.Effect<unknown, unknown> =>
+      runAlone(
+        tool,
+        (run, error) =>
+          run.isLeftByProgram
+            ? Effect.orDie(pauseAt({ ...placement, place: `${placement.place}~pause1` }))
+            : cannotContinue("a pause", error),
+        { engine: program.engine, placement }
+      )
     // do not trace a pause as a fan-out
-    return Effect.withTracerEnabled(Effect.asVoid(Effect.orDie(paused)), false)
+    return Effect.withTracerEnabled(Effect.asVoid(Effect.orDie(pauseAt(program.places.pause()))), false)
   })

@@ -47,6 +47,11 @@ export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "r
    * and their effects and costs count as its own.
    */
   readonly services: Context.Context<never>
+  /**
+   * Whether a log stores this attempt. If so, a replay skips its finished commits, so the effect of a commit must not
+   * call `commit` or `ask`.
+   */
+  readonly isStored: boolean
 }
 
 /** All services of the fiber, although the types of promise tools need none. */
@@ -69,7 +74,8 @@ export const promiseHandler =
         signal: attempt.signal.abort,
         commit: promiseCommit(attempt, services),
         ...asking,
-        services
+        services,
+        isStored: attempt.isStored
       }
       const errorOf = (rejection: unknown): unknown =>
         isCallError(rejection)
@@ -181,13 +187,19 @@ const promiseCommit =
       Effect.runForkWith(context)(passed).addObserver((exit) => {
         if (exit._tag === "Success") resolve(exit.value as A)
         else if (Cause.hasInterruptsOnly(exit.cause)) reject(attempt.signal.reason)
-        else reject(Cause.squash(exit.cause))
+        else reject(rejectionOf(exit.cause))
       })
     })
     // no unhandled rejection if the handler does not await it; the report lists the effect
     promise.catch(() => {})
     return promise
   }
+
+const rejectionOf = (cause: Cause.Cause<unknown>): unknown => {
+  const error = Cause.squash(cause)
+  if (isCallError(error) && error.reason._tag === "NotRepeated") refusals.add(error)
+  return error
+}
 
 // ---- questions
 
@@ -198,7 +210,7 @@ interface PromiseAsk {
 
 const refusals = new WeakSet<object>()
 
-/** Whether `ask` made this error because a person refused. */
+/** Whether a person or the gate refused. Such an error is not the tool's own answer. */
 const isRefusal = (u: unknown): boolean => typeof u === "object" && u !== null && refusals.has(u)
 
 /** Makes the functions for one attempt. Call `over` when its handler has ended, to withdraw its open questions. */

@@ -68,6 +68,8 @@ export interface Running extends Attempt {
   readonly signal: { readonly reason: StopReason | undefined; readonly abort: AbortSignal }
   /** How many guards are holding the attempt back. While any is, the tool has done nothing. */
   guards: number
+  /** Whether a log stores this attempt. */
+  readonly isStored: boolean
   /** Whether the fence is still open. */
   readonly mayPass: () => boolean
   readonly commit: (forward: Forward, options: CommitOptions<any, any, any>) => Effect.Effect<any, any>

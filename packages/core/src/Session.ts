@@ -15,7 +15,7 @@ import { post, questionsIn } from "./internal/session/mail.ts"
 import { send as sendMessage } from "./internal/log/mailbox.ts"
 import { run as runProgram, step as runStep } from "./internal/session/run.ts"
 import { open } from "./internal/session/open.ts"
-import { journalIn, runsIn } from "./internal/session/stored.ts"
+import { hasEndedIn, journalIn, runsIn } from "./internal/session/stored.ts"
 import type { Options, ProgramOptions, Session, StoredRun } from "./internal/session/types.ts"
 import type { Event } from "./Journal.ts"
 import type { Log, LogError } from "./Log.ts"
@@ -211,6 +211,24 @@ export const send = (log: Log, id: string, message: Schema.Json): Effect.Effect<
  */
 export const runs = (log: Log, id: string): Effect.Effect<ReadonlyArray<StoredRun>, LogError> =>
   Effect.map(log.read(id), runsIn)
+
+/**
+ * Reads from a session's log whether its program has succeeded, failed or been stopped. The result is `false` while the
+ * program runs or is suspended, and after a crash, a handover or a defect. Check it before you delete a session.
+ *
+ * @example
+ * ```ts
+ * import { Log, Session } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const log = Log.memory()
+ * await Effect.runPromise(Session.run(Effect.sleep(1), { id: "nap", log }))
+ * console.log(await Effect.runPromise(Session.hasEnded(log, "nap"))) // => true
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const hasEnded = (log: Log, id: string): Effect.Effect<boolean, LogError> => Effect.map(log.read(id), hasEndedIn)
 
 /**
  * Reads the journal of a session from its log, in any process, without the program or its tools. `@toolscope/trace` can

@@ -8,13 +8,14 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { unsalted } from "./session/replays.ts"
 
 /** The effects that the outside world has seen, from all processes. */
 class World {
   process = 0
   readonly ledger: Array<string> = []
 
-  readonly write = (line: string): Effect.Effect<void> => Effect.sync(() => void this.ledger.push(line))
+  readonly write = (line: string): Effect.Effect<void> => Effect.sync(() => void this.ledger.push(unsalted(line)))
 
   /** The first process dies at this point. */
   readonly crash: Effect.Effect<void> = Effect.suspend(() => (this.process === 1 ? Effect.never : Effect.void))

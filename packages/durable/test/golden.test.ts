@@ -19,6 +19,7 @@ import {
   Tool
 } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as SqlClient from "effect/sql/SqlClient"
@@ -129,7 +130,7 @@ describe("a log of an earlier version", () => {
     inMemory(
       Effect.gen(function* () {
         vi.setSystemTime(0)
-        yield* play(yield* SqlLog.make())
+        yield* Random.withSeed(play(yield* SqlLog.make()), "golden")
         const text = yield* dump
         yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, `${version}.sql`)))
       })

@@ -49,24 +49,28 @@ const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, 
       { concurrency: 4 }
     )
     yield* Effect.addFinalizer(() => Effect.promise(async () => journal.value?.close()))
-    const asked = (document.value as { readonly plan?: Schema.Json } | undefined)?.plan
-    const session = yield* Effect.result(openSession(flags, asked))
-    const refused = Result.isFailure(session) ? session.failure.faults : []
-    const faults = [...document.faults, ...loaded.faults, ...journal.faults, ...(picture?.faults ?? []), ...refused]
-    if (faults.length > 0 || Result.isFailure(session)) return yield* new Refusal({ faults })
+    const faults = [...document.faults, ...loaded.faults, ...journal.faults, ...(picture?.faults ?? [])]
+    const refuse = (faults: ReadonlyArray<Fault>) =>
+      Effect.flatMap(Effect.result(openSession(flags, undefined)), (session) => {
+        const more = Result.isFailure(session) ? session.failure.faults : []
+        return new Refusal({ faults: [...faults, ...more] })
+      })
+    if (faults.length > 0) return yield* refuse(faults)
 
     const tools = (yield* openAll(loaded.value, running.output)).map(({ tool }) => tool)
-    const { plan, settings } = yield* PlanDocument.decode(document.value, tools).pipe(
-      Effect.mapError(({ faults }) => new Refusal({ faults }))
+    const { plan, settings } = yield* Effect.catch(PlanDocument.decode(document.value, tools), ({ faults }) =>
+      refuse(faults)
     )
-    const stored = session.success
+    const { plan: asked } = (yield* Effect.orDie(PlanDocument.encode(plan))) as { readonly plan: Schema.Json }
+    // choose the session last, because another process may begin it while the tools open
+    const stored = yield* openSession(flags, asked)
     const { id, isContinued } = stored
     yield* post(stored, flags.by ?? userName())
     if (isContinued) {
       const contracts = Object.fromEntries(tools.map(({ contract, name }) => [name, Contract.toData(contract)]))
       running.scene.continues({
         run: `${id}.1`,
-        plan: asked!,
+        plan: asked,
         contracts
       })
     }

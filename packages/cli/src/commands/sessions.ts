@@ -16,7 +16,7 @@ import { fault, Refusal } from "../internal/refusal.ts"
 import { newRunId } from "../internal/runId.ts"
 import { copy, post } from "../internal/session.ts"
 import type { AnswerFlags, DeleteFlags, ListFlags, SessionsFlags } from "../internal/sessionsArguments.ts"
-import { type Summary, summaryOf } from "../internal/summary.ts"
+import { isOver, type Summary, summaryOf } from "../internal/summary.ts"
 import { questionLines } from "../internal/suspension.ts"
 import { oneLine, paintFor, printable, table } from "../internal/text.ts"
 import { timeOf } from "../internal/time.ts"
@@ -161,14 +161,15 @@ const answer = (
 ): Effect.Effect<Printed, Refusal> =>
   Effect.gen(function* () {
     const questions = yield* orRefuse(target, Session.questions(log, id))
-    const { faults, value: replies } = readAnswers(questions, flags)
+    const { faults, value: replies } = readAnswers(questions, flags, yield* orRefuse(target, log.mail(id)))
     if (flags.answer.length + flags.deny.length === 0)
       return yield* refuse("an answer is missing: write QUESTION=ANSWER, or --deny QUESTION")
     if (faults.length > 0) return yield* new Refusal({ faults })
     yield* post({ id, log, replies }, flags.by ?? userName())
     const answered = [...Object.keys(replies.answers), ...replies.deny]
     const next = state === "running" ? "" : `. Run its plan again with --session ${id} to continue`
-    return { json: { session: id, answered }, text: `answered ${answered.join(", ")}${next}\n` }
+    const done = answered.length === 0 ? "these replies were given before" : `answered ${answered.join(", ")}`
+    return { json: { session: id, answered }, text: `${done}${next}\n` }
   })
 
 const remove = (
@@ -187,9 +188,7 @@ const remove = (
     if (running.length > 0)
       return yield* refuse(`${running.map(({ id }) => id).join(", ")} runs in another process: stop that first`)
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
-    const ended = (yield* Effect.forEach(old, ({ id }) => find(id))).filter(({ runs }) =>
-      runs.every(({ state }) => state === "ended")
-    )
+    const ended = (yield* Effect.forEach(old, ({ id }) => find(id))).filter(isOver)
     const deleted = [...named, ...ended].map(({ id }) => id)
     for (const id of deleted) yield* orRefuse(target, log.remove(id))
     yield* orRefuse(target, forgetFirst(log))

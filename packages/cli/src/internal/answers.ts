@@ -1,9 +1,10 @@
 /**
  * Reads answers from the command line (`ID=ANSWER`), and checks them against the questions of the session.
  */
-import { QuestionError, type Question } from "@toolscope/core"
+import { type Log, QuestionError, type Question } from "@toolscope/core"
 import { readAnswer } from "@toolscope/node/Questions"
 import * as Result from "effect/Result"
+import { matches } from "./masked.ts"
 import { type Fault, fault } from "./refusal.ts"
 import type { Step } from "./sources.ts"
 
@@ -12,22 +13,25 @@ export interface Given {
   readonly deny: ReadonlyArray<string>
 }
 
+/** Skips a reply that was given before, so that the same command line can run again. `mail` holds the unread replies. */
 export const readAnswers = (
   questions: ReadonlyArray<Question.Question>,
-  flags: { readonly answer: ReadonlyArray<string>; readonly deny: ReadonlyArray<string> }
+  flags: { readonly answer: ReadonlyArray<string>; readonly deny: ReadonlyArray<string> },
+  mail: ReadonlyArray<Log.Mail> = []
 ): Step<Given> => {
   const faults: Array<Fault> = []
   const answers = new Map<string, unknown>()
   const seen = new Set<string>()
-  /** Returns the question with this id if it is open. */
-  const find = (id: string): Question.Question | undefined => {
+  /** Returns whether the question with this id still needs this reply. */
+  const isNeeded = (id: string, reply: Reply): boolean => {
     if (seen.has(id)) faults.push(fault(`${id} has two replies: remove one`, "BadUsage"))
     seen.add(id)
     const question = questions.find((one) => one.id === id)
-    if (question?.state === "open") return question
+    if (question !== undefined && isRepeated(question, reply, mail)) return false
+    if (question?.state === "open") return true
     const reason = refusalOf(question, id, questions)
     faults.push(fault(reason.message, reason._tag))
-    return undefined
+    return false
   }
   for (const text of flags.answer) {
     // an id may contain an equals sign
@@ -38,14 +42,26 @@ export const readAnswers = (
       continue
     }
     const id = ids.sort((a, b) => b.length - a.length)[0] ?? text.slice(0, at)
-    const question = find(id)
-    if (question === undefined) continue
-    const answer = readAnswer(question, text.slice(id.length + 1))
+    const question = questions.find((one) => one.id === id)
+    const answer = question === undefined ? Result.succeed(null) : readAnswer(question, text.slice(id.length + 1))
+    if (!isNeeded(id, { answer: Result.getOrUndefined(answer) })) continue
     if (Result.isSuccess(answer)) answers.set(id, answer.success)
     else faults.push(fault(`--answer ${text}: ${answer.failure}`, "MalformedAnswer"))
   }
-  for (const id of flags.deny) find(id)
-  return { value: { answers: Object.fromEntries(answers), deny: flags.deny }, faults }
+  const deny = flags.deny.filter((id) => isNeeded(id, { denied: "" }))
+  return { value: { answers: Object.fromEntries(answers), deny }, faults }
+}
+
+type Reply = { readonly answer: unknown } | { readonly denied: string }
+
+const isRepeated = (question: Question.Question, reply: Reply, mail: ReadonlyArray<Log.Mail>): boolean => {
+  const { answer, askedAt, id, kind, state } = question
+  const isNo = (one: Reply) =>
+    "denied" in one || (kind === "approval" && [one.answer, Object(one.answer).approved].includes(false))
+  const unread = mail.find((one) => one.question === id && one.askedAt === askedAt)?.reply
+  const before: Reply | undefined = state === "answered" ? { answer } : state === "denied" ? { denied: "" } : unread
+  if (before === undefined) return false
+  return isNo(before) ? isNo(reply) : "answer" in before && "answer" in reply && matches(before.answer, reply.answer)
 }
 
 const refusalOf = (

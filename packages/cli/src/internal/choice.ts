@@ -4,15 +4,17 @@
  * - **Nothing happens twice by accident.** If an earlier run of this plan has not ended, we continue it, or refuse and say how to continue it.
  * - **A session has one process.** We take a session from a process that seems alive only if the user asks for that.
  */
+import { SessionError } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import type { RunFlags } from "./arguments.ts"
 import { runLine } from "./commandLine.ts"
 import { unfinishedIn } from "./journalFile.ts"
 import { nameOf, orRefuse } from "./logs.ts"
+import { matches } from "./masked.ts"
 import { fault, Refusal } from "./refusal.ts"
 import { newRunId } from "./runId.ts"
-import { isSamePlan, type Summary, summaryOf } from "./summary.ts"
+import { isOver, type Summary, summaryOf } from "./summary.ts"
 
 export interface Choice {
   readonly id: string
@@ -22,6 +24,7 @@ export interface Choice {
   readonly hasEnded: boolean
 }
 
+/** `plan` is in the form in which a log stores it, or `undefined` if the plan could not be read. */
 export const chooseSession = (
   log: SqlLog.SqlLog,
   target: string,
@@ -29,20 +32,21 @@ export const chooseSession = (
   plan: unknown
 ): Effect.Effect<Choice, Refusal> =>
   Effect.gen(function* () {
+    if (flags.session === first) return yield* refuse("--session must not be empty")
     const sessions = yield* orRefuse(target, log.sessions)
     const read = (session: SqlLog.StoredSession) => orRefuse(target, summaryOf(log, session))
     const wanted = flags.session ?? (flags.log === undefined ? yield* fromJournal(flags, plan) : undefined)
     const named = sessions.find(({ id }) => id === wanted)
-    if (named !== undefined) return yield* continued(yield* read(named), flags)
+    if (named !== undefined) return yield* continued(yield* read(named), flags, plan)
     if (flags.session !== undefined || flags.log === undefined)
       return { id: flags.session ?? newRunId(), isContinued: false, hasEnded: false }
     if (sessions.length === 0) return { id: yield* orRefuse(target, firstOf(log)), isContinued: false, hasEnded: false }
-    if (sessions.length === 1) return yield* continued(yield* read(sessions[0]!), flags)
+    if (sessions.length === 1) return yield* continued(yield* read(sessions[0]!), flags, plan)
 
     const open = (yield* Effect.forEach(sessions, read)).filter(
-      ({ runs, state }) => ["running", "suspended", "unfinished"].includes(state) && isSamePlan(runs[0]?.plan, plan)
+      (session) => !isOver(session) && matches(session.runs[0]?.plan, plan)
     )
-    if (open.length === 1) return yield* continued(open[0]!, flags)
+    if (open.length === 1) return yield* continued(open[0]!, flags, plan)
     const some = [...sessions.slice(0, 10).map(({ id }) => id), ...(sessions.length > 10 ? ["…"] : [])]
     return yield* refuse(
       open.length === 0
@@ -74,18 +78,26 @@ const fromJournal = ({ journal }: RunFlags, plan: unknown) =>
   Effect.promise(async () =>
     journal === undefined
       ? undefined
-      : (await unfinishedIn(journal)).findLast((opened) => isSamePlan(opened.plan, plan))?.session
+      : (await unfinishedIn(journal)).findLast((opened) => matches(opened.plan, plan))?.session
   )
 
-const continued = ({ host, id, pid, runs, state }: Summary, flags: RunFlags): Effect.Effect<Choice, Refusal> =>
-  state === "running" && !flags.takeOver
-    ? refuse(
-        `process ${pid} on ${host} runs session ${id}: wait until it has ended. If that process is gone, add --take-over`
-      )
-    : Effect.succeed({
-        id,
-        isContinued: true,
-        hasEnded: runs.length > 0 && runs.every(({ state }) => state === "ended")
-      })
+const continued = (
+  { host, id, pid, runs, state }: Summary,
+  flags: RunFlags,
+  plan: unknown
+): Effect.Effect<Choice, Refusal> => {
+  if (state === "running" && !flags.takeOver)
+    return refuse(
+      `process ${pid} on ${host} runs session ${id}: wait until it has ended. If that process is gone, add --take-over`
+    )
+  const [run] = runs
+  // refuse now, before the command stores its answers and takes the session over
+  if (plan !== undefined && run !== undefined && !matches(run.plan, plan)) {
+    const { message } = new SessionError.Diverged({ run: run.report.runId, why: "this is another plan" })
+    return new Refusal({ faults: [fault(message, "Diverged")] })
+  }
+  const hasEnded = run !== undefined && runs.every(({ state }) => state === "ended")
+  return Effect.succeed({ id, isContinued: true, hasEnded })
+}
 
 const refuse = (message: string): Refusal => new Refusal({ faults: [fault(message, "BadUsage")] })

@@ -16,6 +16,7 @@ export const runLine = (
     ...(flags.mcp === undefined ? [] : ["--mcp", flags.mcp]),
     ...(flags.remote === undefined ? [] : ["--remote", flags.remote]),
     ...(flags.approve === undefined ? [] : ["--approve", flags.approve]),
+    ...(flags.journal === undefined ? [] : ["--journal", flags.journal]),
     ...(log === undefined ? [] : ["--log", nameOf(log)]),
     ...["--session", session, ...more]
   ])

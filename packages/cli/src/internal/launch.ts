@@ -101,7 +101,8 @@ export type Result =
     }
   | { readonly _tag: "refused"; readonly faults: ReadonlyArray<Fault> }
   | { readonly _tag: "interrupted" }
-  | { readonly _tag: "internal"; readonly message: string }
+  /** `known` is the report as far as this process knows it. */
+  | { readonly _tag: "internal"; readonly message: string; readonly known?: Report.Json }
 
 const execute = async (running: Running, program: Program): Promise<Result> => {
   const scope = Scope.makeUnsafe()
@@ -225,7 +226,7 @@ export const runToEnd = (
       case "Diverged":
         return { _tag: "refused", faults: [fault(error.message, "Diverged")] }
       case "LogError":
-        return { _tag: "internal", message: error.message }
+        return { _tag: "internal", message: error.message, known: scene.report(running.runId, Date.now()) }
     }
   })
 
@@ -269,6 +270,8 @@ const report = async (
       if (!flags.json) for (const line of refusalLines(result.faults)) output.error(line)
       return exitCodes.refused
     case "internal":
+      if (!flags.json && json.calls.length > 0)
+        await output.write(reportText(json, paintFor(process.stdout), process.stdout.columns))
       output.error(`toolscope: ${printable(result.message)}`)
       return exitCodes.internal
     case "interrupted":
@@ -303,12 +306,10 @@ const reportOf = (runId: string, result: Result): Report.Json => {
       const { faults: _, ...nothing } = Report.refused(runId, [])
       return { ...nothing, status: "interrupted" }
     }
-    case "internal":
-      return {
-        ...Report.refused(runId, []),
-        status: "failed",
-        faults: [{ pointer: "", _tag: "Internal", message: result.message }]
-      }
+    case "internal": {
+      const { value: _, ...known } = result.known ?? Report.refused(runId, [])
+      return { ...known, status: "failed", faults: [{ pointer: "", _tag: "Internal", message: result.message }] }
+    }
   }
 }
 

@@ -43,7 +43,7 @@ export const openSession = (flags: RunFlags, plan: unknown): Effect.Effect<Store
     const log = opened.success
     const choice = yield* chooseSession(log, target, flags, plan)
     const questions = yield* orRefuse(target, Session.questions(log, choice.id))
-    const { faults, value } = readAnswers(questions, flags)
+    const { faults, value } = readAnswers(questions, flags, yield* orRefuse(target, log.mail(choice.id)))
     if (faults.length > 0) return yield* new Refusal({ faults })
     return { ...choice, log, target, replies: value }
   })

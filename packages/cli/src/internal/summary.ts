@@ -5,7 +5,6 @@ import { type Log, type Report, Session } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import { hostname } from "node:os"
-import { isDeepStrictEqual } from "node:util"
 
 export interface Summary extends SqlLog.StoredSession {
   /**
@@ -19,13 +18,25 @@ export interface Summary extends SqlLog.StoredSession {
 }
 
 export const summaryOf = (log: Log.Log, session: SqlLog.StoredSession): Effect.Effect<Summary, Log.LogError> =>
-  Effect.map(Session.runs(log, session.id), (runs) => ({ ...session, state: stateOf(session, runs), runs }))
+  Effect.zipWith(Session.runs(log, session.id), Session.hasEnded(log, session.id), (runs, hasEnded) => ({
+    ...session,
+    state: stateOf(session, runs, hasEnded),
+    runs
+  }))
 
-const stateOf = (session: SqlLog.StoredSession, runs: ReadonlyArray<Session.StoredRun>): Summary["state"] => {
-  if (runs.some(({ state }) => state === "unfinished")) return isAlive(session) ? "running" : "unfinished"
-  if (runs.some(({ state }) => state === "suspended")) return "suspended"
-  return runs.at(-1)?.report.status ?? "unfinished"
+const stateOf = (
+  session: SqlLog.StoredSession,
+  runs: ReadonlyArray<Session.StoredRun>,
+  hasEnded: boolean
+): Summary["state"] => {
+  const states = new Set(runs.map(({ state }) => state))
+  if (states.has("suspended") && !states.has("unfinished")) return "suspended"
+  // between two fan-outs, all runs of a program have ended, but the program has not
+  if (states.has("unfinished") || !hasEnded) return isAlive(session) ? "running" : "unfinished"
+  return runs.at(-1)?.report.status ?? "succeeded"
 }
+
+export const isOver = ({ state }: Summary): boolean => !["running", "suspended", "unfinished"].includes(state)
 
 /** Whether another process owns the session. Processes of other machines are out of sight, so these count as alive. */
 const isAlive = ({ host, pid }: SqlLog.StoredSession): boolean => {
@@ -38,13 +49,3 @@ const isAlive = ({ host, pid }: SqlLog.StoredSession): boolean => {
     return (error as NodeJS.ErrnoException).code === "EPERM"
   }
 }
-
-/** Whether two plans of the plan format are the same. A call without parameters is stored with none. */
-export const isSamePlan = (a: unknown, b: unknown): boolean => isDeepStrictEqual(normalized(a), normalized(b))
-
-const normalized = (plan: unknown): unknown =>
-  JSON.parse(JSON.stringify(plan ?? null), (_, value: unknown) =>
-    typeof value === "object" && value !== null && "call" in value
-      ? { ...value, params: ("params" in value ? value.params : undefined) ?? {} }
-      : value
-  )

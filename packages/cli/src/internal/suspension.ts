@@ -20,7 +20,10 @@ const maxLines = 50
 export const linesOf = ({ next, problems, questions, refused }: Suspension): ReadonlyArray<string> => {
   const many = questions.length === 1 ? "1 question is open" : `${questions.length} questions are open`
   const lines = [
-    ...refused.map(({ id }) => `toolscope: ${oneLine(id)} is still open: its tool does not accept that answer`),
+    ...refused.map(
+      ({ id }) =>
+        `toolscope: ${oneLine(id)} is still open: its tool does not accept that answer, or now asks something else`
+    ),
     `toolscope: suspended; ${many}:`,
     ...questionLines(questions)
   ]

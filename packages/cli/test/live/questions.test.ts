@@ -162,15 +162,15 @@ describe("the same line again", () => {
     assert.deepStrictEqual(it.marks(), ["plain"])
   })
 
-  it("takes no reply twice, and names who gave the first one", async () => {
+  it("skips a reply that it has, refuses a different one, and names who gave the first", async () => {
     using it = place({ toolscope: 1, plan: call("room") })
-    const first = await it.run(["--json", "--log", it.log])
-    const answer = ["--json", "--log", it.log, "--answer", `${idOf(reportOf(first), "/")}=1`, "--by", "Ada"]
-    assert.strictEqual((await it.run(answer)).code, 0)
-    const again = await it.run(answer)
-    assert.strictEqual(again.code, 2)
-    assert.deepStrictEqual(faults(reportOf(again)), ["AlreadyAnswered"])
-    assert.include(again.stdout, "Ada")
+    const id = idOf(reportOf(await it.run(["--json", "--log", it.log])), "/")
+    const answer = (room: number) => it.run(["--json", "--log", it.log, "--answer", `${id}=${room}`, "--by", "Ada"])
+    for (const time of ["first", "second"]) assert.strictEqual((await answer(1)).code, 0, time)
+    const other = await answer(2)
+    assert.strictEqual(other.code, 2)
+    assert.deepStrictEqual(faults(reportOf(other)), ["AlreadyAnswered"])
+    assert.include(other.stdout, "Ada")
     assert.deepStrictEqual(it.marks(), ["room 1"])
   })
 })

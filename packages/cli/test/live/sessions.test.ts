@@ -2,7 +2,10 @@
  * Stored sessions on the command line: runs that continue after a crash, and `toolscope sessions`.
  */
 import { assert, describe, it } from "@effect/vitest"
-import type { Report } from "@toolscope/core"
+import { type Report, Session } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import { randomBytes } from "node:crypto"
 import { existsSync, readFileSync } from "node:fs"
 import { startPostgres } from "../../../durable/test/postgres.ts"
@@ -67,6 +70,33 @@ describe("a run whose process was killed", () => {
     assert.notStrictEqual(reportOf(next).runId, reportOf(done).runId)
   })
 
+  it("continues with the same line, although that line has an answer", async () => {
+    using it = place(dies)
+    await it.run(["--session", "s"])
+    const line = ["--session", "s", "--answer", "s.1/b?0=here"]
+    assert.strictEqual((await it.run(line, killed)).signal, "SIGKILL")
+    const done = await it.run(line)
+    assert.strictEqual(done.code, 0, done.stderr)
+  })
+
+  it("is found by its journal, although that shows the plan in another form and masks its secrets", async () => {
+    const login = { id: "login", call: "login", params: { pin: "1234" } }
+    using it = place({ quorum: 2, agree: false, of: [child("a", "plain"), login] })
+    const line = ["--json", "--journal", it.files.path("journal")]
+    assert.strictEqual(reportOf(await it.run(line)).runId, reportOf(await it.run(line)).runId)
+    assert.deepStrictEqual(it.marks(), ["plain"])
+  })
+
+  it("keeps no answer of a line that it refuses for its plan", async () => {
+    using it = place({ call: "mail", params: { to: "Ada" } })
+    const line = ["--tools", fixture("asking.ts"), "--session", "s", "--approve", "always"]
+    await it.run(line.slice(2))
+    const other = it.files.write("other.json", { toolscope: 1, plan: { call: "mail", params: { to: "Bob" } } })
+    assert.strictEqual((await it.command(["run", other, ...line, "--answer", "s.1/?approval=y"])).code, 2)
+    assert.strictEqual((await it.run(line.slice(2))).code, 3)
+    assert.isEmpty(it.marks())
+  })
+
   it("continues in a log that has other sessions, and is named if there are several of its plan", async () => {
     using it = place(dies)
     const log = ["--log", it.files.path("all.db")]
@@ -93,6 +123,31 @@ describe("a run whose process was killed", () => {
       it.marks().filter((mark) => mark === "mail Ada"),
       ["mail Ada"]
     )
+  })
+
+  it("reports the calls that it knows of after another process has taken over", async () => {
+    using it = place({ all: [child("mail", "mail", { to: "Ada" }), child("slow", "forever")] })
+    const onceStarted = (then: (kill: (signal: NodeJS.Signals) => void) => void): Options => {
+      let isStarted = false
+      return {
+        onStderr: (text, kill) => {
+          if (isStarted || !text.includes("/slow started")) return
+          isStarted = true
+          then(kill)
+        }
+      }
+    }
+    const takeOver = () =>
+      it.run(
+        ["--session", "s", "--take-over"],
+        onceStarted((kill) => kill("SIGKILL"))
+      )
+    const first = await it.run(
+      ["--session", "s"],
+      onceStarted((kill) => void takeOver().then(() => kill("SIGINT")))
+    )
+    assert.strictEqual(first.code, 70, first.stderr)
+    assert.match(first.stdout, /\/mail +mail +Succeeded/)
   })
 
   it("is refused while its process still runs, unless the user takes it over", async () => {
@@ -180,6 +235,28 @@ describe("toolscope sessions", () => {
     assert.strictEqual(
       (await it.sessions("delete", "--before", "2100-01-01", "--log", copy)).stdout,
       "deleted 1 session\n"
+    )
+  })
+
+  it("keeps a program whose fan-outs have ended, until the program itself has", async () => {
+    using it = place(dies)
+    const file = it.files.path("app.db")
+    const step = Session.step("greet", Effect.void, { success: Schema.Void })
+    await Effect.gen(function* () {
+      const log = yield* SqliteLog.make(file)
+      yield* Session.run(step, { id: "ended", log })
+      const waits = Session.run(Effect.andThen(step, Effect.sleep("60 days")), {
+        id: "waits",
+        log,
+        onInterrupt: "handOver"
+      })
+      yield* Effect.timeoutOption(waits, 200)
+    }).pipe(Effect.scoped, Effect.runPromise)
+    await it.sessions("delete", "--before", "2999-01-01", "--log", file)
+    const left = listOf(await it.sessions("list", "--json", "--log", file))
+    assert.deepStrictEqual(
+      left.map(({ id, state }) => [id, state]),
+      [["waits", "running"]]
     )
   })
 

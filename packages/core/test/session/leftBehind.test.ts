@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
+import { unsalted } from "./replays.ts"
 
 const ask = Question.ask({ prompt: "Which room?", schema: Schema.Number })
 const asks = Fanout.run(Plan.effect(ask, Contract.readOnly))
@@ -15,7 +16,7 @@ const asks = Fanout.run(Plan.effect(ask, Contract.readOnly))
 const continued = (programOf: (books: Effect.Effect<unknown>) => Effect.Effect<unknown, unknown>) =>
   Effect.gen(function* () {
     const undone: Array<string> = []
-    const contract = Contract.compensable({ compensate: ({ key }) => Effect.sync(() => undone.push(key)) })
+    const contract = Contract.compensable({ compensate: ({ key }) => Effect.sync(() => undone.push(unsalted(key))) })
     const deaf = Plan.effect(Effect.uninterruptible(Effect.never), contract)
     const fails = Plan.effect(Effect.delay(Effect.fail("no"), 10), Contract.readOnly)
     const books = Effect.exit(Fanout.run(Plan.atomic(Plan.all({ deaf, fails })), { drain: 20 }))

@@ -42,3 +42,6 @@ export const finish = Effect.fn(function* (program: Effect.Effect<unknown, unkno
   }
   return "suspended forever"
 })
+
+/** Removes the random part of the idempotency keys in a text. */
+export const unsalted = (text: string): string => text.replace(/_\w{16}\b/g, "")

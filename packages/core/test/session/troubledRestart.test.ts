@@ -8,6 +8,7 @@ import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { hangs } from "../support.ts"
+import { unsalted } from "./replays.ts"
 
 /** Runs a plan that hangs, takes its session over, and lets `drain` pass. */
 const takenOver = Effect.fn(function* (plan: Plan.Plan<unknown>) {
@@ -19,7 +20,7 @@ const takenOver = Effect.fn(function* (plan: Plan.Plan<unknown>) {
   yield* TestClock.adjust(200)
   const [stored] = yield* Session.runs(log, "s")
   const { effects, outcome } = stored!.report.calls[0]!
-  return { outcome, effects: effects.map(({ key }) => key), events: yield* Session.journal(log, "s") }
+  return { outcome, effects: effects.map(({ key }) => unsalted(key)), events: yield* Session.journal(log, "s") }
 })
 
 it.effect("a probe that hangs after a restart leaves its call Unknown within drain", () =>

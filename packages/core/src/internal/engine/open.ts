@@ -187,9 +187,12 @@ const approvalsOf = (
   return approvals
 }
 
-const placeOf = ({ caller, fiber, placement, options: { runId: given } }: Request, { calls }: Compiled): Identity => {
-  if (placement !== undefined)
-    return { id: placement.runId, place: placement.place, keys: placement.runId, questionIds: placement.place }
+const placeOf = ({ caller, engine, fiber, placement, options }: Request, { calls }: Compiled): Identity => {
+  const { runId: given } = options
+  if (placement !== undefined) {
+    const { place, runId: id } = placement
+    return { id, place, keys: given ?? id + (engine.storage?.salt ?? ""), questionIds: place }
+  }
   if (caller === undefined) {
     const id = given ?? newId("run", fiber)
     // a run id may be given again, and an old answer must not fit a new question

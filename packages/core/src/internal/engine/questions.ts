@@ -117,7 +117,7 @@ const waitFor = (
 export const approve = (live: LiveRun, spec: CallSpec): void => {
   const { caller, context } = live
   const { index: node, paramsJson } = spec
-  const prompt = live.run.opening.approvals.get(node)!
+  const prompt = live.run.promptOf(node)!
   const isActing = isInsideActing(caller) || Context.get(context.services, IsAtGate)
   if (live.whenOnlyQuestionsRemain === "suspend" && isActing) {
     const why = `nobody could be asked "${prompt}", because the handler around it may already have acted and cannot be suspended`

@@ -19,6 +19,7 @@ import { costsIn, decodeEvent, decodeOpening, isSamePlan, type PastPart } from "
 import { keyOf } from "../plan/node.ts"
 import type { EffectFact, Event, Note, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
+import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
 import { askAgain, compensateOf, refuse, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
@@ -42,8 +43,20 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   recorder.resumed()
   // we cannot wait for calls that an earlier owner left behind
   live.noteDrained()
+  addApprovals(live)
   revive(live)
   if (live.inbox.length > 0 || Decision.canStartMore(run.core)) engine.hasNews(live)
+}
+
+/** Applies a stricter rule for approvals to the calls that have not started. A laxer rule removes no approval. */
+const addApprovals = (live: LiveRun): void => {
+  const { context, run } = live
+  const prompts = run.calls.values().flatMap(({ attempts, settledAt, spec }) => {
+    const mayStart = attempts === 0 && settledAt === undefined && run.promptOf(spec.index) === undefined
+    const prompt = mayStart ? approvalOf(spec, context.approval) : undefined
+    return prompt === undefined ? [] : [[spec.index, prompt] as const]
+  })
+  if (prompts.length > 0) live.note({ type: "approvalsAdded", prompts })
 }
 
 /** The process may have ended after it dropped a call, and before it withdrew the questions of the call's child runs. */
@@ -114,7 +127,7 @@ const restoreStart = (live: LiveRun, { approval, spec, tries }: CallFacts): void
   // the process may have ended between a reply and what follows from it
   switch (approval?.state) {
     case undefined:
-      if (phase === "running" && run.opening.approvals.has(node)) return approve(live, spec)
+      if (phase === "running" && run.promptOf(node) !== undefined) return approve(live, spec)
       break
     case "open":
       live.waits.set(node, { state: "waiting", open: new Set([approval.id]), held: [] })
@@ -146,6 +159,7 @@ const notes = new Set<string>([
   "strayed",
   "drained",
   "received",
+  "approvalsAdded",
   "notBegun"
 ] satisfies ReadonlyArray<Note["type"]>)
 

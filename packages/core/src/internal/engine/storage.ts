@@ -98,6 +98,8 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   /** Somebody has interrupted the program as a whole. */
   readonly isInterrupted: boolean
   readonly past: Past
+  /** The random part of idempotency keys, because a later session may have the same id. */
+  readonly salt: string
   /** The `Turns` of a handler, or of the program. */
   readonly turnsOf: (caller: Live["caller"]) => Turns
   /**

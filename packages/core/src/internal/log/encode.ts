@@ -54,6 +54,10 @@ export interface Tick {
   /** Only in a tick without parts: the results that were delivered before `input`, or while another run was open. */
   readonly turn?: Turn
   readonly input?: Input
+  /** Only in the first tick: the random part of the session's idempotency keys. */
+  readonly salt?: string
+  /** Only in a tick without parts: the program has succeeded, failed or been stopped. */
+  readonly isEnd?: true
 }
 
 export type PastPart = Part & Instant

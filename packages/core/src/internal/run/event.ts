@@ -182,10 +182,12 @@ export type CallNote =
   /** The session was handed over before the handler of this attempt began. */
   | { readonly type: "notBegun"; readonly node: number }
 
-/**
- * Notes about a whole run. `drained`: everything that the run and its child runs left behind has ended. `received`: the
- * value was taken from the handle, so its effects must remain even if the owner is interrupted.
- */
-export type RunNote = { readonly type: "drained" } | { readonly type: "received" }
+export type RunNote =
+  /** Everything that the run and its child runs left behind has ended. */
+  | { readonly type: "drained" }
+  /** The value was taken from the handle, so its effects must remain even if the owner is interrupted. */
+  | { readonly type: "received" }
+  /** After a restart, these calls have not started, and now need an approval. */
+  | { readonly type: "approvalsAdded"; readonly prompts: ReadonlyArray<readonly [node: number, prompt: string]> }
 
 export type EffectRefusal = "stop" | "journal" | "contract" | "failure" | "probe"

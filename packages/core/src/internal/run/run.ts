@@ -24,6 +24,8 @@ export class Run {
   readonly compiled: Compiled
   readonly core: Decision.State
   readonly calls: Calls
+  /** The prompts of the approvals that were added after a restart, by call. */
+  private readonly addedApprovals = new Map<number, string>()
   readonly due = new Map<number, Due>()
   /** Absent unless the journal has a reader. */
   trace: Trace | undefined
@@ -117,6 +119,7 @@ export class Run {
     this.now = now
     if (note.type === "drained") this.isDrained = true
     if (note.type === "received") this.isReceived = true
+    if (note.type === "approvalsAdded") for (const [node, prompt] of note.prompts) this.addedApprovals.set(node, prompt)
     if (!("node" in note)) return []
     const call = this.calls.get(note.node)!
     switch (note.type) {
@@ -155,6 +158,11 @@ export class Run {
 
   get drainMillis(): number {
     return Math.round(this.concludedAt - (this.decidedAt ?? this.concludedAt))
+  }
+
+  /** The prompt of a call's approval, if it needs one. */
+  promptOf(call: number): string | undefined {
+    return this.opening.approvals.get(call) ?? this.addedApprovals.get(call)
   }
 
   timeoutOf({ terms }: CallSpec): number {
@@ -206,7 +214,7 @@ export class Run {
     },
     undo: (scope) => void this.commands.undos.push(scope),
     start: (index) => {
-      if (this.opening.approvals.has(index) && this.calls.get(index)!.approval?.state !== "answered")
+      if (this.promptOf(index) !== undefined && this.calls.get(index)!.approval?.state !== "answered")
         this.commands.approvals.push(index)
       else if (this.opening.isShared) this.commands.requests.push(index)
       else this.begin(index, undefined)

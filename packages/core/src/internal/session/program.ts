@@ -22,6 +22,7 @@ import { Board } from "../engine/board.ts"
 import { TheEngine } from "../engine/engine.ts"
 import { hasNews, isBusy, suspend } from "../engine/attempts.ts"
 import { type Caller, callerOf, type LiveRun, placeOfAttempt, type SessionContext } from "../engine/live.ts"
+import { newId } from "../engine/open.ts"
 import { isPause, Places, type StoredProgram } from "../engine/program.ts"
 import { Flushing, type Storage, Turns } from "../engine/storage.ts"
 import { leaveUndos } from "../engine/undo.ts"
@@ -32,7 +33,7 @@ import { questionsOf, Replies } from "./mail.ts"
 import { Overtaken } from "./overtaken.ts"
 import { Mailbox, type Running } from "../log/mailbox.ts"
 import { quarantineIn, writeEvent } from "./shared.ts"
-import { StoredPast } from "./stored.ts"
+import { hasEndedIn, StoredPast } from "./stored.ts"
 import type { Instant } from "../run/event.ts"
 
 export type End = Suspended | Diverged | LogError
@@ -45,6 +46,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly end: (why: End) => void
   readonly session: SessionContext
   readonly past: StoredPast
+  readonly salt: string
   private readonly turns = new Map<string, Turns>()
   /** The runs that the program itself has open. */
   private readonly open = new Set<LiveRun>()
@@ -68,8 +70,6 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly postponed: Array<() => void> = []
   private onChange: (() => void) | undefined
   isInterrupted = false
-  /** Whether this process has appended a tick that holds only a turn. If so, we flush before we return the result. */
-  hasStoredTurns = false
 
   constructor(
     id: string,
@@ -104,6 +104,9 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       clock
     )
     this.seq = ticks.length
+    // draw even on replay, so that a seeded `Random` gives the program the same numbers
+    const salt = newId("", fiber)
+    this.salt = ticks.length === 0 ? salt : (ticks[0]!.salt ?? "")
     this.past = new StoredPast(ticks, tools)
     this.engine = new TheEngine(fiber, this, { age: ticks.at(-1)?.age ?? 0, order: 1 + highestOrder(ticks) })
     const quarantine = callerOf(fiber)?.live.context.quarantine ?? fiber.getRef(Quarantine.Current)
@@ -134,15 +137,23 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     return !this.isHandingOver && this.flushing.since <= since
   }
 
-  /** Called when the program ends in this process. A pure replay does not journal the close again. */
-  finished(): void {
+  /** Called when the program ends in this process. `isFinal`: it has its result. A pure replay stores nothing. */
+  finished(isFinal: boolean): void {
     this.later?.interruptUnsafe()
-    if (!this.hasEnded && this.seq > this.log.ticks.length)
-      writeEvent(this.session, this.engine.instant().time, this.places.runs, {
+    if (this.hasEnded) return
+    const now = this.engine.instant()
+    if (this.hasAppended)
+      writeEvent(this.session, now.time, this.places.runs, {
         type: "session.closed",
         cohorts: this.cohorts,
         budget: {}
       })
+    if (isFinal && (this.hasAppended || (this.seq > 0 && !hasEndedIn(this.log.ticks))))
+      this.append([], now, { isEnd: true })
+  }
+
+  get hasAppended(): boolean {
+    return this.seq > this.log.ticks.length
   }
 
   /** Somebody has interrupted the program as a whole: it does not continue later. */
@@ -151,9 +162,10 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.turns.get("")?.end()
   }
 
-  append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "input" | "turn">): void {
+  append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "input" | "isEnd" | "turn">): void {
     if (this.isHalted) return
-    this.log.append({ seq: this.seq++, ...now, parts, ...rest } satisfies Tick as unknown as Json)
+    const first = this.seq === 0 ? { salt: this.salt } : {}
+    this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest } satisfies Tick as unknown as Json)
   }
 
   keep(caller: Caller | undefined, input: Input): Effect.Effect<void> {
@@ -190,7 +202,6 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       store: (after) => {
         // the interruptions that end the program in this process do not happen on replay
         if (this.hasEnded) return
-        this.hasStoredTurns = true
         this.append([], this.engine.instant(), { turn: { of: ownerPlace, after } })
       },
       // no watchdog for a handler: it has a timeout, and its code is allowed to change

@@ -62,6 +62,7 @@ const runNow = <A, E, R>(
           interrupt()
         })
         entry.onReply = host.lookForReplies
+        const stored = Effect.suspend(() => (host.hasAppended ? host.flush : Effect.void))
         const caller = callerOf(fiber)
         const parent = fiber.getRef(CurrentProgram)
         // detach from an enclosing handler, which has another log or none
@@ -71,11 +72,13 @@ const runNow = <A, E, R>(
         if (end !== undefined) interrupt()
         running.addObserver((exit) => {
           if (end === undefined && exit._tag === "Success") host.hasResult()
-          host.finished()
+          // a corrected program can continue after a defect
+          host.finished(isFinal(exit) && !Exit.hasDies(exit))
           if (end?._tag === "Suspended") span?.end("suspended", Exit.void)
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
-          const stored = host.hasStoredTurns ? Effect.andThen(host.flush, exit) : exit
-          resume(end === undefined ? stored : Effect.andThen(host.overtaken.ended, Effect.fail(end)))
+          resume(
+            end === undefined ? Effect.andThen(stored, exit) : Effect.andThen(host.overtaken.ended, Effect.fail(end))
+          )
         })
         return Effect.suspend(() => {
           // the enclosing handler or program will run this one again when it resumes
@@ -85,7 +88,7 @@ const runNow = <A, E, R>(
           }
           const stop = () => {
             host.interrupted()
-            return Fiber.interrupt(running)
+            return Effect.andThen(Fiber.interrupt(running), Effect.ignore(stored))
           }
           // even if `onInterrupt` throws, the program must not outlive its owner
           return Effect.flatMap(Effect.onError(Effect.sync(onInterrupt), stop), (how) =>
@@ -175,7 +178,7 @@ const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A,
     return place === undefined ? nested : storage.turnsOf(callerOf(fiber)).waitAt(place, () => nested, { isFinal })
   })
 
-/** Whether a nested program has ended for good. Otherwise it continues on replay, and takes its turn then (R5). */
+/** Whether a program has ended for good. A nested one that has not continues on replay, and takes its turn then (R5). */
 const isFinal = (exit: Exit.Exit<unknown, unknown>): boolean => {
   const error = Option.getOrUndefined(Exit.findErrorOption(exit))
   return !(error instanceof Suspended || error instanceof Diverged || error instanceof LogError)

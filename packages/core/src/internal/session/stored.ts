@@ -52,6 +52,13 @@ export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredR
       : [{ state, startedAt, plan, report: Report.toJson(report!) }]
   )
 
+/** Whether the program has ended and begun nothing since. Calls that it left behind may add ticks after its end. */
+export const hasEndedIn = (ticks: ReadonlyArray<Schema.Json>): boolean =>
+  (ticks as unknown as ReadonlyArray<Tick>).findLast(
+    ({ input, isEnd, parts }) =>
+      isEnd === true || input !== undefined || parts.some(({ opened }) => opened !== undefined)
+  )?.isEnd === true
+
 export const journalIn = (session: string, ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<Journal.Event> => {
   const journal = Journal.memory()
   replayAll(session, ticks, journal)

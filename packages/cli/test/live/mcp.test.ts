@@ -188,7 +188,8 @@ describe("toolscope mcp", () => {
     await one.client.close()
     assert.strictEqual(textOf(await two.call("s__text")), "one")
     await two.client.close()
-    const [torn, ...lines] = read(journal).trim().split("\n")
+    // both processes may end the torn line
+    const [torn, ...lines] = read(journal).trim().split(/\n+/)
     assert.strictEqual(torn, '{"cut off')
     const closed = lines.map((line) => JSON.parse(line) as Line).filter(({ type }) => type === "fanout.closed")
     assert.strictEqual(new Set(closed.map(({ run }) => run)).size, 5)

@@ -12,7 +12,20 @@ import { faults as questions } from "./faults.questions.ts"
 import { faults as reports } from "./faults.reports.ts"
 import { faults as sessions } from "./faults.sessions.ts"
 import { faults as undo } from "./faults.undo.ts"
-import { check, closed, fromFile, indexOf, matches, type Material, renumber, started } from "./material.ts"
+import {
+  alter,
+  check,
+  closed,
+  compensated,
+  compensating,
+  drop,
+  fromFile,
+  indexOf,
+  matches,
+  type Material,
+  renumber,
+  started
+} from "./material.ts"
 import { questionBases } from "./questionBases.ts"
 import { sessionBases } from "./sessionBases.ts"
 
@@ -89,4 +102,25 @@ describe("broken journals are caught", () => {
       })
     )
   }
+})
+
+describe("Z17 accepts a late undo that another run reports", () => {
+  const cases: ReadonlyArray<readonly [string, object, boolean]> = [
+    ["as compensated", {}, true],
+    ["as compensationFailed", { type: "effect.compensationFailed", error: "no" }, true],
+    ["unless that undo has only begun", { type: "effect.compensating" }, false],
+    ["unless that undo has another key", { key: "r/other#0" }, false]
+  ]
+  for (const [name, change, isAccepted] of cases)
+    it.effect(name, () =>
+      Effect.gen(function* () {
+        const material = yield* materialOf("leaves")
+        drop(compensating("/third#0"))(material)
+        alter(compensated("/third#0"), { run: "enclosing", ...change })(material)
+        assert.strictEqual(
+          check(material).every(({ law }) => law !== "Z17"),
+          isAccepted
+        )
+      })
+    )
 })

@@ -110,11 +110,12 @@ export class JournalRefused extends Data.TaggedClass("JournalRefused")<{ readonl
  * - `asks`: asked a person, but the tool commits at start
  * - `asksAtGate`: asked a person inside `Commit.run`
  * - `commitsAtGate`: used `Commit.run` inside `Commit.run`
+ * - `anotherPath`: ran again in a stored session, left out a stored commit, and then made another commit in its place
  *
  * @since 0.1.0
  */
 export class ContractViolation extends Data.TaggedClass("ContractViolation")<{
-  readonly rule: "readsOnly" | "commitsAtStart" | "undoIsMissing" | "hasEnded" | "asks" | "asksAtGate" | "commitsAtGate"
+  readonly rule: keyof typeof violations
 }> {
   get message(): string {
     return `the handler broke its contract: ${violations[this.rule]}`
@@ -129,7 +130,9 @@ const violations = {
     "it committed or asked after its attempt had ended: wait for everything that the handler starts, and do neither in a finalizer",
   asks: 'it asked a question, but may already have acted: set commit to "marked", or ask before the call',
   asksAtGate: "it asked a question inside the gate: ask before it commits",
-  commitsAtGate: "it nested one commit inside another: finish the first commit before starting the second"
+  commitsAtGate: "it nested one commit inside another: finish the first commit before starting the second",
+  anotherPath:
+    "it took another path when it ran again, so this commit would get the result of an earlier one: store the lookups that choose its path in a step or a commit"
 } as const
 
 /**

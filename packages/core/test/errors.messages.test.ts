@@ -66,6 +66,10 @@ const ofCalls: ReadonlyArray<readonly [reason: CallError.Reason, message: string
   [
     violation("commitsAtGate"),
     "the handler broke its contract: it nested one commit inside another: finish the first commit before starting the second"
+  ],
+  [
+    violation("anotherPath"),
+    "the handler broke its contract: it took another path when it ran again, so this commit would get the result of an earlier one: store the lookups that choose its path in a step or a commit"
   ]
 ]
 

@@ -94,7 +94,10 @@ describe("a run that another process takes over", () => {
         [room!.id]
       )
       yield* Session.answer(log, "s", room!.id, 204)
-      assert.deepStrictEqual(yield* run, [204, 0])
+      const last = yield* Effect.forkChild(run, { startImmediately: true })
+      // the answer waits a while for the missing question
+      yield* TestClock.adjust("1 minute")
+      assert.deepStrictEqual(yield* Fiber.join(last), [204, 0])
     })
   )
 })

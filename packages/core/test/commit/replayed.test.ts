@@ -98,7 +98,10 @@ describe("after a resume, a commit that is known to have happened", () => {
         return yield* Effect.fail("other way")
       })
       const plan = Plan.effect(handler, acting())
-      const { exit } = yield* resume(plan, yield* suspend(plan))
+      const fiber = yield* Effect.forkChild(resume(plan, yield* suspend(plan)))
+      // the answer waits a while for the missing commit
+      yield* TestClock.adjust("1 minute")
+      const { exit } = yield* Fiber.join(fiber)
       assert.deepStrictEqual(errorOf(exit).report.calls[0]!.effects, [{ key: "r/#0", state: "committed" }])
     })
   )

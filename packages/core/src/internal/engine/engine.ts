@@ -324,7 +324,7 @@ const mayMove = (live: LiveRun): boolean => live.caller === undefined || waiting
 const liveOf = (member: Member): LiveRun => member.owner as LiveRun
 
 /** Do only unanswered questions remain? */
-const isIdle = (live: LiveRun): boolean =>
+export const isIdle = (live: LiveRun): boolean =>
   Decision.isIdle(live.run.core, 0) && live.run.withLeftovers.length === 0 && !isPassing(live)
 
 /** Whether an effect is passing the gate in this run or a descendant. */

@@ -24,7 +24,7 @@ import type { CommitFailure, EffectRefusal, Note, ProbeAnswer } from "../run/eve
 import type { CommitOptions, Forward } from "../tool/running.ts"
 import { type Attempt, suspension } from "./attempt.ts"
 import { compensateOf } from "./ends.ts"
-import type { BoundUndo, Caller, LiveRun } from "./live.ts"
+import { type BoundUndo, type Caller, type LiveRun, placeOfAttempt } from "./live.ts"
 import { IsAtGate } from "./questions.ts"
 import { undoOrphan } from "./undo.ts"
 
@@ -32,94 +32,110 @@ type AnyOptions = CommitOptions<any, any, any>
 
 /** Gives the exit of the effect, once its state is known and stored. If a stop came first, the handler is interrupted here. */
 export const commit = (caller: Caller, forward: Forward, options: AnyOptions): Effect.Effect<unknown, unknown> =>
-  Effect.uninterruptibleMask((restore) =>
-    Effect.withFiber(({ context }) => {
-      const { live, own: attempt } = caller
-      const { number, spec } = attempt
-      const { engine, recorder, run } = live
-      const { index: node } = spec
-      const gate = (attempt.gate ??= { commits: 0, passing: 0, hasPassed: false, pending: new Map() })
-      const ordinal = gate.commits++
-      const key = keyOf(run.opening, spec, ordinal)
-      const violated = (rule: ContractViolation["rule"]) => {
-        live.note({ type: "effectRefused", node, attempt: number, key, why: "contract" })
-        return Effect.die(new CallError({ reason: new ContractViolation({ rule }) }))
-      }
-      const violation = caller.inCommit === "" ? violationOf(attempt, options) : "commitsAtGate"
-      if (violation !== undefined) return violated(violation)
-      const { failures, own, repeats } = live.callOf(attempt).history
-      const known = own.find((effect) => effect.ordinal === ordinal)
-      const undo = undoOf(attempt, key, options)
-      if (known !== undefined && known.order < engine.firstOrder && repeats === number) {
-        // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
-        if (undo !== undefined) engine.undos.set(known.order, undo(context))
-        const failure = failures.get(known.order)
-        // the handler must take the same path as before; the yield lets parallel commits take their numbers first
-        if (failure !== undefined)
-          return Effect.andThen(Effect.yieldNow, (failure.isDefect ? Effect.die : Effect.fail)(failure.error))
-        const mayRepeat = Contract.mayRepeat(spec.contract, true)
-        // a probe may have confirmed the effect, but only a repetition can supply its value
-        const needsValue = options.success !== undefined && !known.hasValue && mayRepeat
-        if (known.state === "committed" && !needsValue) return Effect.succeed(known.value)
-        if (known.state !== "absent" && !mayRepeat)
-          // the handler has now supplied its undos, so undo all effects of the call
-          return Effect.andThen(undone(live, attempt), Effect.die(new CallError({ reason: new NotRepeated({ key }) })))
-      }
-      const order = engine.nextOrder()
-      const undoBefore = known === undefined ? undefined : engine.undos.get(known.order)
-      // keep the undo of the earlier attempt, in case this effect does not pass
-      if (undoBefore !== undefined) engine.undos.set(order, undoBefore)
-      const effect = { ordinal, key, order, state: "running", hasValue: false } as const
-      live.note({ type: "intended", node, attempt: number, effect })
-      const refuse = (why: EffectRefusal) => {
-        // the effect is already refused if its attempt was left behind meanwhile
-        if (pending.delete(order)) live.note({ type: "effect", node, attempt: number, order, state: "absent", why })
-      }
-      const { pending } = gate
-      pending.set(order, refuse)
-      if (attempt.phase === "leftBehind") {
-        // at once: the report may be made before the store has answered
-        refuse("stop")
-        return Effect.interrupt
-      }
-      const stored = Effect.onExit(Effect.orDie(restore(recorder.kept)), (exit) =>
-        Effect.sync(() => {
-          if (exit._tag === "Failure") refuse(Cause.hasInterruptsOnly(exit.cause) ? "stop" : "journal")
-        })
-      )
-      return Effect.flatMap(stored, () =>
-        Effect.suspend(() => {
-          // invariant I5: from here to the fork nothing else can run
-          if (live.isPutOff(attempt) || !live.mayPass(attempt)) {
-            refuse("stop")
-            return Effect.interrupt
-          }
-          // a commit that the handler did not await may outlive it while waiting for the store
-          if (attempt.hasEnded) {
-            refuse("contract")
-            return Effect.die(new CallError({ reason: new ContractViolation({ rule: "hasEnded" }) }))
-          }
-          pending.delete(order)
-          if (undo !== undefined) engine.undos.set(order, undo(context))
-          gate.hasPassed = true
-          gate.passing++
-          const own = begin(context, caller, ordinal, (services) => forward(key, services))
-          return Effect.ensuring(
-            Effect.flatMap(ended(live, own, options.timeout), (exit) => {
-              if (undo !== undefined)
-                engine.storage?.overtaken.add({ live, spec, key, undo: () => undo(context)(Exit.getSuccess(exit)) })
-              return conclude(live, attempt, key, order, exit, options)
-            }),
-            Effect.sync(() => {
-              gate.passing--
-              attempt.onLess?.()
-              engine.hasChanged(live)
-            })
-          )
-        })
-      )
-    })
-  )
+  Effect.uninterruptibleMask((restore) => {
+    const { live, own: attempt } = caller
+    const { number, spec } = attempt
+    const gate = (attempt.gate ??= { commits: 0, passing: 0, hasPassed: false, pending: new Map() })
+    const ordinal = gate.commits++
+    const turns = live.engine.storage?.turnsOf(caller)
+    const place = turns === undefined ? "" : `${placeOfAttempt(caller)}#${ordinal}`
+    const rule = turns?.isLeftOut(place) === true ? "anotherPath" : violationOf(caller, options)
+    if (rule === undefined) {
+      const passed = pass(caller, ordinal, forward, options, restore)
+      return turns?.request(place, passed) ?? passed
+    }
+    const key = keyOf(live.run.opening, spec, ordinal)
+    live.note({ type: "effectRefused", node: spec.index, attempt: number, key, why: "contract" })
+    return Effect.die(new CallError({ reason: new ContractViolation({ rule }) }))
+  })
+
+const pass = (
+  caller: Caller,
+  ordinal: number,
+  forward: Forward,
+  options: AnyOptions,
+  restore: typeof Effect.interruptible
+): Effect.Effect<unknown, unknown> =>
+  Effect.withFiber(({ context }) => {
+    const { live, own: attempt } = caller
+    const { number, spec } = attempt
+    const { engine, recorder, run } = live
+    const { index: node } = spec
+    const gate = attempt.gate!
+    const key = keyOf(run.opening, spec, ordinal)
+    const { failures, own, repeats } = live.callOf(attempt).history
+    const known = own.find((effect) => effect.ordinal === ordinal)
+    const undo = undoOf(attempt, key, options)
+    if (known !== undefined && known.order < engine.firstOrder && repeats === number) {
+      // this may be the commit of a finalizer, which only has the number of the stored one
+      if (attempt.signal.reason !== undefined) return Effect.interrupt
+      // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
+      if (undo !== undefined) engine.undos.set(known.order, undo(context))
+      const failure = failures.get(known.order)
+      // the handler must take the same path as before
+      if (failure !== undefined) return failure.isDefect ? Effect.die(failure.error) : Effect.fail(failure.error)
+      const mayRepeat = Contract.mayRepeat(spec.contract, true)
+      // a probe may have confirmed the effect, but only a repetition can supply its value
+      const needsValue = known.isProbed === true && !known.hasValue && mayRepeat
+      if (known.state === "committed" && !needsValue) return Effect.succeed(known.value)
+      if (known.state !== "absent" && !mayRepeat)
+        // the handler has now supplied its undos, so undo all effects of the call
+        return Effect.andThen(undone(live, attempt), Effect.die(new CallError({ reason: new NotRepeated({ key }) })))
+    }
+    const order = engine.nextOrder()
+    const undoBefore = known === undefined ? undefined : engine.undos.get(known.order)
+    // keep the undo of the earlier attempt, in case this effect does not pass
+    if (undoBefore !== undefined) engine.undos.set(order, undoBefore)
+    const effect = { ordinal, key, order, state: "running", hasValue: false } as const
+    live.note({ type: "intended", node, attempt: number, effect })
+    const refuse = (why: EffectRefusal) => {
+      // the effect is already refused if its attempt was left behind meanwhile
+      if (pending.delete(order)) live.note({ type: "effect", node, attempt: number, order, state: "absent", why })
+    }
+    const { pending } = gate
+    pending.set(order, refuse)
+    if (attempt.phase === "leftBehind") {
+      // at once: the report may be made before the store has answered
+      refuse("stop")
+      return Effect.interrupt
+    }
+    const stored = Effect.onExit(Effect.orDie(restore(recorder.kept)), (exit) =>
+      Effect.sync(() => {
+        if (exit._tag === "Failure") refuse(Cause.hasInterruptsOnly(exit.cause) ? "stop" : "journal")
+      })
+    )
+    return Effect.flatMap(stored, () =>
+      Effect.suspend(() => {
+        // invariant I5: from here to the fork nothing else can run
+        if (live.isPutOff(attempt) || !live.mayPass(attempt)) {
+          refuse("stop")
+          return Effect.interrupt
+        }
+        // a commit that the handler did not await may outlive it while waiting for the store
+        if (attempt.hasEnded) {
+          refuse("contract")
+          return Effect.die(new CallError({ reason: new ContractViolation({ rule: "hasEnded" }) }))
+        }
+        pending.delete(order)
+        if (undo !== undefined) engine.undos.set(order, undo(context))
+        gate.hasPassed = true
+        gate.passing++
+        const own = begin(context, caller, ordinal, (services) => forward(key, services))
+        return Effect.ensuring(
+          Effect.flatMap(ended(live, own, options.timeout), (exit) => {
+            if (undo !== undefined)
+              engine.storage?.overtaken.add({ live, spec, key, undo: () => undo(context)(Exit.getSuccess(exit)) })
+            return conclude(live, attempt, key, order, exit, options)
+          }),
+          Effect.sync(() => {
+            gate.passing--
+            attempt.onLess?.()
+            engine.hasChanged(live)
+          })
+        )
+      })
+    )
+  })
 
 /** Starts an effect. The fan-outs inside it belong to this commit. */
 const begin = (
@@ -200,8 +216,12 @@ export const asks = (probe: Contract.Probe, done: Contract.Done): Effect.Effect<
     Effect.map((exit) => (exit._tag === "Failure" ? "unknown" : exit.value ? "yes" : "no"))
   )
 
-const violationOf = (attempt: Attempt, options: AnyOptions): ContractViolation["rule"] | undefined => {
+const violationOf = (
+  { inCommit, own: attempt }: Caller,
+  options: AnyOptions
+): ContractViolation["rule"] | undefined => {
   const { contract } = attempt.spec
+  if (inCommit !== "") return "commitsAtGate"
   if (contract.effect === "none") return "readsOnly"
   if (contract.commit !== "marked") return "commitsAtStart"
   if (contract.compensate === "atCommit" && options.compensate === undefined) return "undoIsMissing"

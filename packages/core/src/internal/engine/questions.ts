@@ -20,7 +20,7 @@ import type { QuestionOptions } from "../tool/running.ts"
 import type { Attempt } from "./attempt.ts"
 import type { Asker, Source } from "./board.ts"
 import { refuse, withdraw } from "./ends.ts"
-import type { Caller, LiveRun } from "./live.ts"
+import { type Caller, type LiveRun, placeOfAttempt } from "./live.ts"
 import { closed, opened } from "./waiting.ts"
 
 /** Does this fiber run an effect that has passed the gate? */
@@ -34,7 +34,6 @@ type Reaction = Result.Result<unknown, Denied>
 export const ask = (caller: Caller, options: QuestionOptions<any>): Effect.Effect<Reaction> =>
   Effect.withFiber((fiber) => {
     const { live, own: attempt } = caller
-    const { spec } = attempt
     const violated = (rule: ContractViolation["rule"]) =>
       Effect.die(new CallError({ reason: new ContractViolation({ rule }) }))
     const suspends = live.whenOnlyQuestionsRemain === "suspend"
@@ -43,6 +42,14 @@ export const ask = (caller: Caller, options: QuestionOptions<any>): Effect.Effec
     if (fiber.getRef(IsAtGate)) return violated("asksAtGate")
     if (attempt.hasEnded) return violated("hasEnded")
     const ordinal = caller.questions++
+    const asked = askAt(caller, ordinal, options, suspends)
+    return live.engine.storage?.turnsOf(caller).request(`${placeOfAttempt(caller)}?${ordinal}`, asked) ?? asked
+  })
+
+const askAt = (caller: Caller, ordinal: number, options: QuestionOptions<any>, suspends: boolean) =>
+  Effect.suspend((): Effect.Effect<Reaction> => {
+    const { live, own: attempt } = caller
+    const { spec } = attempt
     const answers = codec.of(options.schema)
     const known = live.callOf(attempt).history.answered.get(ordinal)
     if (known?.prompt === options.prompt) {

@@ -13,6 +13,8 @@
  *   its end each get a turn.
  * - **R6 Never at once.** A new result does not arrive in the synchronous step that asked for it. A replay may be slower,
  *   and a branch that starts in the same step would then overtake that result.
+ * - **R7 Commits and questions take turns too.** They are numbered as runs are. A changed handler may omit one, so we
+ *   stop waiting for it after a while. A commit that comes later may be a different one, and must not get its result.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -118,20 +120,17 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   readonly idle: () => void
 }
 
-const patience = Duration.seconds(30)
-
-/** A stored turn, with the place of the run that began after it, if one did. */
-export type PastTurn = Turn & { readonly run?: string }
-
 /** The services that `Turns` needs from its program. */
 export interface Host {
   readonly clock: Clock.Clock
   /** Runs a task after all fibers that are ready now. */
   readonly later: (task: () => void) => void
-  /** Stores the order of results, without waiting for the next run to begin. */
-  readonly store: (after: ReadonlyArray<string>) => void
-  /** Receives the place of the run that the replay is waiting for (R3). */
+  /** Stores the order of results in a tick of its own. */
+  readonly store: (turn: Omit<Turn, "of">) => void
+  /** Receives the place of the run that the replay of a program is waiting for (R3). Absent for a handler (R7). */
   readonly stuck: ((run: string) => void) | undefined
+  /** How many milliseconds a replay may make no progress. */
+  readonly patience: number
   /** Whether the program waits for its log or for a nested program. */
   readonly isBusy: () => boolean
 }
@@ -141,6 +140,9 @@ export interface Host {
  * end of a wait, and `+AGE` for a place that was taken without a run.
  */
 const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "")
+
+/** The place of a commit ends in `#ORDINAL`, and that of a question in `?ORDINAL`. */
+const isRequest = (place: string): boolean => /[#?]\d+$/.test(place)
 
 interface Waiter {
   readonly deliver: () => void
@@ -154,6 +156,7 @@ export class Turns {
   private readonly stored = new Set<string>()
   /** The places of the stored runs, in the order in which they began. */
   private readonly past: Array<string> = []
+  private readonly storedRequests = new Set<string>()
   /** The index of the first stored run that has neither begun again nor been left out. */
   private begun = 0
   /** The runs after that index that have begun or been left out. */
@@ -172,7 +175,7 @@ export class Turns {
   private watch: Fiber.Fiber<void> | undefined
   private readonly host: Host
 
-  constructor(past: ReadonlyArray<PastTurn>, host: Host) {
+  constructor(past: ReadonlyArray<Turn>, host: Host) {
     this.host = host
     for (const { after, run } of past) {
       for (const turn of after) {
@@ -180,6 +183,7 @@ export class Turns {
         this.stored.add(turn)
       }
       if (run !== undefined) this.past.push(run)
+      if (run !== undefined && isRequest(run)) this.storedRequests.add(run)
     }
     this.next.reverse()
   }
@@ -196,6 +200,30 @@ export class Turns {
     this.stopWatching()
     this.schedule()
     return isStored ? [] : this.came.splice(0)
+  }
+
+  /** Counts a commit or a question, and holds its result until its turn (R7). Run the Effect in this step. */
+  request<A, E>(place: string, result: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    if (this.isLeftOut(place)) return result
+    const isStored = this.storedRequests.has(place)
+    const after = this.begins(place, isStored)
+    if (after !== undefined && !isStored) this.host.store({ after, run: place })
+    return Effect.onExit(result, () => this.take(place))
+  }
+
+  isLeftOut(place: string): boolean {
+    return this.leftOut.has(place)
+  }
+
+  /** Leaves out the stored commits and questions that hold back a result (R7). */
+  private readonly giveUp = (): void => {
+    this.stopWatching()
+    for (let place = this.awaited; this.free === undefined; place = this.awaited) {
+      if (place === undefined || !isRequest(place) || this.open.has(place)) return
+      this.leftOut.add(place)
+      this.pass(place)
+    }
+    this.schedule()
   }
 
   private markFresh(): void {
@@ -316,7 +344,7 @@ export class Turns {
 
   /** Delivers the next result soon, or starts the watchdog if no waiting result can be delivered yet (R3). */
   private schedule(): void {
-    const { clock, isBusy, stuck } = this.host
+    const { clock, isBusy, patience, stuck = this.giveUp } = this.host
     if (this.waiting.size === 0) return this.stopWatching()
     if (this.phase !== "idle") return
     if (this.free !== undefined) {
@@ -326,10 +354,10 @@ export class Turns {
       // not inside the fiber of another branch, which may be about to append the opening of its run
       return queueMicrotask(this.deliver)
     }
-    if (this.watch !== undefined || stuck === undefined) return
+    if (this.watch !== undefined) return
     const watch = (this.watch = Effect.runFork(
       Effect.repeat(
-        Effect.suspend(() => clock.sleep(patience)),
+        Effect.suspend(() => clock.sleep(Duration.millis(patience))),
         { while: isBusy }
       )
     ))
@@ -347,7 +375,7 @@ export class Turns {
     // a stored turn must not be stored again, or the next replay would wait for its result twice
     if (this.next.pop() === undefined) came.push(turn)
     // store the order now: another result could overtake this one on replay, and there might be no next run
-    if (open.size > 0 && came.length > 0 && !isLazy) host.store(came.splice(0))
+    if (open.size > 0 && came.length > 0 && !isLazy) host.store({ after: came.splice(0) })
     this.stopWatching()
     this.phase = open.size > 0 ? "busy" : "idle"
     // twice, because the fibers that this result wakes are not ready yet
@@ -370,6 +398,12 @@ export class Turns {
   /** The next stored run that has not begun again. */
   get missing(): string | undefined {
     return this.phase === "over" ? undefined : this.past[this.begun]
+  }
+
+  /** The place of the request or the result that must come next. */
+  private get awaited(): string | undefined {
+    const { first } = this
+    return first === undefined || this.begun < first.begun ? this.missing : placeOf(first.turn)
   }
 
   /** The next stored turn that is not left out. */

@@ -20,6 +20,8 @@ export interface Turn {
   readonly of: string
   /** Since the previous turn: the places of the delivered results, and those that were taken without a run. */
   readonly after: ReadonlyArray<string>
+  /** The place of the commit or question that began next. For a run or an input, its tick has the place. */
+  readonly run?: string
 }
 
 /** All events of one run in one instant, with the calls that they start (invariant I6). */

@@ -8,6 +8,7 @@ import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
 import type { Question, StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
+import { defined } from "../data/json.ts"
 import { type CallSpec, type Compiled, isAtOrInside } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { CallNote, CommitFailure, EffectFact, EffectState, Event, Instant, Over, Reply } from "./event.ts"
@@ -28,6 +29,8 @@ export interface KnownEffect extends EffectFact {
   readonly orderBefore?: number
   /** Whether this call has begun to undo it. */
   readonly isUndoing?: boolean
+  /** Whether a probe has confirmed it, which supplies no value. */
+  readonly isProbed?: true
 }
 
 /** A question and its reply. A later attempt that asks the same question gets the same reply. */
@@ -258,7 +261,8 @@ export class CallFacts {
     const { own } = this.history
     const known = own.find(({ ordinal }) => ordinal === effect.ordinal)
     // keep the earlier value, however the repetition ends
-    const value = known?.hasValue === true ? { value: known.value, hasValue: true } : {}
+    const value =
+      known?.hasValue === true ? { value: known.value, hasValue: true } : defined({ isProbed: known?.isProbed })
     const before = { before: known?.state ?? "absent", isTold: known?.isTold ?? false } as const
     const order = known === undefined ? {} : { orderBefore: known.orderBefore ?? known.order }
     const rest = own.filter((one) => one !== known)
@@ -273,6 +277,7 @@ export class CallFacts {
       ...(orderBefore !== undefined && note.state === "absent" && note.why !== "failure" ? { orderBefore } : {}),
       state: note.state === "absent" ? effect.before : strongest(effect, note.state),
       ...("value" in note ? { value: note.value, hasValue: true } : {}),
+      ...(note.probed === "yes" ? { isProbed: true } : {}),
       ...(note.error === undefined ? {} : { error: note.error }),
       // if nothing happened, the journal may still lack the earlier state
       isTold: note.state === "absent" ? effect.isTold : true

@@ -11,7 +11,6 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
-import * as Decision from "../../Decision.ts"
 import * as Journal from "../../Journal.ts"
 import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import * as Quarantine from "../../Quarantine.ts"
@@ -19,7 +18,7 @@ import { Diverged, Suspended } from "../../SessionError.ts"
 import { Admission } from "../admission/admission.ts"
 import { bounded } from "../engine/timers.ts"
 import { Board } from "../engine/board.ts"
-import { TheEngine } from "../engine/engine.ts"
+import { isIdle, TheEngine } from "../engine/engine.ts"
 import { hasNews, isBusy, suspend } from "../engine/attempts.ts"
 import { type Caller, callerOf, type LiveRun, placeOfAttempt, type SessionContext } from "../engine/live.ts"
 import { newId } from "../engine/open.ts"
@@ -199,13 +198,13 @@ export class Program implements Storage<LiveRun>, StoredProgram {
           this.becomeLessBusy()
         })
       },
-      store: (after) => {
+      store: (turn) => {
         // the interruptions that end the program in this process do not happen on replay
         if (this.hasEnded) return
-        this.append([], this.engine.instant(), { turn: { of: ownerPlace, after } })
+        this.append([], this.engine.instant(), { turn: { of: ownerPlace, ...turn } })
       },
-      // no watchdog for a handler: it has a timeout, and its code is allowed to change
       stuck: caller === undefined ? this.isMissing : undefined,
+      patience: caller === undefined ? 30_000 : Math.min(10_000, caller.live.run.timeoutOf(caller.own.spec) / 2),
       isBusy: () => this.busy > 0
     })
     this.turns.set(ownerPlace, turns)
@@ -387,7 +386,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     // a pause does not delay the suspension
     return (
       open.length + this.suspended.size > 0 &&
-      open.every((live) => live.phase === "open" && Decision.isIdle(live.run.core, 0) && !hasNews(live))
+      open.every((live) => live.phase === "open" && isIdle(live) && !hasNews(live))
     )
   }
 }

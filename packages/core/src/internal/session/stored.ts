@@ -18,9 +18,18 @@ import { compile } from "../plan/compile.ts"
 import { readStored } from "../plan/document.ts"
 import { isPause } from "../engine/program.ts"
 import { replayPart } from "../engine/recovery.ts"
-import type { Past, PastTurn } from "../engine/storage.ts"
+import type { Past } from "../engine/storage.ts"
 import { Faults } from "../plan/limits.ts"
-import { costsIn, decodeOpening, isSamePlan, type Opened, partsByRun, type PastPart, type Tick } from "../log/encode.ts"
+import {
+  costsIn,
+  decodeOpening,
+  isSamePlan,
+  type Opened,
+  partsByRun,
+  type PastPart,
+  type Tick,
+  type Turn
+} from "../log/encode.ts"
 import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
@@ -173,7 +182,7 @@ export class StoredPast implements Past {
   private readonly runs: ReadonlyMap<string, ReadonlyArray<PastPart>>
   private readonly byCaller = new ByCaller()
   /** The stored turns of the program and of each handler, by its place. */
-  private readonly turns = new Map<string, Array<PastTurn>>()
+  private readonly turns = new Map<string, Array<Turn>>()
   /** The places of all stored runs, by their outermost run. */
   private byTop: Readonly<Record<string, ReadonlyArray<string>>> | undefined
 
@@ -184,7 +193,7 @@ export class StoredPast implements Past {
     this.tools = new Map(tools.map((tool) => [tool.name, tool]))
     this.runs = partsByRun(ticks)
     for (const run of this.runs.keys()) this.byCaller.add(run, run)
-    const add = (turn: PastTurn) => this.turns.get(turn.of)?.push(turn) ?? this.turns.set(turn.of, [turn])
+    const add = (turn: Turn) => this.turns.get(turn.of)?.push(turn) ?? this.turns.set(turn.of, [turn])
     for (const { input, parts, turn } of ticks) {
       if (input !== undefined) this.inputs.set(input.place, input.value)
       if (turn !== undefined) add(input === undefined ? turn : { ...turn, run: input.place })
@@ -209,7 +218,7 @@ export class StoredPast implements Past {
     return this.placesInside(run, call).map((at) => replayed(this.of(at)!))
   }
 
-  turnsOf(ownerPlace: string): ReadonlyArray<PastTurn> {
+  turnsOf(ownerPlace: string): ReadonlyArray<Turn> {
     return this.turns.get(ownerPlace) ?? []
   }
 

@@ -1,0 +1,198 @@
+/**
+ * A handler that runs again receives the results of its commits, questions and child runs in their stored order. So its
+ * parallel branches get the same numbers as before.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { dyingLog, runProcess } from "./process.ts"
+
+interface Shop {
+  readonly done: ReadonlyArray<string>
+  readonly keys: ReadonlyMap<string, string>
+  /** Records a change once per key, and returns its name after `millis`. */
+  readonly request: (key: string, name: string, millis?: number) => Effect.Effect<string>
+  readonly commit: (name: string, millis?: number, options?: Commit.Options<string>) => Effect.Effect<string>
+}
+
+const ask = (prompt: string) => Question.ask({ prompt, schema: Schema.String })
+const keyed = { effect: "additive", commit: "marked", repeat: "keyed" } as const
+const one = (handler: Effect.Effect<unknown, unknown>, contract = Contract.make(keyed)) =>
+  Plan.effect(handler, contract)
+const each = <A>(item: (name: string, millis: number) => Effect.Effect<A, unknown>) =>
+  Effect.all([item("a", 30), item("b", 10)], { concurrency: 2 })
+
+/** Runs a plan to its end, and answers each question with its prompt. One process dies at the tick `crashAt`. */
+const play = async (plan: (shop: Shop) => Plan.Plan<unknown, unknown>, crashAt = Infinity) => {
+  const [memory, done, keys, asked] = [
+    Log.memory(),
+    [] as Array<string>,
+    new Map<string, string>(),
+    [] as Array<string>
+  ]
+  let hasCrashed = false
+  for (;;) {
+    const stored = Effect.runSync(memory.read("s")).length
+    const { isAlive, log } = dyingLog(memory, hasCrashed ? Infinity : crashAt - stored)
+    const request: Shop["request"] = (key, name, millis = 1) =>
+      Effect.suspend(() => {
+        if (!isAlive()) return Effect.never
+        if (!keys.has(key) && done.push(name)) keys.set(key, name)
+        return Effect.as(Effect.sleep(millis), keys.get(key)!)
+      })
+    const commit: Shop["commit"] = (name, millis, options) => Commit.run((key) => request(key, name, millis), options)
+    const run = Session.run(Fanout.run(plan({ commit, done, keys, request })), { id: "s", log })
+    const { exit } = await runProcess(run, isAlive)
+    hasCrashed ||= !isAlive()
+    if (!isAlive()) continue
+    const end: any = exit!._tag === "Success" ? exit!.value : Cause.squash(exit!.cause)
+    if (end?._tag !== "Suspended") return { asked, done: done.toSorted(), end, hasCrashed, memory }
+    for (const { id, prompt } of end.questions) {
+      asked.push(prompt)
+      Effect.runSync(Session.answer(memory, "s", id, prompt))
+    }
+  }
+}
+
+describe("each branch gets its own results, and acts and asks once, wherever the process dies", () => {
+  type Case = readonly [plan: Parameters<typeof play>[0], end: unknown, done: ReadonlyArray<string>]
+  const charged = ["charge a", "charge b"]
+  const cases: Record<string, Case> = {
+    "two commits per item": [
+      ({ commit }) => one(each((name, millis) => Effect.flatMap(commit(name, millis), (id) => commit(`charge ${id}`)))),
+      charged,
+      ["a", "b", ...charged]
+    ],
+    "two commits per item that take equally long": [
+      ({ commit }) => one(each((name) => Effect.flatMap(commit(name, 10), (id) => commit(`charge ${id}`, 10)))),
+      charged,
+      ["a", "b", ...charged]
+    ],
+    "a commit, a question and a commit per item": [
+      ({ commit }) =>
+        one(
+          each((name, millis) =>
+            commit(name, millis).pipe(
+              Effect.flatMap(ask),
+              Effect.flatMap((id) => commit(`charge ${id}`))
+            )
+          )
+        ),
+      charged,
+      ["a", "b", ...charged]
+    ],
+    "a question for only one item": [
+      ({ commit }) =>
+        one(
+          each((name) =>
+            Effect.flatMap(name === "a" ? ask(name) : Effect.succeed(name), (id) => commit(`charge ${id}`))
+          )
+        ),
+      charged,
+      charged
+    ],
+    "two questions per item": [
+      () => one(each((name) => Effect.all([ask(`size ${name}`), ask(`colour ${name}`)]))),
+      [
+        ["size a", "colour a"],
+        ["size b", "colour b"]
+      ],
+      []
+    ],
+    "a commit and a child run per item": [
+      ({ commit }) =>
+        one(
+          each((name, millis) => Effect.flatMap(commit(name, millis), (id) => Fanout.run(one(commit(`charge ${id}`)))))
+        ),
+      charged,
+      ["a", "b", ...charged]
+    ],
+    "a race of commits": [
+      ({ commit }) => one(Effect.tap(Effect.race(commit("slow", 50), commit("fast", 5)), ask("ok?"))),
+      "fast",
+      ["fast", "slow"]
+    ],
+    "a slow commit beside a question": [
+      ({ commit }) => one(Effect.all([commit("upload", 5_000), ask("title")], { concurrency: 2 })),
+      ["upload", "title"],
+      ["upload"]
+    ],
+    "a promise tool whose probe confirms a commit": [
+      ({ keys, request }) => {
+        const send = (name: string) => (key: string) => Effect.runPromise(request(key, name, 0))
+        const tool = Tool.fromPromise("order", {
+          contract: Contract.make({ ...keyed, probe: ({ key }) => Effect.succeed(keys.has(key)) }),
+          execute: (_, { commit }) =>
+            Promise.all(["a", "b"].map(async (name) => commit(send(`charge ${await commit(send(name))}`))))
+        })
+        return Plan.call(tool)
+      },
+      charged,
+      ["a", "b", ...charged]
+    ]
+  }
+  for (const [name, [plan, ...expected]] of Object.entries(cases))
+    it(name, async () => {
+      for (let crashAt = 0, hasCrashed = true; hasCrashed; crashAt++) {
+        const { asked, done, end, ...played } = await play(plan, crashAt)
+        assert.deepStrictEqual([end, done], expected, `after ${crashAt} ticks`)
+        assert.strictEqual(new Set(asked).size, asked.length, `after ${crashAt} ticks: ${asked.join()}`)
+        hasCrashed = played.hasCrashed
+      }
+    })
+})
+
+it("a session is not suspended while a commit that cannot be repeated runs beside a question", async () => {
+  const { end } = await play(({ commit }) =>
+    one(
+      Effect.all([commit("upload", 5_000), ask("title")], { concurrency: 2 }),
+      Contract.make({ ...keyed, repeat: "never" })
+    )
+  )
+  assert.deepStrictEqual(end, ["upload", "title"])
+})
+
+it("a result waits for a branch whose lookup is slower on replay", async () => {
+  const { done, end } = await play(({ commit, done }) => {
+    const a = Effect.flatMap(ask("a"), (id) => commit(`charge ${id}`))
+    const b = Effect.suspend(() => Effect.delay(commit("charge b"), done.length === 0 ? 0 : 3_000))
+    return one(Effect.all([b, a], { concurrency: 2 }))
+  })
+  assert.deepStrictEqual([end, done.length], [["charge b", "charge a"], 2])
+})
+
+describe("a handler that takes another path", () => {
+  it("dies instead of taking a stored commit for a new one", async () => {
+    const { done, end } = await play(({ commit, done }) => {
+      const create = Effect.suspend(() => (done.length === 0 ? commit("create") : Effect.void))
+      return one(create.pipe(Effect.andThen(ask("charge?")), Effect.andThen(commit("charge"))))
+    })
+    assert.include(end.message, "it took another path when it ran again")
+    assert.deepStrictEqual(done, ["create"])
+  })
+
+  it("may leave out a question", async () => {
+    let runs = 0
+    const { done, end } = await play(({ commit }) => {
+      const login = Effect.suspend(() => (++runs < 3 ? ask("password") : Effect.void))
+      return one(login.pipe(Effect.andThen(commit("hold")), Effect.andThen(ask("ok?")), Effect.andThen(commit("book"))))
+    })
+    assert.deepStrictEqual([end, done], ["book", ["book", "hold"]])
+  })
+
+  it("after a stop does not give the undo of its finalizer to a stored commit", async () => {
+    const undone: Array<string> = []
+    const { memory } = await play(({ commit, done }) => {
+      const undoable = (name: string) => commit(name, 1, { compensate: () => Effect.sync(() => undone.push(name)) })
+      const lookup = Effect.suspend(() => (done.length === 0 ? Effect.void : Effect.never))
+      const handler = lookup.pipe(Effect.andThen(undoable("book")), Effect.andThen(ask("ok?")))
+      return Plan.atomic(
+        one(Effect.ensuring(handler, undoable("audit")), Contract.make({ ...keyed, compensate: "atCommit" }))
+      )
+    })
+    const [run] = Effect.runSync(Session.runs(memory, "s"))
+    assert.deepStrictEqual([undone, run!.report.calls[0]!.effects[0]!.state], [[], "compensationFailed"])
+  })
+})

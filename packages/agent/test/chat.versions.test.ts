@@ -120,6 +120,26 @@ describe("an answer that another version of the tools began", () => {
     }).pipe(Effect.scoped)
   )
 
+  it.effect("does not give a refused call the result of a sibling with the same tool", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const look = Tool.make("look", {
+        parameters: Schema.Struct({ at: Schema.Number }),
+        contract: Contract.readOnly,
+        handler: ({ at }) => Effect.succeed(at)
+      })
+      const turn = calls(["a", "look", { at: 1 }], ["b", "look", { at: "two" }], ["c", "pay", { to: "the rent" }])
+      const model = ScriptedModel.make([turn, "Sorry."])
+      const tools = [look, ...bank({ approval: "always" }).tools]
+      suspendedBy(yield* Effect.flip(chatIn(log, { tools }, model).post("the rent")))
+      const end = yield* chatIn(log, { tools: [look, ...renamed([])] }, model).run
+      assert.deepStrictEqual(
+        Object.values(resultsOf(end)).map(({ isFailure }) => isFailure),
+        [false, true, true]
+      )
+    })
+  )
+
   it.effect("tells the model what was done, and what may have been done, wherever its process ended", () =>
     Effect.gen(function* () {
       const memory = Log.memory()

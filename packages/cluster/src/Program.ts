@@ -36,7 +36,10 @@ export interface Program<in out I, in out A, in out E> {
   readonly run: (id: string, input: I) => Effect.Effect<A, E | ProgramError, Runner>
   /** Does the same without waiting. When it returns, the request is stored: the session runs even if all machines fail now. */
   readonly start: (id: string, input: I) => Effect.Effect<void, ProgramError, Runner>
-  /** Stops the running session for good, and undoes what must not remain. Does nothing if it does not run. */
+  /**
+   * Stops the running session, and undoes what must not remain. Does nothing if the session does not run. Afterwards `run` fails
+   * as `Stopped`, unless a message from `Session.send` waits for the program.
+   */
   readonly stop: (id: string) => Effect.Effect<void, ProgramError, Runner>
   /**
    * Streams the journal of the session from now on, until the program has ended or is suspended. The first element is `undefined`, and comes when

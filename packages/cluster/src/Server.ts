@@ -6,6 +6,7 @@
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import type { LogError } from "@toolscope/core/Log"
 import * as Session from "@toolscope/core/Session"
+import { Diverged } from "@toolscope/core/SessionError"
 import type * as Tool from "@toolscope/core/Tool"
 import * as ByteSize from "effect/ByteSize"
 import { Sharding } from "effect/cluster/Sharding"
@@ -23,6 +24,7 @@ import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 import type { Redacted } from "effect/Redacted"
 import * as Stream from "effect/Stream"
 import { createServer } from "node:http"
+import { isDeepStrictEqual } from "node:util"
 import { Api, Authorization, Caller, Checks, Malformed, NoSession, Refused, Unauthorized, Unavailable } from "./Api.ts"
 import { follow } from "./internal/follow.ts"
 import * as Plans from "./internal/plans.ts"
@@ -79,16 +81,33 @@ const handlers = (tools: Options["tools"]) =>
           }),
         run: ({ params: { id }, payload }) =>
           Effect.gen(function* () {
-            yield* Plans.decode(payload.document, tools)
-            return Stream.provideService(follow(yield* owned(id), payload), Runner, runner)
+            const own = yield* owned(id)
+            const { plan } = yield* Plans.decode(payload.document, tools)
+            // refuse now, or this client would follow the other plan, and could stop it
+            const isOther = Effect.zipWith(
+              Session.runs(log, own),
+              Session.beginsWith(log, own, plan),
+              (runs, isSame) => runs.length > 0 && !isSame
+            )
+            if (yield* Effect.orElseSucceed(isOther, () => false)) {
+              const { message } = new Diverged({ run: `${own}.1`, why: "this is another plan" })
+              return yield* new Refused({ faults: [{ pointer: "", _tag: "Diverged", message }] })
+            }
+            return Stream.provideService(follow(own, payload), Runner, runner)
           }),
         reply: ({ params: { id }, payload: { answers, by, deny } }) =>
           Effect.gen(function* () {
             const own = yield* owned(id)
             const who = by === undefined ? {} : { by }
+            const mail = yield* log.mail(own)
+            // a client that runs its line again cannot see the replies that nobody has read yet
+            const unread = (id: string): { readonly answer?: unknown; readonly denied?: string } =>
+              mail.find(({ question }) => question === id)?.reply ?? {}
             for (const [question, answer] of Object.entries(answers))
-              yield* Session.answer(log, own, question, answer, who)
-            for (const question of deny) yield* Session.deny(log, own, question, who)
+              if (!isDeepStrictEqual(unread(question).answer, answer))
+                yield* Session.answer(log, own, question, answer, who)
+            for (const question of deny)
+              if (unread(question).denied === undefined) yield* Session.deny(log, own, question, who)
           }).pipe(
             Effect.mapError((error) =>
               error._tag === "LogError"

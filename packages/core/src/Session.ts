@@ -12,18 +12,21 @@ import * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { post, questionsIn } from "./internal/session/mail.ts"
+import type { Status } from "./internal/log/encode.ts"
 import { send as sendMessage } from "./internal/log/mailbox.ts"
 import { run as runProgram, step as runStep } from "./internal/session/run.ts"
 import { open } from "./internal/session/open.ts"
-import { hasEndedIn, journalIn, runsIn } from "./internal/session/stored.ts"
+import { beginsIn, journalIn, runsIn, statusIn } from "./internal/session/stored.ts"
 import type { Options, ProgramOptions, Session, StoredRun } from "./internal/session/types.ts"
 import type { Event } from "./Journal.ts"
 import type { Log, LogError } from "./Log.ts"
+import type * as Plan from "./Plan.ts"
 import type { PlanError } from "./PlanError.ts"
 import type { Question } from "./Question.ts"
 import type { QuestionError } from "./QuestionError.ts"
 import type { Diverged, Suspended } from "./SessionError.ts"
 
+export type { Status } from "./internal/log/encode.ts"
 export type {
   Begun,
   FanoutOptions,
@@ -213,8 +216,8 @@ export const runs = (log: Log, id: string): Effect.Effect<ReadonlyArray<StoredRu
   Effect.map(log.read(id), runsIn)
 
 /**
- * Reads from a session's log whether its program has succeeded, failed or been stopped. The result is `false` while the
- * program runs or is suspended, and after a crash, a handover or a defect. Check it before you delete a session.
+ * Reads the status of a program from its log. Check it before you delete a session: all fan-outs may have ended while
+ * the program is still `open`.
  *
  * @example
  * ```ts
@@ -223,12 +226,31 @@ export const runs = (log: Log, id: string): Effect.Effect<ReadonlyArray<StoredRu
  *
  * const log = Log.memory()
  * await Effect.runPromise(Session.run(Effect.sleep(1), { id: "nap", log }))
- * console.log(await Effect.runPromise(Session.hasEnded(log, "nap"))) // => true
+ * console.log(await Effect.runPromise(Session.status(log, "nap"))) // => succeeded
  * ```
  *
  * @since 0.1.0
  */
-export const hasEnded = (log: Log, id: string): Effect.Effect<boolean, LogError> => Effect.map(log.read(id), hasEndedIn)
+export const status = (log: Log, id: string): Effect.Effect<Status, LogError> => Effect.map(log.read(id), statusIn)
+
+/**
+ * Reads from the log whether the first thing that a session ran was this plan, with the same parameters and secrets.
+ * Unlike {@link run}, this does not take the session over.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const [log, search] = [Log.memory(), Plan.effect(Effect.void, Contract.readOnly)]
+ * await Effect.runPromise(Session.run(Fanout.run(search), { id: "trip", log }))
+ * console.log(await Effect.runPromise(Session.beginsWith(log, "trip", Plan.all([search])))) // => false
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const beginsWith = (log: Log, id: string, plan: Plan.Any): Effect.Effect<boolean, LogError> =>
+  Effect.map(log.read(id), (ticks) => beginsIn(ticks, plan))
 
 /**
  * Reads the journal of a session from its log, in any process, without the program or its tools. `@toolscope/trace` can

@@ -216,11 +216,14 @@ export const resultsOfBegun = ({ calls, tools }: Turn, report: Report.Report): R
   const json = Report.toJson(report)
   const outputs = new Map(json.calls.map(({ id, tool }) => [id, forStoredValue(tools.get(tool))]))
   const keys = new Set<string>()
-  return calls.map((call): Result => {
-    const path = `/${keyOf(call, keys)}`
-    const all = json.calls.map((call, i) => ({ call, outcome: report.calls[i]!.outcome }))
-    const own = all.filter(({ call: { id } }) => id === path || id.startsWith(`${path}/`))
-    const runs = own.length > 0 ? own : all.filter(({ call: { tool } }) => tool === call.name)
+  const paths = calls.map((call) => `/${keyOf(call, keys)}`)
+  const isUnder = (path: string, id: string) => id === path || id.startsWith(`${path}/`)
+  const all = json.calls.map((call, i) => ({ call, outcome: report.calls[i]!.outcome }))
+  // if the plan uses the ids, a call without a run was refused, and must not get the result of a sibling
+  const usesIds = json.calls.every(({ id }) => paths.some((path) => isUnder(path, id)))
+  return calls.map((call, i): Result => {
+    const own = all.filter(({ call: { id } }) => isUnder(paths[i]!, id))
+    const runs = own.length > 0 || usesIds ? own : all.filter(({ call: { tool } }) => tool === call.name)
     const { id, name } = call
     const [first] = runs
     if (first === undefined)

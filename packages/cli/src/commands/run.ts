@@ -61,16 +61,15 @@ const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, 
     const { plan, settings } = yield* Effect.catch(PlanDocument.decode(document.value, tools), ({ faults }) =>
       refuse(faults)
     )
-    const { plan: asked } = (yield* Effect.orDie(PlanDocument.encode(plan))) as { readonly plan: Schema.Json }
     // choose the session last, because another process may begin it while the tools open
-    const stored = yield* openSession(flags, asked)
+    const stored = yield* openSession(flags, plan)
     const { id, isContinued } = stored
     yield* post(stored, flags.by ?? userName())
     if (isContinued) {
       const contracts = Object.fromEntries(tools.map(({ contract, name }) => [name, Contract.toData(contract)]))
       running.scene.continues({
         run: `${id}.1`,
-        plan: asked,
+        plan: (document.value as { readonly plan: Schema.Json }).plan,
         contracts
       })
     }

@@ -139,12 +139,18 @@ const show = (session: Summary, mail: ReadonlyArray<Log.Mail>): Printed => {
   }
 }
 
+/** A server stores a session as `TOKEN.ID`, and its client passes only the id. */
+const howToContinue = (id: string): string => {
+  const remote = id.includes(".") ? ` (with --remote: --session ${id.slice(id.indexOf(".") + 1)})` : ""
+  return `run its plan again with --session ${id}${remote} to continue`
+}
+
 /** Tells the user how to continue the session. */
 const nextSteps = (
   { host, id, pid, state }: Summary,
   unanswered: ReadonlyArray<Question.Question>
 ): ReadonlyArray<string> => {
-  const again = `run its plan again with --session ${id} to continue`
+  const again = howToContinue(id)
   if (state === "running") return [`process ${pid} on ${host} runs it`]
   if (state === "unfinished") return [`its process has ended: ${again}`]
   if (state !== "suspended") return []
@@ -167,7 +173,7 @@ const answer = (
     if (faults.length > 0) return yield* new Refusal({ faults })
     yield* post({ id, log, replies }, flags.by ?? userName())
     const answered = [...Object.keys(replies.answers), ...replies.deny]
-    const next = state === "running" ? "" : `. Run its plan again with --session ${id} to continue`
+    const next = state === "running" ? "" : `; ${howToContinue(id)}`
     const done = answered.length === 0 ? "these replies were given before" : `answered ${answered.join(", ")}`
     return { json: { session: id, answered }, text: `${done}${next}\n` }
   })
@@ -184,11 +190,13 @@ const remove = (
     if (ids.length === 0 && until === undefined)
       return yield* refuse("name the sessions to delete, or use --before TIME")
     const named = yield* Effect.forEach(ids, find)
-    const running = named.filter(({ state }) => state === "running")
+    const running = named.filter(({ runs, state }) => state === "running" && runs.some((run) => run.state !== "ended"))
     if (running.length > 0)
       return yield* refuse(`${running.map(({ id }) => id).join(", ")} runs in another process: stop that first`)
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
-    const ended = (yield* Effect.forEach(old, ({ id }) => find(id))).filter(isOver)
+    // a chat has ended after each answer, and may have a new message
+    const hasNoMail = ({ id }: Summary) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length === 0)
+    const ended = yield* Effect.filter((yield* Effect.forEach(old, ({ id }) => find(id))).filter(isOver), hasNoMail)
     const deleted = [...named, ...ended].map(({ id }) => id)
     for (const id of deleted) yield* orRefuse(target, log.remove(id))
     yield* orRefuse(target, forgetFirst(log))

@@ -4,7 +4,7 @@
 import { type Log, QuestionError, type Question } from "@toolscope/core"
 import { readAnswer } from "@toolscope/node/Questions"
 import * as Result from "effect/Result"
-import { matches } from "./masked.ts"
+import { isDeepStrictEqual } from "node:util"
 import { type Fault, fault } from "./refusal.ts"
 import type { Step } from "./sources.ts"
 
@@ -61,7 +61,9 @@ const isRepeated = (question: Question.Question, reply: Reply, mail: ReadonlyArr
   const unread = mail.find((one) => one.question === id && one.askedAt === askedAt)?.reply
   const before: Reply | undefined = state === "answered" ? { answer } : state === "denied" ? { denied: "" } : unread
   if (before === undefined) return false
-  return isNo(before) ? isNo(reply) : "answer" in before && "answer" in reply && matches(before.answer, reply.answer)
+  return isNo(before)
+    ? isNo(reply)
+    : "answer" in before && "answer" in reply && isDeepStrictEqual(before.answer, reply.answer)
 }
 
 const refusalOf = (

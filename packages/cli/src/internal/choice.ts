@@ -4,14 +4,13 @@
  * - **Nothing happens twice by accident.** If an earlier run of this plan has not ended, we continue it, or refuse and say how to continue it.
  * - **A session has one process.** We take a session from a process that seems alive only if the user asks for that.
  */
-import { SessionError } from "@toolscope/core"
+import { type Plan, Session, SessionError } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import type { RunFlags } from "./arguments.ts"
 import { runLine } from "./commandLine.ts"
 import { unfinishedIn } from "./journalFile.ts"
 import { nameOf, orRefuse } from "./logs.ts"
-import { matches } from "./masked.ts"
 import { fault, Refusal } from "./refusal.ts"
 import { newRunId } from "./runId.ts"
 import { isOver, type Summary, summaryOf } from "./summary.ts"
@@ -24,29 +23,35 @@ export interface Choice {
   readonly hasEnded: boolean
 }
 
-/** `plan` is in the form in which a log stores it, or `undefined` if the plan could not be read. */
+/** `plan` is `undefined` if the plan has faults. */
 export const chooseSession = (
   log: SqlLog.SqlLog,
   target: string,
   flags: RunFlags,
-  plan: unknown
+  plan: Plan.Any | undefined
 ): Effect.Effect<Choice, Refusal> =>
   Effect.gen(function* () {
     if (flags.session === first) return yield* refuse("--session must not be empty")
     const sessions = yield* orRefuse(target, log.sessions)
     const read = (session: SqlLog.StoredSession) => orRefuse(target, summaryOf(log, session))
-    const wanted = flags.session ?? (flags.log === undefined ? yield* fromJournal(flags, plan) : undefined)
+    const hasPlan = (id: string) =>
+      plan === undefined ? Effect.succeed(true) : orRefuse(target, Session.beginsWith(log, id, plan))
+    const continueIn = (session: SqlLog.StoredSession) =>
+      Effect.flatMap(Effect.zip(read(session), hasPlan(session.id)), ([summary, isSame]) =>
+        continued(summary, flags, isSame)
+      )
+    const inJournal = flags.session === undefined && flags.log === undefined ? yield* fromJournal(flags) : []
+    const wanted = flags.session ?? (yield* Effect.filter(inJournal, hasPlan)).at(-1)
     const named = sessions.find(({ id }) => id === wanted)
-    if (named !== undefined) return yield* continued(yield* read(named), flags, plan)
+    if (named !== undefined) return yield* continueIn(named)
     if (flags.session !== undefined || flags.log === undefined)
       return { id: flags.session ?? newRunId(), isContinued: false, hasEnded: false }
     if (sessions.length === 0) return { id: yield* orRefuse(target, firstOf(log)), isContinued: false, hasEnded: false }
-    if (sessions.length === 1) return yield* continued(yield* read(sessions[0]!), flags, plan)
+    if (sessions.length === 1) return yield* continueIn(sessions[0]!)
 
-    const open = (yield* Effect.forEach(sessions, read)).filter(
-      (session) => !isOver(session) && matches(session.runs[0]?.plan, plan)
-    )
-    if (open.length === 1) return yield* continued(open[0]!, flags, plan)
+    const unfinished = (yield* Effect.forEach(sessions, read)).filter((session) => !isOver(session))
+    const open = yield* Effect.filter(unfinished, ({ id }) => hasPlan(id))
+    if (open.length === 1) return yield* continueIn(open[0]!)
     const some = [...sessions.slice(0, 10).map(({ id }) => id), ...(sessions.length > 10 ? ["…"] : [])]
     return yield* refuse(
       open.length === 0
@@ -73,18 +78,14 @@ const firstOf = (log: SqlLog.SqlLog) =>
 /** Call this after a session was deleted: a new session must not get its name. */
 export const forgetFirst = (log: SqlLog.SqlLog) => log.remove(first)
 
-/** The session of this plan that the journal shows as unfinished. */
-const fromJournal = ({ journal }: RunFlags, plan: unknown) =>
-  Effect.promise(async () =>
-    journal === undefined
-      ? undefined
-      : (await unfinishedIn(journal)).findLast((opened) => matches(opened.plan, plan))?.session
-  )
+/** The sessions that the journal shows as unfinished. */
+const fromJournal = ({ journal }: RunFlags) =>
+  Effect.promise(async () => (journal === undefined ? [] : (await unfinishedIn(journal)).map(({ session }) => session)))
 
 const continued = (
   { host, id, pid, runs, state }: Summary,
   flags: RunFlags,
-  plan: unknown
+  isSamePlan: boolean
 ): Effect.Effect<Choice, Refusal> => {
   if (state === "running" && !flags.takeOver)
     return refuse(
@@ -92,7 +93,7 @@ const continued = (
     )
   const [run] = runs
   // refuse now, before the command stores its answers and takes the session over
-  if (plan !== undefined && run !== undefined && !matches(run.plan, plan)) {
+  if (run !== undefined && !isSamePlan) {
     const { message } = new SessionError.Diverged({ run: run.report.runId, why: "this is another plan" })
     return new Refusal({ faults: [fault(message, "Diverged")] })
   }

@@ -33,6 +33,10 @@ export const misplaced = (flags: RunFlags): ReadonlyArray<Fault> => [
     ...(flags.log === undefined ? [] : ["--log"]),
     ...(flags.takeOver ? ["--take-over"] : [])
   ].map((flag) => fault(`remove ${flag}: with --remote, the server has its own`, "BadUsage")),
+  // a URL cannot hold "." or ".." as a segment
+  ...(/^(?!\.\.?$)[\w.:@-]{1,150}$/.test(flags.session ?? "any")
+    ? []
+    : [fault("with --remote, --session must be a name of 1 to 150 letters, digits or the signs _.:@-", "BadUsage")]),
   ...(flags.trace === undefined
     ? []
     : [fault("with --remote, replace --trace by --journal FILE, then run `toolscope trace FILE`", "BadUsage")])
@@ -94,7 +98,12 @@ export const runRemote = (
           })
         ),
         Stream.runLast,
-        Effect.map((last) => Option.getOrThrow(last).end!)
+        Effect.map((last) => Option.getOrThrow(last).end!),
+        // this is not a refusal, because the server may have stored the request
+        Effect.catchTag(["HttpClientError", "Disconnected"], (error) => {
+          const message = `lost the server (${describe(error)}). The plan may have started: follow it with --session ${id}`
+          return Effect.succeed<End>({ error: { _tag: "Disconnected", message } })
+        })
       )
       let end: End
       for (;;) {

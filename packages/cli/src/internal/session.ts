@@ -2,7 +2,7 @@
  * Opens the session of a run. A session in a log is stored from its first event, so the same line can always continue it.
  * Other sessions are in memory, and {@link store} writes them into a log if the run is suspended.
  */
-import { Log, Session } from "@toolscope/core"
+import { Log, type Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -25,7 +25,7 @@ export interface Stored extends Choice {
 const noReplies: Given = { answers: {}, deny: [] }
 
 /** Checks all arguments that concern the session. Changes nothing. */
-export const openSession = (flags: RunFlags, plan: unknown): Effect.Effect<Stored, Refusal, Scope.Scope> =>
+export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect.Effect<Stored, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const { answer, deny, journal, log: named, session } = flags
     if (named === undefined && session === undefined) {

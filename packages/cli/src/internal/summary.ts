@@ -9,31 +9,33 @@ import { hostname } from "node:os"
 export interface Summary extends SqlLog.StoredSession {
   /**
    * - `running`: a process runs it.
-   * - `unfinished`: its process has died, so the same command continues it.
+   * - `unfinished`: its process or its program has died, so the same command continues it.
    * - `suspended`: it waits for answers.
-   * - Otherwise the status of its report. A session of several plans has that of its last one.
+   * - Otherwise the status of its program or, if that has succeeded, of its last report.
    */
   readonly state: "running" | "unfinished" | "suspended" | Report.Json["status"]
   readonly runs: ReadonlyArray<Session.StoredRun>
 }
 
 export const summaryOf = (log: Log.Log, session: SqlLog.StoredSession): Effect.Effect<Summary, Log.LogError> =>
-  Effect.zipWith(Session.runs(log, session.id), Session.hasEnded(log, session.id), (runs, hasEnded) => ({
+  Effect.zipWith(Session.runs(log, session.id), Session.status(log, session.id), (runs, status) => ({
     ...session,
-    state: stateOf(session, runs, hasEnded),
+    state: stateOf(session, runs, status),
     runs
   }))
 
 const stateOf = (
   session: SqlLog.StoredSession,
   runs: ReadonlyArray<Session.StoredRun>,
-  hasEnded: boolean
+  status: Session.Status
 ): Summary["state"] => {
   const states = new Set(runs.map(({ state }) => state))
   if (states.has("suspended") && !states.has("unfinished")) return "suspended"
   // between two fan-outs, all runs of a program have ended, but the program has not
-  if (states.has("unfinished") || !hasEnded) return isAlive(session) ? "running" : "unfinished"
-  return runs.at(-1)?.report.status ?? "succeeded"
+  if (states.has("unfinished") || status === "open") return isAlive(session) ? "running" : "unfinished"
+  if (status === "died") return "unfinished"
+  // the program of a command returns its report, whatever that says
+  return status === "succeeded" ? (runs.at(-1)?.report.status ?? status) : status
 }
 
 export const isOver = ({ state }: Summary): boolean => !["running", "suspended", "unfinished"].includes(state)

@@ -186,6 +186,19 @@ describe("a plan on a server", () => {
     assert.strictEqual(readFileSync(files.path("mark"), "utf8"), "color blue\nroom 101\n")
   })
 
+  it("is not reported as refused if its server stays down", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const lost = await runOn(server.url, { plan: { all: [child("a", "forever")] } }, [], {
+      onStderr: (text) => {
+        if (text.includes("/a started")) void server.end("SIGKILL")
+      }
+    })
+    assert.strictEqual(lost.code, 70, lost.stderr)
+    assert.match(lost.stderr, /The plan may have started: follow it with --session run_\w+/)
+    assert.include((await runOn(server.url, { plan: call("plain") }, ["--session", ".."])).stderr, "must be a name")
+  })
+
   it("stops when its client is interrupted", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())

@@ -85,6 +85,10 @@ describe("a run whose process was killed", () => {
     const line = ["--json", "--journal", it.files.path("journal")]
     assert.strictEqual(reportOf(await it.run(line)).runId, reportOf(await it.run(line)).runId)
     assert.deepStrictEqual(it.marks(), ["plain"])
+    const of = [child("a", "plain"), { ...login, params: { pin: "9999" } }]
+    const other = it.files.write("other.json", { toolscope: 1, plan: { quorum: 2, agree: false, of } })
+    assert.strictEqual((await it.command(["run", other, "--tools", fixture("asking.ts"), ...line])).code, 3)
+    assert.deepStrictEqual(it.marks(), ["plain", "plain"])
   })
 
   it("keeps no answer of a line that it refuses for its plan", async () => {
@@ -245,6 +249,9 @@ describe("toolscope sessions", () => {
     await Effect.gen(function* () {
       const log = yield* SqliteLog.make(file)
       yield* Session.run(step, { id: "ended", log })
+      yield* Session.run(step, { id: "unread", log })
+      yield* Session.send(log, "unread", "hello")
+      yield* Effect.exit(Session.run(Effect.andThen(step, Effect.die("bug")), { id: "died", log }))
       const waits = Session.run(Effect.andThen(step, Effect.sleep("60 days")), {
         id: "waits",
         log,
@@ -254,10 +261,11 @@ describe("toolscope sessions", () => {
     }).pipe(Effect.scoped, Effect.runPromise)
     await it.sessions("delete", "--before", "2999-01-01", "--log", file)
     const left = listOf(await it.sessions("list", "--json", "--log", file))
-    assert.deepStrictEqual(
-      left.map(({ id, state }) => [id, state]),
-      [["waits", "running"]]
-    )
+    assert.deepStrictEqual(Object.fromEntries(left.map(({ id, state }) => [id, state])), {
+      died: "unfinished",
+      unread: "succeeded",
+      waits: "running"
+    })
   })
 
   it("copies the answers that a session has not used yet", async () => {

@@ -5,10 +5,11 @@
  * - **A request to run is stored, and has no key.** The cluster delivers it until somebody has answered it, and `Session.run` may run twice: the log
  *   knows what has happened.
  * - **Requests of one session run one after the other.** The second finds the result of the first in the log.
+ * - **A stopped session stays stopped.** A replay could catch the stop and continue. Only a waiting message runs it again, as a chat needs.
  * - **A runner that lost the log gives no answer.** Its failure would be stored as the result of a session that continues elsewhere.
  */
 import * as Journal from "@toolscope/core/Journal"
-import type { LogError } from "@toolscope/core/Log"
+import type { LogError, Mail } from "@toolscope/core/Log"
 import * as Session from "@toolscope/core/Session"
 import type { Diverged, Suspended } from "@toolscope/core/SessionError"
 import type * as Tool from "@toolscope/core/Tool"
@@ -19,6 +20,8 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as ErrorReporter from "effect/ErrorReporter"
 import * as Exit from "effect/Exit"
+import * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
 import * as Rpc from "effect/rpc/Rpc"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
@@ -34,7 +37,8 @@ export const entityOf = (name: string) =>
       // the session continues even if nobody waits for it
       .annotate(ClusterSchema.Uninterruptible, "client")
       .annotate(ClusterSchema.InterruptOnTermination, true),
-    Rpc.make("Stop"),
+    // stored, or it could overtake the request to run
+    Rpc.make("Stop").annotate(ClusterSchema.Persisted, true),
     Rpc.make("IsRunning", { success: Schema.Boolean }),
     Rpc.make("Events", { success: Schema.String, stream: true }).annotate(ClusterSchema.InterruptOnTermination, true)
   ])
@@ -43,6 +47,8 @@ export const entityOf = (name: string) =>
 const mayPass = (error: unknown): boolean =>
   (error as { readonly _tag?: unknown })._tag === "LogError" &&
   ["Replaced", "Unavailable", "Full"].includes((error as LogError).reason._tag)
+
+const isMessage = ({ question }: Mail): boolean => /^message \d+$/.test(question)
 
 const toProgramError =
   (session: string) =>
@@ -77,29 +83,40 @@ export const ownerOf = <I, A, E, R>(
     let stopping: Deferred.Deferred<void> | undefined
     let isRunning = false
 
+    const isStopped = Effect.flatMap(Session.status(log, id), (status) =>
+      status === "interrupted" ? Effect.map(log.mail(id), (mail) => !mail.some(isMessage)) : Effect.succeed(false)
+    )
+    const failAsStopped = Effect.fail(new Errors.ProgramError({ session: id, reason: new Errors.Stopped() }))
+
     const run = (input: I): Effect.Effect<A, E | Errors.ProgramError> =>
       Effect.suspend(() => {
         const stopped = (stopping = Deferred.makeUnsafe<void>())
+        const hasBegun = Latch.makeUnsafe()
         isRunning = true
         // an error of the program must not be mistaken for one of the session
-        const ran = Session.run(Effect.exit(program(input, id)), {
+        const own = Effect.mapError(program(input, id), (error) => ({ _tag: "Own", error }) as const)
+        const continued = Session.run(Effect.andThen(hasBegun.open, own), {
           id,
           log,
           tools,
           // if nobody has stopped the session, the runner is ending or the session moves
           onInterrupt: () => (Deferred.isDoneUnsafe(stopped) ? "stop" : "handOver"),
           drain
-        }).pipe(
+        })
+        const ran = Effect.flatMap(isStopped, (isStopped) =>
+          isStopped ? Effect.succeedNone : Effect.asSome(continued)
+        ).pipe(
           Effect.retry({ while: mayPass, schedule: Schedule.spaced(lease) }),
-          Effect.mapError(toProgramError(id)),
-          Effect.flatten,
+          Effect.mapError((error) => (error._tag === "Own" ? error.error : toProgramError(id)(error))),
+          Effect.flatMap(Option.match({ onNone: () => failAsStopped, onSome: Effect.succeed })),
           Effect.provideService(Journal.Current, journal),
           // outside `Session.run`, or the cluster's clock would replace the one that stores pauses
           Effect.provideContext(context)
         )
-        const stop = Effect.andThen(
-          Deferred.await(stopped),
-          Effect.fail(new Errors.ProgramError({ session: id, reason: new Errors.Stopped() }))
+        const stop = Deferred.await(stopped).pipe(
+          // the log can store a stop only once the program has begun
+          Effect.andThen(Effect.timeoutOption(hasBegun.await, lease)),
+          Effect.andThen(failAsStopped)
         )
         return Effect.ensuring(
           Effect.raceFirst(ran, stop),

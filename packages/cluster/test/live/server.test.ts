@@ -75,7 +75,9 @@ layer(live, { excludeTestServices: true })("a server", (it) => {
         const { sessions } = yield* Client.Client
         const params = { id: "room" }
         const { questions } = yield* sessions.show({ params })
-        yield* sessions.reply({ params, payload: { answers: { [questions[0]!.id]: 204 }, deny: [] } })
+        const reply = sessions.reply({ params, payload: { answers: { [questions[0]!.id]: 204 }, deny: [] } })
+        yield* Effect.andThen(reply, reply)
+        assert.strictEqual((yield* Effect.flip(run("room", sum)))._tag, "Refused")
         assert.strictEqual((yield* run("room", plan)).report.value, 204)
 
         const twice = sessions.reply({ params, payload: { answers: { [questions[0]!.id]: 205 }, deny: [] } })

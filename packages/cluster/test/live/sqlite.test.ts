@@ -106,6 +106,22 @@ describe("a program on one runner", () => {
     )
   })
 
+  it.live("stays stopped, although the stop follows its start at once and a replay would catch it", () => {
+    let payments = 0
+    const lookup = Effect.ignore(Fanout.run(Plan.effect(Effect.never, Contract.readOnly)))
+    const pay = Effect.sync(() => `payment ${++payments}`)
+    const use = Effect.gen(function* () {
+      const { log } = yield* Runner.Runner
+      yield* Trip.start("trip", oslo)
+      yield* Trip.stop("trip")
+      const error = yield* Effect.flip(Trip.run("trip", oslo))
+      assert.deepStrictEqual([typeof error === "object" && error.reason._tag, payments], ["Stopped", 0])
+      yield* Session.send(log, "trip", "continue")
+      assert.strictEqual(yield* Trip.run("trip", oslo), "payment 1")
+    })
+    return on(":memory:", () => Effect.andThen(lookup, pay), use)
+  })
+
   it.live("can be stopped and watched, and does not end when nobody waits for it any more", () => {
     const ended = Deferred.makeUnsafe<string>()
     const wait = Plan.effect(

@@ -84,6 +84,16 @@ describe("a commit fails again", () => {
     })
   )
 
+  it.effect("with its cause, and with all its fields although the tool's schema happens to match it", () =>
+    Effect.gen(function* () {
+      const failed = Object.assign(new TypeError("fetch failed", { cause: declined }), { code: "E" })
+      for (const failure of [Schema.Struct({ message: Schema.String }), Schema.Defect()]) {
+        const error: any = yield* Effect.flip(yield* replayed(Commit.run(Effect.fail(failed)), failure))
+        assert.deepStrictEqual([error.name, error.code, error.cause.code], ["TypeError", "E", "expired"])
+      }
+    })
+  )
+
   it.effect("with a defect, if it timed out", () =>
     Effect.gen(function* () {
       const exit = yield* replayed(Commit.run(Effect.never, { timeout: 10 }))

@@ -73,6 +73,19 @@ it.effect("a pause starts again if the failure that interrupted it has been corr
   })
 )
 
+it.effect("a timeout around work outside the log tolerates a replay that is slower, or that reaches the limit", () =>
+  Effect.gen(function* () {
+    const [log, done] = [Log.memory(), [] as Array<string>]
+    for (const millis of [10, 3_000, 20_000, 10]) {
+      const isConnected = Latch.makeUnsafe()
+      yield* Effect.forkChild(Effect.delay(isConnected.open, millis))
+      const program = Effect.andThen(Effect.timeoutOption(isConnected.await, 10_000), Fanout.run(act(done, "mail")))
+      assert.strictEqual(yield* runOnce(program, log), "mail", `${millis} ms`)
+    }
+    assert.deepStrictEqual(done, ["mail"])
+  })
+)
+
 for (const [name, finalizer] of Object.entries({
   "runs a plan": Fanout.run(read(Effect.void)),
   pauses: Effect.sleep(5)

@@ -6,6 +6,7 @@ import { Attempt, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
+import { wrapLog } from "./process.ts"
 import { act, ask, finish, inSession, read, runOnce } from "./replays.ts"
 
 describe("idempotency keys", () => {
@@ -38,50 +39,78 @@ describe("idempotency keys", () => {
   )
 })
 
-describe("Session.hasEnded", () => {
+describe("Session.status", () => {
   const first = Fanout.run(read(Effect.void))
-  const programs: Record<string, readonly [Effect.Effect<unknown, unknown>, boolean]> = {
-    "has succeeded": [first, true],
-    "has failed": [Effect.andThen(first, Effect.fail({ _tag: "No" })), true],
-    "has died, because a corrected program can continue": [Effect.andThen(first, Effect.die("bug")), false],
-    "is suspended": [Effect.andThen(first, Fanout.run(ask("ok?"))), false],
-    "is in a pause": [Effect.andThen(first, Effect.sleep("60 days")), false],
-    "is between two fan-outs": [Effect.andThen(first, Effect.never), false]
+  const programs: Record<string, readonly [Effect.Effect<unknown, unknown>, Session.Status]> = {
+    "returns a value": [Effect.void, "succeeded"],
+    fails: [Effect.fail({ _tag: "No" }), "failed"],
+    "has a bug": [Effect.die("bug"), "died"],
+    "is suspended": [Fanout.run(ask("ok?")), "open"],
+    "is in a pause": [Effect.sleep("60 days"), "open"],
+    "is between two fan-outs": [Effect.never, "open"]
   }
   for (const [name, [program, expected]] of Object.entries(programs))
-    it.effect(`is ${expected} for a program that ${name}`, () =>
+    it.effect(`is ${expected} if the program ${name}`, () =>
       Effect.gen(function* () {
         const log = Log.memory()
-        yield* Effect.exit(runOnce(program, log))
-        assert.strictEqual(yield* Session.hasEnded(log, "s"), expected)
+        yield* Effect.exit(runOnce(Effect.andThen(first, program), log))
+        assert.strictEqual(yield* Session.status(log, "s"), expected)
       })
     )
 
-  for (const onInterrupt of ["stop", "handOver"] as const)
-    it.effect(`is ${onInterrupt === "stop"} after an interruption with "${onInterrupt}"`, () =>
+  for (const [onInterrupt, expected] of [
+    ["stop", "interrupted"],
+    ["handOver", "open"]
+  ] as const)
+    it.effect(`is ${expected} after an interruption with "${onInterrupt}"`, () =>
       Effect.gen(function* () {
         const log = Log.memory()
-        const fiber = yield* Effect.forkChild(
-          Session.run(Effect.andThen(first, Effect.never), { id: "s", log, onInterrupt })
-        )
+        const program = Effect.andThen(first, Effect.never)
+        const fiber = yield* Effect.forkChild(Session.run(program, { id: "s", log, onInterrupt }))
         yield* TestClock.adjust(10)
         yield* Fiber.interrupt(fiber)
-        assert.strictEqual(yield* Session.hasEnded(log, "s"), onInterrupt === "stop")
+        assert.strictEqual(yield* Session.status(log, "s"), expected)
       })
     )
 
-  it.effect("stays true after a replay, which stores nothing, and becomes false when the program continues", () =>
+  it.effect("stays open if a restart fails before it has replayed the log", () =>
     Effect.gen(function* () {
       const log = Log.memory()
+      yield* runOnce(Fanout.run(ask("ok?")), log)
+      yield* runOnce(Effect.fail({ _tag: "DatabaseIsDown" }), log)
+      assert.strictEqual(yield* Session.status(log, "s"), "open")
+    })
+  )
+
+  it.effect("follows a corrected program, stays after a replay, and is open when the program continues", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      yield* Effect.exit(runOnce(Effect.andThen(first, Effect.die("bug")), log))
       yield* runOnce(first, log)
+      assert.strictEqual(yield* Session.status(log, "s"), "succeeded")
       const ticks = yield* log.read("s")
       yield* runOnce(first, log)
       assert.deepStrictEqual(yield* log.read("s"), ticks)
       yield* runOnce(Effect.andThen(first, Fanout.run(ask("ok?"))), log)
-      assert.isFalse(yield* Session.hasEnded(log, "s"))
+      assert.strictEqual(yield* Session.status(log, "s"), "open")
     })
   )
 })
+
+it.effect("a session fails with its log instead of being suspended, if its last outcomes could not be stored", () =>
+  Effect.gen(function* () {
+    let isFull = false
+    const full = new Log.LogError({ reason: new Log.Full({ cause: "disk" }) })
+    const log = wrapLog(Log.memory(), ({ flush }) => ({ flush: Effect.suspend(() => (isFull ? full : flush)) }))
+    const pay = read(
+      Effect.delay(
+        Effect.sync(() => (isFull = true)),
+        10
+      )
+    )
+    assert.strictEqual(yield* runOnce(Fanout.run(Plan.all([ask("ok?"), pay])), log), "LogError")
+  })
+)
 
 it.effect("a call that has not started needs an approval that was added after its fan-out began", () =>
   Effect.gen(function* () {

@@ -29,4 +29,4 @@ INSERT INTO toolscope_ticks VALUES ('trip', 20, 30000, '{"seq":20,"time":30000,"
 INSERT INTO toolscope_ticks VALUES ('trip', 21, 30000, '{"seq":21,"time":30000,"age":30000,"parts":[{"run":"trip.2","events":[{"type":"reply","node":3,"question":"trip.2/asks?0","reply":{"_tag":"answer","json":204}}],"starts":[]}]}', 1);
 INSERT INTO toolscope_ticks VALUES ('trip', 22, 30000, '{"seq":22,"time":30000,"age":30000,"parts":[{"run":"trip.2","events":[{"type":"asks","node":3},{"type":"answered","node":3}],"starts":[]}]}', 1);
 INSERT INTO toolscope_ticks VALUES ('trip', 23, 30000, '{"seq":23,"time":30000,"age":30000,"parts":[{"run":"trip.2","events":[{"type":"ended","node":3,"attempt":2,"end":{"end":"success","json":204},"acted":"undoable","result":"success"}],"starts":[]}]}', 1);
-INSERT INTO toolscope_ticks VALUES ('trip', 24, 30000, '{"seq":24,"time":30000,"age":30000,"parts":[],"isEnd":true}', 1);
+INSERT INTO toolscope_ticks VALUES ('trip', 24, 30000, '{"seq":24,"time":30000,"age":30000,"parts":[],"end":"succeeded"}', 1);

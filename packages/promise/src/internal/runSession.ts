@@ -6,7 +6,6 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { checkDuration, checkOptions, mustBe, wrong } from "./arguments.ts"
@@ -100,14 +99,12 @@ export const runSession = async <A>(
         return unlessOver(() => Effect.runPromiseWith(services)(joined).then(({ value }) => value as B))
       }
     }
-    const result = async (): Promise<Result.Result<A, unknown>> => {
-      try {
-        return Result.succeed(await program(session))
-      } catch (error) {
-        return Result.fail(error)
-      }
-    }
-    return Effect.onExit(Effect.promise(result), () =>
+    // the box keeps an error of the program apart from those of the session
+    const result = Effect.tryPromise({
+      try: async () => program(session),
+      catch: (error) => ({ _tag: "Thrown", error }) as const
+    })
+    return Effect.onExit(result, () =>
       Effect.sync(() => {
         isOver = true
       })
@@ -122,7 +119,10 @@ export const runSession = async <A>(
   }
   const ran = Effect.mapError(
     Core.run(Effect.provideService(Effect.scoped(body), CurrentSession, identity), settings),
-    (error) => (error._tag === "Suspended" ? new SuspendedError(error.questions, error.message) : logError(error))
+    (error) => {
+      if (error._tag === "Thrown") return error.error
+      return error._tag === "Suspended" ? new SuspendedError(error.questions, error.message) : logError(error)
+    }
   )
   const exited = Effect.runPromiseExit(provideOwner(ran, options), pick({ signal }, ["signal"]))
   const ended = exited.then((exit) => {
@@ -134,9 +134,7 @@ export const runSession = async <A>(
       throw new SessionError({ _tag: "Closed" }, "the program has ended: await everything that it runs")
     })
   )
-  const result = await ended
-  if (Result.isFailure(result)) throw result.failure
-  return result.success
+  return ended
 }
 
 const advice = {

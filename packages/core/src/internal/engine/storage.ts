@@ -395,6 +395,10 @@ export class Turns {
     watch?.interruptUnsafe()
   }
 
+  get hasCaughtUp(): boolean {
+    return this.begun === this.past.length
+  }
+
   /** The next stored run that has not begun again. */
   get missing(): string | undefined {
     return this.phase === "over" ? undefined : this.past[this.begun]

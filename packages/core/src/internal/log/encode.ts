@@ -45,6 +45,18 @@ export interface Input {
   readonly value: Json
 }
 
+/**
+ * The state of a stored program:
+ *
+ * - `open`: it runs, is suspended, or waits for its next process after a crash or a handover.
+ * - `succeeded`, `failed`: it has returned a value or an error.
+ * - `interrupted`: somebody has stopped it.
+ * - `died`: it has ended with a defect. A corrected program can continue the session.
+ *
+ * @since 0.1.0
+ */
+export type Status = "open" | "succeeded" | "failed" | "interrupted" | "died"
+
 /** One instant of a session: the unit that is decided, stored and replayed as a whole. */
 export interface Tick {
   readonly seq: number
@@ -58,8 +70,8 @@ export interface Tick {
   readonly input?: Input
   /** Only in the first tick: the random part of the session's idempotency keys. */
   readonly salt?: string
-  /** Only in a tick without parts: the program has succeeded, failed or been stopped. */
-  readonly isEnd?: true
+  /** Only in a tick without parts: how the program has ended. */
+  readonly end?: Exclude<Status, "open">
 }
 
 export type PastPart = Part & Instant
@@ -182,7 +194,7 @@ const encodeEvent = (event: Event | Note, { calls }: Compiled): object => {
       return { ...event, effects: event.effects.map(encodeEffect) }
     case "effect":
       if (event.failure !== undefined) {
-        const error = saveError(event.failure.error, calls.get(event.node)!.tool)
+        const error = saveCommitError(event.failure.error, calls.get(event.node)!.tool)
         return { ...event, failure: { ...event.failure, error } }
       }
       if (!("value" in event)) return event
@@ -260,13 +272,20 @@ const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   return saveUndeclared(error, 3)
 }
 
+/** The error of a commit may match the tool's schema by accident, which would drop its tag and its other fields. */
+const saveCommitError = (error: unknown, tool: Tool.Any): SavedError => {
+  const saved = saveError(error, tool)
+  const isRestored = error instanceof Error && Object(restoreError(saved, tool)).constructor === error.constructor
+  return saved.of === "tool" && (!isRestored || error.constructor === Error) ? saveUndeclared(error, 3) : saved
+}
+
 /** Keeps the fields that are JSON or errors. Omits instances of other classes, which may contain credentials. */
 const saveUndeclared = (error: unknown, depth: number): SavedError => {
   if (isPlain(error)) return { of: "json", error: sanitizeWhole(error) }
   const isKept = (u: unknown) => isPlain(u) || (depth > 0 && (u instanceof Error || text(u, "_tag") !== undefined))
   const fields = Result.try(() =>
-    Object.entries({ name: text(error, "name"), ...(error as object) }).flatMap(([key, value]) =>
-      isKept(value) ? [[key, saveUndeclared(value, depth - 1)] as const] : []
+    Object.entries({ name: text(error, "name"), cause: Object(error).cause, ...(error as object) }).flatMap(
+      ([key, value]) => (isKept(value) ? [[key, saveUndeclared(value, depth - 1)] as const] : [])
     )
   )
   return {

@@ -26,13 +26,13 @@ import { isPause, Places, type StoredProgram } from "../engine/program.ts"
 import { Flushing, type Storage, Turns } from "../engine/storage.ts"
 import { leaveUndos } from "../engine/undo.ts"
 import type * as Tool from "../../Tool.ts"
-import { highestOrder, type Input, type Part, type Tick } from "../log/encode.ts"
+import { highestOrder, type Input, type Part, type Status, type Tick } from "../log/encode.ts"
 import { unread } from "../report/recorder.ts"
 import { questionsOf, Replies } from "./mail.ts"
 import { Overtaken } from "./overtaken.ts"
 import { Mailbox, type Running } from "../log/mailbox.ts"
 import { quarantineIn, writeEvent } from "./shared.ts"
-import { hasEndedIn, StoredPast } from "./stored.ts"
+import { statusIn, StoredPast } from "./stored.ts"
 import type { Instant } from "../run/event.ts"
 
 export type End = Suspended | Diverged | LogError
@@ -136,8 +136,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     return !this.isHandingOver && this.flushing.since <= since
   }
 
-  /** Called when the program ends in this process. `isFinal`: it has its result. A pure replay stores nothing. */
-  finished(isFinal: boolean): void {
+  /** Called when the program ends in this process. A pure replay stores nothing. */
+  finished(status: Status): void {
     this.later?.interruptUnsafe()
     if (this.hasEnded) return
     const now = this.engine.instant()
@@ -147,8 +147,12 @@ export class Program implements Storage<LiveRun>, StoredProgram {
         cohorts: this.cohorts,
         budget: {}
       })
-    if (isFinal && (this.hasAppended || (this.seq > 0 && !hasEndedIn(this.log.ticks))))
-      this.append([], now, { isEnd: true })
+    // a program that ends before it has replayed its log has not ended the stored runs
+    if (status === "open" || !this.turnsOf(undefined).hasCaughtUp) return
+    const before = statusIn(this.log.ticks)
+    const isNews =
+      this.seq === 0 ? status === "interrupted" : before === "open" || (before === "died" && status !== before)
+    if (this.hasAppended || isNews) this.append([], now, { end: status })
   }
 
   get hasAppended(): boolean {
@@ -161,7 +165,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.turns.get("")?.end()
   }
 
-  append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "input" | "isEnd" | "turn">): void {
+  append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "end" | "input" | "turn">): void {
     if (this.isHalted) return
     const first = this.seq === 0 ? { salt: this.salt } : {}
     this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest } satisfies Tick as unknown as Json)

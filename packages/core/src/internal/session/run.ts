@@ -21,6 +21,7 @@ import { callerOf, IsInRun, type LiveRun, type Placement } from "../engine/live.
 import { execute, placeOfSession, prepare, programOf, tracerOf } from "../engine/open.ts"
 import { CurrentProgram } from "../engine/program.ts"
 import { notADuration, toMillis } from "../plan/limits.ts"
+import type { Status } from "../log/encode.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
 import type { Run } from "../run/run.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
@@ -58,7 +59,8 @@ const runNow = <A, E, R>(
           running?.interruptUnsafe()
         }
         const host = new Program(id, opened, log, mail, entry.hasMail, tools, fiber, (why) => {
-          end ??= why
+          // a suspension that could not be stored has lost outcomes
+          if (end === undefined || (end._tag === "Suspended" && why._tag === "LogError")) end = why
           interrupt()
         })
         entry.onReply = host.lookForReplies
@@ -72,8 +74,7 @@ const runNow = <A, E, R>(
         if (end !== undefined) interrupt()
         running.addObserver((exit) => {
           if (end === undefined && exit._tag === "Success") host.hasResult()
-          // a corrected program can continue after a defect
-          host.finished(isFinal(exit) && !Exit.hasDies(exit))
+          host.finished(host.isInterrupted ? "interrupted" : statusOf(exit))
           if (end?._tag === "Suspended") span?.end("suspended", Exit.void)
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
           resume(
@@ -98,6 +99,12 @@ const runNow = <A, E, R>(
       })
     )
   )
+
+const statusOf = (exit: Exit.Exit<unknown, unknown>): Status => {
+  if (Exit.isSuccess(exit)) return "succeeded"
+  if (!isFinal(exit)) return "open"
+  return Exit.hasDies(exit) ? "died" : Exit.hasFails(exit) ? "failed" : "interrupted"
+}
 
 const withMail = (opened: Opened) => Effect.map(opened.mail, (mail) => [opened, mail] as const)
 
@@ -189,17 +196,22 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
     const program = programOf(fiber)
     // a finalizer may sleep while its program is being suspended
     if (program === undefined || program.engine.storage!.hasEnded) return sleep
-    const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => sleep })
-    // if the replay does not repeat a stored interruption, the pause starts again
-    const pauseAt = (placement: Placement): Effect.Effect<unknown, unknown> =>
-      runAlone(
-        tool,
-        (run, error) =>
-          run.isLeftByProgram
-            ? Effect.orDie(pauseAt({ ...placement, place: `${placement.place}~pause1` }))
-            : cannotContinue("a pause", error),
-        { engine: program.engine, placement }
-      )
+    const storage = program.engine.storage!
+    const pauseAt = (placement: Placement, wait: Effect.Effect<void>): Effect.Effect<unknown> => {
+      const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => wait })
+      const stopped = (run: Run, error: FanoutError<unknown>) =>
+        run.isLeftByProgram
+          ? again({ ...placement, place: `${placement.place}~pause1` })
+          : cannotContinue("a pause", error)
+      return Effect.orDie(runAlone(tool, stopped, { engine: program.engine, placement }))
+    }
+    // the stored interruption may only be late, so we store nothing until the pause has run to its end
+    const again = (placement: Placement): Effect.Effect<unknown> =>
+      storage.past.of(placement.place) !== undefined
+        ? pauseAt(placement, Effect.void)
+        : Effect.andThen(sleep, () =>
+            storage.turnsOf(undefined).hasCaughtUp ? pauseAt(placement, Effect.void) : Effect.void
+          )
     // do not trace a pause as a fan-out
-    return Effect.withTracerEnabled(Effect.asVoid(Effect.orDie(pauseAt(program.places.pause()))), false)
+    return Effect.withTracerEnabled(Effect.asVoid(pauseAt(program.places.pause(), sleep)), false)
   })

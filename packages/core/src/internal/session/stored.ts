@@ -27,6 +27,7 @@ import {
   type Opened,
   partsByRun,
   type PastPart,
+  type Status,
   type Tick,
   type Turn
 } from "../log/encode.ts"
@@ -61,12 +62,17 @@ export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredR
       : [{ state, startedAt, plan, report: Report.toJson(report!) }]
   )
 
-/** Whether the program has ended and begun nothing since. Calls that it left behind may add ticks after its end. */
-export const hasEndedIn = (ticks: ReadonlyArray<Schema.Json>): boolean =>
+/** Looks for an end after which the program has begun nothing. Calls that it left behind may add later ticks. */
+export const statusIn = (ticks: ReadonlyArray<Schema.Json>): Status =>
   (ticks as unknown as ReadonlyArray<Tick>).findLast(
-    ({ input, isEnd, parts }) =>
-      isEnd === true || input !== undefined || parts.some(({ opened }) => opened !== undefined)
-  )?.isEnd === true
+    ({ end, input, parts }) => (end ?? input) !== undefined || parts.some(({ opened }) => opened !== undefined)
+  )?.end ?? "open"
+
+export const beginsIn = (ticks: ReadonlyArray<Schema.Json>, plan: Plan.Any): boolean => {
+  const first = (ticks as unknown as ReadonlyArray<Tick>).flatMap(({ parts }) => parts)[0]?.opened
+  const compiled = first === undefined ? undefined : compile(Plan.toNode(plan), new Faults())
+  return compiled !== undefined && isSamePlan(compiled, decodeOpening(first!).plan)
+}
 
 export const journalIn = (session: string, ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<Journal.Event> => {
   const journal = Journal.memory()

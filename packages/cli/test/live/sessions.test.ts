@@ -213,7 +213,7 @@ describe("toolscope sessions", () => {
     assert.include(open.stdout, run.stdout.trimEnd())
     assert.match(open.stdout, /trip\.1\/b\?0 +room +Which room\? +a number/)
     const answered = await it.sessions("answer", "trip", "trip.1/b?0=204", "--by", "Ada")
-    assert.strictEqual(answered.stdout, "answered trip.1/b?0. Run its plan again with --session trip to continue\n")
+    assert.strictEqual(answered.stdout, "answered trip.1/b?0; run its plan again with --session trip to continue\n")
     assert.include((await it.sessions("show", "trip")).stdout, "all questions have an answer: run its plan again")
     const again = await it.sessions("answer", "trip", "trip.1/b?0=101")
     assert.deepStrictEqual([again.code, again.stdout], [2, ""])

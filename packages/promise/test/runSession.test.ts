@@ -357,7 +357,7 @@ describe("code that a replay skips", () => {
     const pays = agent(async ({ ask, commit, fanout }) => {
       const lost = () => Promise.reject(Object.assign(new Error("no answer"), { code: "ECONNRESET" }))
       const probe = async () => (await fanout(call(lookup))).value === true
-      const code = await commit(lost, { probe }).catch((error: { code: string }) => error.code)
+      const code = await commit(lost, { probe }).catch((error: unknown) => (error as { code: string }).code)
       return [code, (await fanout(call(mail))).value, await ask(room)]
     }, marked)
     const { answer, run } = await start({ tools: [pays, lookup, mail] })

@@ -99,8 +99,8 @@ export class Authorization extends HttpApiMiddleware.Service<Authorization, { pr
 export class Checks extends HttpApiMiddleware.Service<Checks>()("@toolscope/cluster/Checks", { error: Malformed }) {}
 
 /**
- * Names a session. The server puts the name of the token and a dot in front, and so do run ids, questions and generated
- * idempotency keys. A key that a plan sets reaches its tool unchanged.
+ * Names a session. The server prefixes it with the token's name and a dot. Run ids, question ids and generated
+ * idempotency keys get the same prefix. A key that a plan sets reaches its tool unchanged.
  *
  * @since 0.1.0
  */

@@ -37,8 +37,8 @@ export interface Program<in out I, in out A, in out E> {
   /** Does the same without waiting. When it returns, the request is stored: the session runs even if all machines fail now. */
   readonly start: (id: string, input: I) => Effect.Effect<void, ProgramError, Runner>
   /**
-   * Stops the running session, and undoes what must not remain. Does nothing if the session does not run. Afterwards `run` fails
-   * as `Stopped`, unless a message from `Session.send` waits for the program.
+   * Stops the running session, and undoes what must not remain. After a stop, `run` fails as `Stopped`, unless the
+   * program has an unread message from `Session.send`. Does nothing if the session is not running.
    */
   readonly stop: (id: string) => Effect.Effect<void, ProgramError, Runner>
   /**

@@ -132,7 +132,7 @@ const violations = {
   asksAtGate: "it asked a question inside the gate: ask before it commits",
   commitsAtGate: "it nested one commit inside another: finish the first commit before starting the second",
   anotherPath:
-    "it took another path when it ran again, so this commit would get the result of an earlier one: store the lookups that choose its path in a step or a commit"
+    "it took a different path on replay, so this commit would get another commit's result: if a lookup decides which commits run, wrap it in a step or a commit"
 } as const
 
 /**

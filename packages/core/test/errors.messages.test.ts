@@ -69,7 +69,7 @@ const ofCalls: ReadonlyArray<readonly [reason: CallError.Reason, message: string
   ],
   [
     violation("anotherPath"),
-    "the handler broke its contract: it took another path when it ran again, so this commit would get the result of an earlier one: store the lookups that choose its path in a step or a commit"
+    "the handler broke its contract: it took a different path on replay, so this commit would get another commit's result: if a lookup decides which commits run, wrap it in a step or a commit"
   ]
 ]
 

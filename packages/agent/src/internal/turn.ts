@@ -219,7 +219,7 @@ export const resultsOfBegun = ({ calls, tools }: Turn, report: Report.Report): R
   const paths = calls.map((call) => `/${keyOf(call, keys)}`)
   const isUnder = (path: string, id: string) => id === path || id.startsWith(`${path}/`)
   const all = json.calls.map((call, i) => ({ call, outcome: report.calls[i]!.outcome }))
-  // if the plan uses the ids, a call without a run was refused, and must not get the result of a sibling
+  // if the plan is keyed by call id, a call that the report lacks was refused, so do not give it a sibling's result
   const usesIds = json.calls.every(({ id }) => paths.some((path) => isUnder(path, id)))
   return calls.map((call, i): Result => {
     const own = all.filter(({ call: { id } }) => isUnder(paths[i]!, id))

@@ -194,7 +194,7 @@ const remove = (
     if (running.length > 0)
       return yield* refuse(`${running.map(({ id }) => id).join(", ")} runs in another process: stop that first`)
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
-    // a chat has ended after each answer, and may have a new message
+    // a chat counts as ended after each answer, so keep it if it has an unread message
     const hasNoMail = ({ id }: Summary) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length === 0)
     const ended = yield* Effect.filter((yield* Effect.forEach(old, ({ id }) => find(id))).filter(isOver), hasNoMail)
     const deleted = [...named, ...ended].map(({ id }) => id)

@@ -36,7 +36,12 @@ export const misplaced = (flags: RunFlags): ReadonlyArray<Fault> => [
   // a URL cannot hold "." or ".." as a segment
   ...(/^(?!\.\.?$)[\w.:@-]{1,150}$/.test(flags.session ?? "any")
     ? []
-    : [fault("with --remote, --session must be a name of 1 to 150 letters, digits or the signs _.:@-", "BadUsage")]),
+    : [
+        fault(
+          'with --remote, --session must be 1 to 150 characters long, contain only letters, digits and _.:@-, and not be "." or ".."',
+          "BadUsage"
+        )
+      ]),
   ...(flags.trace === undefined
     ? []
     : [fault("with --remote, replace --trace by --journal FILE, then run `toolscope trace FILE`", "BadUsage")])
@@ -101,7 +106,7 @@ export const runRemote = (
         Effect.map((last) => Option.getOrThrow(last).end!),
         // this is not a refusal, because the server may have stored the request
         Effect.catchTag(["HttpClientError", "Disconnected"], (error) => {
-          const message = `lost the server (${describe(error)}). The plan may have started: follow it with --session ${id}`
+          const message = `lost the connection to the server (${describe(error)}). The plan may have started: to reconnect, run the command again with --session ${id}`
           return Effect.succeed<End>({ error: { _tag: "Disconnected", message } })
         })
       )

@@ -34,7 +34,7 @@ const stateOf = (
   // between two fan-outs, all runs of a program have ended, but the program has not
   if (states.has("unfinished") || status === "open") return isAlive(session) ? "running" : "unfinished"
   if (status === "died") return "unfinished"
-  // the program of a command returns its report, whatever that says
+  // the command's program succeeds even if its run fails, so use the report's status
   return status === "succeeded" ? (runs.at(-1)?.report.status ?? status) : status
 }
 

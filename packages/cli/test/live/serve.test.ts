@@ -195,8 +195,11 @@ describe("a plan on a server", () => {
       }
     })
     assert.strictEqual(lost.code, 70, lost.stderr)
-    assert.match(lost.stderr, /The plan may have started: follow it with --session run_\w+/)
-    assert.include((await runOn(server.url, { plan: call("plain") }, ["--session", ".."])).stderr, "must be a name")
+    assert.match(lost.stderr, /The plan may have started: to reconnect, run the command again with --session run_\w+/)
+    assert.include(
+      (await runOn(server.url, { plan: call("plain") }, ["--session", ".."])).stderr,
+      "must be 1 to 150 characters"
+    )
   })
 
   it("stops when its client is interrupted", async () => {

@@ -5,7 +5,8 @@
  * - **A request to run is stored, and has no key.** The cluster delivers it until somebody has answered it, and `Session.run` may run twice: the log
  *   knows what has happened.
  * - **Requests of one session run one after the other.** The second finds the result of the first in the log.
- * - **A stopped session stays stopped.** A replay could catch the stop and continue. Only a waiting message runs it again, as a chat needs.
+ * - **A stopped session stays stopped.** A replay could catch the stop and continue. The exception is a session with an
+ *   unread message, because a chat must continue after a stop.
  * - **A runner that lost the log gives no answer.** Its failure would be stored as the result of a session that continues elsewhere.
  */
 import * as Journal from "@toolscope/core/Journal"

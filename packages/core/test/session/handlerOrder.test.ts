@@ -169,7 +169,7 @@ describe("a handler that takes another path", () => {
       const create = Effect.suspend(() => (done.length === 0 ? commit("create") : Effect.void))
       return one(create.pipe(Effect.andThen(ask("charge?")), Effect.andThen(commit("charge"))))
     })
-    assert.include(end.message, "it took another path when it ran again")
+    assert.include(end.message, "it took a different path on replay")
     assert.deepStrictEqual(done, ["create"])
   })
 

@@ -18,7 +18,7 @@ export const checkOutsideCommit = (where: string, context: PromiseContext): void
   if (context.isStored && current()?.commit?.of === context)
     throw wrong(
       where,
-      "cannot be called inside a commit, its undo or its probe: call it before or after the commit; if a queue calls it, wrap that callback in AsyncResource.bind"
+      "cannot be called inside a commit, its undo or its probe: call it before or after the commit. If you call it from a queued callback that is not part of the commit, wrap that callback in AsyncResource.bind"
     )
 }
 

@@ -67,7 +67,7 @@ const pass = (
     const known = own.find((effect) => effect.ordinal === ordinal)
     const undo = undoOf(attempt, key, options)
     if (known !== undefined && known.order < engine.firstOrder && repeats === number) {
-      // this may be the commit of a finalizer, which only has the number of the stored one
+      // after a stop, this may be a finalizer's commit that merely shares the stored commit's number
       if (attempt.signal.reason !== undefined) return Effect.interrupt
       // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
       if (undo !== undefined) engine.undos.set(known.order, undo(context))

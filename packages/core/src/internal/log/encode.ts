@@ -20,7 +20,7 @@ export interface Turn {
   readonly of: string
   /** Since the previous turn: the places of the delivered results, and those that were taken without a run. */
   readonly after: ReadonlyArray<string>
-  /** The place of the commit or question that began next. For a run or an input, its tick has the place. */
+  /** The place of the commit or question that began after these results. Runs and inputs store their own place. */
   readonly run?: string
 }
 

@@ -147,7 +147,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
         cohorts: this.cohorts,
         budget: {}
       })
-    // a program that ends before it has replayed its log has not ended the stored runs
+    // store no status if the program exits before the replay catches up: stored runs may still be unfinished
     if (status === "open" || !this.turnsOf(undefined).hasCaughtUp) return
     const before = statusIn(this.log.ticks)
     const isNews =

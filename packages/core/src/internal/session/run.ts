@@ -59,7 +59,7 @@ const runNow = <A, E, R>(
           running?.interruptUnsafe()
         }
         const host = new Program(id, opened, log, mail, entry.hasMail, tools, fiber, (why) => {
-          // a suspension that could not be stored has lost outcomes
+          // if storing the suspension failed, outcomes were lost, so report the log error instead
           if (end === undefined || (end._tag === "Suspended" && why._tag === "LogError")) end = why
           interrupt()
         })
@@ -185,7 +185,9 @@ const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A,
     return place === undefined ? nested : storage.turnsOf(callerOf(fiber)).waitAt(place, () => nested, { isFinal })
   })
 
-/** Whether a program has ended for good. A nested one that has not continues on replay, and takes its turn then (R5). */
+/**
+ * Whether a program has ended for good. An unfinished nested program continues on replay, and takes its turn then (R5).
+ */
 const isFinal = (exit: Exit.Exit<unknown, unknown>): boolean => {
   const error = Option.getOrUndefined(Exit.findErrorOption(exit))
   return !(error instanceof Suspended || error instanceof Diverged || error instanceof LogError)

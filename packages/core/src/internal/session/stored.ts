@@ -62,7 +62,10 @@ export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredR
       : [{ state, startedAt, plan, report: Report.toJson(report!) }]
   )
 
-/** Looks for an end after which the program has begun nothing. Calls that it left behind may add later ticks. */
+/**
+ * Returns the last stored status, or `open` if the program has since started a run or read an input. That status may
+ * not be in the last tick, because calls that were left behind can add more.
+ */
 export const statusIn = (ticks: ReadonlyArray<Schema.Json>): Status =>
   (ticks as unknown as ReadonlyArray<Tick>).findLast(
     ({ end, input, parts }) => (end ?? input) !== undefined || parts.some(({ opened }) => opened !== undefined)

@@ -6,6 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { dyingLog, runProcess } from "./process.ts"
 
@@ -163,6 +164,52 @@ it("a result waits for a branch whose lookup is slower on replay", async () => {
   assert.deepStrictEqual([end, done.length], [["charge b", "charge a"], 2])
 })
 
+it("a result waits for a branch that took as long in the first run", async () => {
+  const { end } = await play(({ commit }) => {
+    const both = Effect.all([Effect.delay(commit("remind"), 12_000), commit("upload", 15_000)], { concurrency: 2 })
+    return one(Effect.tap(both, ask("ok?")))
+  })
+  assert.deepStrictEqual(end, ["remind", "upload"])
+})
+
+it("a commit that never ends delays a suspension only until the timeout of its call", async () => {
+  const { asked } = await play(() => one(Effect.all([Commit.run(Effect.never), ask("ok?")], { concurrency: 2 })))
+  assert.deepStrictEqual(asked, ["ok?"])
+})
+
+it("random branches get their own results, and act and ask once, wherever the process dies", async () => {
+  const kinds = ["commit", "failed commit", "question", "step", "child run"] as const
+  for (let seed = 0; seed < 100; seed++) {
+    const drawn = Effect.gen(function* () {
+      const step = Effect.all([Random.nextIntBetween(0, kinds.length - 1), Random.nextIntBetween(0, 3)])
+      const branches = yield* Effect.replicateEffect(Effect.replicateEffect(step, 3), 3)
+      const named = branches.map((steps, b) =>
+        steps.map(([kind, time], i) => ({ kind: kinds[kind]!, millis: 10 * time, name: `${b}.${i}` }))
+      )
+      return [named, yield* Random.nextIntBetween(0, 50)] as const
+    })
+    const [branches, crashAt] = Effect.runSync(Random.withSeed(drawn, seed))
+    const { asked, done, end } = await play(({ commit }) => {
+      const perform = ({ kind, millis, name }: (typeof branches)[number][number]): Effect.Effect<unknown, unknown> =>
+        ({
+          commit: commit(name, millis),
+          "failed commit": Effect.flip(Commit.run(Effect.delay(Effect.fail(name), millis))),
+          question: ask(name),
+          step: Session.step("wait", Effect.as(Effect.sleep(millis), name), { success: Schema.String }),
+          "child run": Fanout.run(one(commit(name, millis)))
+        })[kind]
+      return one(Effect.forEach(branches, (steps) => Effect.forEach(steps, perform), { concurrency: 3 }))
+    }, crashAt)
+    const namesOf = (...wanted: ReadonlyArray<string>) =>
+      branches.flat().flatMap(({ kind, name }) => (wanted.includes(kind) ? [name] : []))
+    assert.deepStrictEqual(
+      [end, done, asked.toSorted()],
+      [branches.map((steps) => steps.map(({ name }) => name)), namesOf("commit", "child run"), namesOf("question")],
+      `seed ${seed}`
+    )
+  }
+})
+
 describe("a handler that takes another path", () => {
   it("dies instead of taking a stored commit for a new one", async () => {
     const { done, end } = await play(({ commit, done }) => {
@@ -180,6 +227,16 @@ describe("a handler that takes another path", () => {
       return one(login.pipe(Effect.andThen(commit("hold")), Effect.andThen(ask("ok?")), Effect.andThen(commit("book"))))
     })
     assert.deepStrictEqual([end, done], ["book", ["book", "hold"]])
+  })
+
+  it("may leave out a step", async () => {
+    let runs = 0
+    const { end } = await play(({ commit }) => {
+      const step = Session.step("lookup", Effect.void, { success: Schema.Void })
+      const cached = Effect.suspend(() => (++runs === 1 ? step : Effect.void))
+      return one(cached.pipe(Effect.andThen(ask("ok?")), Effect.andThen(commit("book"))))
+    })
+    assert.strictEqual(end, "book")
   })
 
   it("after a stop does not give the undo of its finalizer to a stored commit", async () => {

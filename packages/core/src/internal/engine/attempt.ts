@@ -77,6 +77,8 @@ interface AtGate {
   /** How many effects are passing now. */
   passing: number
   hasPassed: boolean
+  /** Passing effects delay a suspension until this time. The timeout cannot end them, because a question pauses it. */
+  holdsUntil: number
   /** How to refuse each effect that waits until its intent is stored, by its order. */
   readonly pending: Map<number, (why: EffectRefusal) => void>
 }

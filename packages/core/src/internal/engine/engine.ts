@@ -327,11 +327,13 @@ const liveOf = (member: Member): LiveRun => member.owner as LiveRun
 export const isIdle = (live: LiveRun): boolean =>
   Decision.isIdle(live.run.core, 0) && live.run.withLeftovers.length === 0 && !isPassing(live)
 
-/** Whether an effect is passing the gate in this run or a descendant. */
+/** Whether an effect that is not overdue is passing the gate in this run or a descendant. */
 const isPassing = (live: LiveRun): boolean =>
-  live.attempts.some(
-    (attempt) => attempt?.isOver === false && (attempt.passing > 0 || [...live.childrenOf(attempt)].some(isPassing))
-  )
+  live.attempts.some((attempt) => {
+    if (attempt?.isOver !== false) return false
+    const holds = attempt.passing > 0 && live.engine.running() < attempt.gate!.holdsUntil
+    return holds || [...live.childrenOf(attempt)].some(isPassing)
+  })
 
 // ---- the end of a run
 

@@ -35,7 +35,7 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
   Effect.uninterruptibleMask((restore) => {
     const { live, own: attempt } = caller
     const { number, spec } = attempt
-    const gate = (attempt.gate ??= { commits: 0, passing: 0, hasPassed: false, pending: new Map() })
+    const gate = (attempt.gate ??= { commits: 0, passing: 0, hasPassed: false, holdsUntil: 0, pending: new Map() })
     const ordinal = gate.commits++
     const turns = live.engine.storage?.turnsOf(caller)
     const place = turns === undefined ? "" : `${placeOfAttempt(caller)}#${ordinal}`
@@ -120,6 +120,8 @@ const pass = (
         if (undo !== undefined) engine.undos.set(order, undo(context))
         gate.hasPassed = true
         gate.passing++
+        gate.holdsUntil = engine.running() + run.timeoutOf(spec)
+        engine.limit(attempt, gate.holdsUntil + 1, () => engine.hasChanged(live))
         const own = begin(context, caller, ordinal, (services) => forward(key, services))
         return Effect.ensuring(
           Effect.flatMap(ended(live, own, options.timeout), (exit) => {

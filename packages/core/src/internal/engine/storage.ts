@@ -215,11 +215,13 @@ export class Turns {
     return this.leftOut.has(place)
   }
 
-  /** Leaves out the stored commits and questions that hold back a result (R7). */
+  /** Leaves out the stored requests that hold back a result (R7). */
   private readonly giveUp = (): void => {
     this.stopWatching()
     for (let place = this.awaited; this.free === undefined; place = this.awaited) {
-      if (place === undefined || !isRequest(place) || this.open.has(place)) return
+      if (place === undefined || this.open.has(place)) return
+      // a missing run keeps holding back other runs, which could take its place
+      if (!isRequest(place) && !(place === this.missing && [...this.waiting.keys()].every(isRequest))) return
       this.leftOut.add(place)
       this.pass(place)
     }

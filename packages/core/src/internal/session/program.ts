@@ -208,7 +208,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
         this.append([], this.engine.instant(), { turn: { of: ownerPlace, ...turn } })
       },
       stuck: caller === undefined ? this.isMissing : undefined,
-      patience: caller === undefined ? 30_000 : Math.min(10_000, caller.live.run.timeoutOf(caller.own.spec) / 2),
+      patience: caller === undefined ? 30_000 : patienceOf(caller, this.past.durationOf(ownerPlace)),
       isBusy: () => this.busy > 0
     })
     this.turns.set(ownerPlace, turns)
@@ -393,4 +393,10 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       open.every((live) => live.phase === "open" && isIdle(live) && !hasNews(live))
     )
   }
+}
+
+/** A handler repeats its pauses, so it may take as long as `before` to reach a stored request (R7). */
+const patienceOf = ({ live, own }: Caller, before: number): number => {
+  const timeout = live.run.timeoutOf(own.spec)
+  return Math.min(before + Math.min(10_000, timeout / 2), 0.9 * timeout)
 }

@@ -192,6 +192,8 @@ export class StoredPast implements Past {
   private readonly byCaller = new ByCaller()
   /** The stored turns of the program and of each handler, by its place. */
   private readonly turns = new Map<string, Array<Turn>>()
+  /** The age of the session at the first and the last turn of each owner. */
+  private readonly ages = new Map<string, readonly [first: number, last: number]>()
   /** The places of all stored runs, by their outermost run. */
   private byTop: Readonly<Record<string, ReadonlyArray<string>>> | undefined
 
@@ -202,8 +204,11 @@ export class StoredPast implements Past {
     this.tools = new Map(tools.map((tool) => [tool.name, tool]))
     this.runs = partsByRun(ticks)
     for (const run of this.runs.keys()) this.byCaller.add(run, run)
-    const add = (turn: Turn) => this.turns.get(turn.of)?.push(turn) ?? this.turns.set(turn.of, [turn])
-    for (const { input, parts, turn } of ticks) {
+    for (const { age, input, parts, turn } of ticks) {
+      const add = (turn: Turn) => {
+        if (this.turns.get(turn.of)?.push(turn) === undefined) this.turns.set(turn.of, [turn])
+        this.ages.set(turn.of, [this.ages.get(turn.of)?.[0] ?? age, age])
+      }
       if (input !== undefined) this.inputs.set(input.place, input.value)
       if (turn !== undefined) add(input === undefined ? turn : { ...turn, run: input.place })
       for (const { run, turn } of parts) if (turn !== undefined) add({ ...turn, run })
@@ -229,6 +234,12 @@ export class StoredPast implements Past {
 
   turnsOf(ownerPlace: string): ReadonlyArray<Turn> {
     return this.turns.get(ownerPlace) ?? []
+  }
+
+  /** How many milliseconds passed between the first and the last stored turn of an owner. */
+  durationOf(ownerPlace: string): number {
+    const [first, last] = this.ages.get(ownerPlace) ?? [0, 0]
+    return last - first
   }
 
   placesOf(top: string): ReadonlyArray<string> {

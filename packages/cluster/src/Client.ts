@@ -56,7 +56,9 @@ export class Disconnected extends Data.TaggedError("Disconnected")<{ readonly se
 
 const mayPass = (error: unknown): boolean =>
   error instanceof Disconnected ||
-  (error instanceof HttpClientError && (error.reason._tag !== "StatusCodeError" || error.reason.response.status >= 500))
+  (error instanceof HttpClientError &&
+    error.response?.status !== 413 &&
+    (error.reason._tag !== "StatusCodeError" || error.reason.response.status >= 500))
 
 /**
  * Runs a plan in the session `id`, or continues it, and streams its events. The last element has `end`.

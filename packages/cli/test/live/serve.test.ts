@@ -202,6 +202,14 @@ describe("a plan on a server", () => {
     )
   })
 
+  it("is refused if it is too large", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const { code, stderr } = await runOn(server.url, { plan: { call: "mail", params: { to: "x".repeat(1_200_000) } } })
+    assert.strictEqual(code, 2, stderr)
+    assert.include(stderr, "too large")
+  })
+
   it("stops when its client is interrupted", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())

@@ -86,6 +86,7 @@ describe("Session.status", () => {
     Effect.gen(function* () {
       const log = Log.memory()
       yield* Effect.exit(runOnce(Effect.andThen(first, Effect.die("bug")), log))
+      yield* runOnce(Effect.andThen(first, Effect.fail({ _tag: "No" })), log)
       yield* runOnce(first, log)
       assert.strictEqual(yield* Session.status(log, "s"), "succeeded")
       const ticks = yield* log.read("s")

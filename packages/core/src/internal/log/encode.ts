@@ -48,7 +48,7 @@ export interface Input {
 /**
  * The state of a stored program:
  *
- * - `open`: it runs, is suspended, or waits for its next process after a crash or a handover.
+ * - `open`: it has stored nothing, runs, is suspended, or waits for its next process after a crash or a handover.
  * - `succeeded`, `failed`: it has returned a value or an error.
  * - `interrupted`: somebody has stopped it.
  * - `died`: it has ended with a defect. A corrected program can continue the session.

@@ -32,112 +32,115 @@ type AnyOptions = CommitOptions<any, any, any>
 
 /** Gives the exit of the effect, once its state is known and stored. If a stop came first, the handler is interrupted here. */
 export const commit = (caller: Caller, forward: Forward, options: AnyOptions): Effect.Effect<unknown, unknown> =>
-  Effect.uninterruptibleMask((restore) => {
-    const { live, own: attempt } = caller
-    const { number, spec } = attempt
-    const gate = (attempt.gate ??= { commits: 0, passing: 0, hasPassed: false, holdsUntil: 0, pending: new Map() })
-    const ordinal = gate.commits++
-    const turns = live.engine.storage?.turnsOf(caller)
-    const place = turns === undefined ? "" : `${placeOfAttempt(caller)}#${ordinal}`
-    const rule = turns?.isLeftOut(place) === true ? "anotherPath" : violationOf(caller, options)
-    if (rule === undefined) {
-      const passed = pass(caller, ordinal, forward, options, restore)
-      return turns?.request(place, passed) ?? passed
-    }
-    const key = keyOf(live.run.opening, spec, ordinal)
-    live.note({ type: "effectRefused", node: spec.index, attempt: number, key, why: "contract" })
-    return Effect.die(new CallError({ reason: new ContractViolation({ rule }) }))
-  })
+  Effect.uninterruptibleMask((restore) =>
+    Effect.withFiber(({ context }) => {
+      const { live, own: attempt } = caller
+      const { number, spec } = attempt
+      const gate = (attempt.gate ??= { commits: 0, passing: 0, hasPassed: false, holdsUntil: 0, pending: new Map() })
+      const ordinal = gate.commits++
+      const turns = live.engine.storage?.turnsOf(caller)
+      const place = turns === undefined ? "" : `${placeOfAttempt(caller)}#${ordinal}`
+      const rule = turns?.isLeftOut(place) === true ? "anotherPath" : violationOf(caller, options)
+      if (rule === undefined) {
+        // in this synchronous step, so that intents are stored in the order of their numbers
+        const passed = () => pass(caller, ordinal, forward, options, restore, context)
+        return turns?.request(place, passed) ?? passed()
+      }
+      const key = keyOf(live.run.opening, spec, ordinal)
+      live.note({ type: "effectRefused", node: spec.index, attempt: number, key, why: "contract" })
+      return Effect.die(new CallError({ reason: new ContractViolation({ rule }) }))
+    })
+  )
 
 const pass = (
   caller: Caller,
   ordinal: number,
   forward: Forward,
   options: AnyOptions,
-  restore: typeof Effect.interruptible
-): Effect.Effect<unknown, unknown> =>
-  Effect.withFiber(({ context }) => {
-    const { live, own: attempt } = caller
-    const { number, spec } = attempt
-    const { engine, recorder, run } = live
-    const { index: node } = spec
-    const gate = attempt.gate!
-    const key = keyOf(run.opening, spec, ordinal)
-    const { failures, own, repeats } = live.callOf(attempt).history
-    const known = own.find((effect) => effect.ordinal === ordinal)
-    const undo = undoOf(attempt, key, options)
-    if (known !== undefined && known.order < engine.firstOrder && repeats === number) {
-      // after a stop, this may be a finalizer's commit that merely shares the stored commit's number
-      if (attempt.signal.reason !== undefined) return Effect.interrupt
-      // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
-      if (undo !== undefined) engine.undos.set(known.order, undo(context))
-      const failure = failures.get(known.order)
-      // the handler must take the same path as before
-      if (failure !== undefined) return failure.isDefect ? Effect.die(failure.error) : Effect.fail(failure.error)
-      const mayRepeat = Contract.mayRepeat(spec.contract, true)
-      // a probe may have confirmed the effect, but only a repetition can supply its value
-      const needsValue = known.isProbed === true && !known.hasValue && mayRepeat
-      if (known.state === "committed" && !needsValue) return Effect.succeed(known.value)
-      if (known.state !== "absent" && !mayRepeat)
-        // the handler has now supplied its undos, so undo all effects of the call
-        return Effect.andThen(undone(live, attempt), Effect.die(new CallError({ reason: new NotRepeated({ key }) })))
-    }
-    const order = engine.nextOrder()
-    const undoBefore = known === undefined ? undefined : engine.undos.get(known.order)
-    // keep the undo of the earlier attempt, in case this effect does not pass
-    if (undoBefore !== undefined) engine.undos.set(order, undoBefore)
-    const effect = { ordinal, key, order, state: "running", hasValue: false } as const
-    live.note({ type: "intended", node, attempt: number, effect })
-    const refuse = (why: EffectRefusal) => {
-      // the effect is already refused if its attempt was left behind meanwhile
-      if (pending.delete(order)) live.note({ type: "effect", node, attempt: number, order, state: "absent", why })
-    }
-    const { pending } = gate
-    pending.set(order, refuse)
-    if (attempt.phase === "leftBehind") {
-      // at once: the report may be made before the store has answered
-      refuse("stop")
-      return Effect.interrupt
-    }
-    const stored = Effect.onExit(Effect.orDie(restore(recorder.kept)), (exit) =>
-      Effect.sync(() => {
-        if (exit._tag === "Failure") refuse(Cause.hasInterruptsOnly(exit.cause) ? "stop" : "journal")
-      })
-    )
-    return Effect.flatMap(stored, () =>
-      Effect.suspend(() => {
-        // invariant I5: from here to the fork nothing else can run
-        if (live.isPutOff(attempt) || !live.mayPass(attempt)) {
-          refuse("stop")
-          return Effect.interrupt
-        }
-        // a commit that the handler did not await may outlive it while waiting for the store
-        if (attempt.hasEnded) {
-          refuse("contract")
-          return Effect.die(new CallError({ reason: new ContractViolation({ rule: "hasEnded" }) }))
-        }
-        pending.delete(order)
-        if (undo !== undefined) engine.undos.set(order, undo(context))
-        gate.hasPassed = true
-        gate.passing++
-        gate.holdsUntil = engine.running() + run.timeoutOf(spec)
-        engine.limit(attempt, gate.holdsUntil + 1, () => engine.hasChanged(live))
-        const own = begin(context, caller, ordinal, (services) => forward(key, services))
-        return Effect.ensuring(
-          Effect.flatMap(ended(live, own, options.timeout), (exit) => {
-            if (undo !== undefined)
-              engine.storage?.overtaken.add({ live, spec, key, undo: () => undo(context)(Exit.getSuccess(exit)) })
-            return conclude(live, attempt, key, order, exit, options)
-          }),
-          Effect.sync(() => {
-            gate.passing--
-            attempt.onLess?.()
-            engine.hasChanged(live)
-          })
-        )
-      })
-    )
-  })
+  restore: typeof Effect.interruptible,
+  context: Context.Context<never>
+): Effect.Effect<unknown, unknown> => {
+  const { live, own: attempt } = caller
+  const { number, spec } = attempt
+  const { engine, recorder, run } = live
+  const { index: node } = spec
+  const gate = attempt.gate!
+  const key = keyOf(run.opening, spec, ordinal)
+  const { failures, own, repeats } = live.callOf(attempt).history
+  const known = own.find((effect) => effect.ordinal === ordinal)
+  const undo = undoOf(attempt, key, options)
+  if (known !== undefined && known.order < engine.firstOrder && repeats === number) {
+    // after a stop, this may be a finalizer's commit that merely shares the stored commit's number
+    if (attempt.signal.reason !== undefined) return Effect.interrupt
+    // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
+    if (undo !== undefined) engine.undos.set(known.order, undo(context))
+    const failure = failures.get(known.order)
+    // the handler must take the same path as before
+    if (failure !== undefined) return failure.isDefect ? Effect.die(failure.error) : Effect.fail(failure.error)
+    const mayRepeat = Contract.mayRepeat(spec.contract, true)
+    // a probe may have confirmed the effect, but only a repetition can supply its value
+    const needsValue = known.isProbed === true && !known.hasValue && mayRepeat
+    if (known.state === "committed" && !needsValue) return Effect.succeed(known.value)
+    if (known.state !== "absent" && !mayRepeat)
+      // the handler has now supplied its undos, so undo all effects of the call
+      return Effect.andThen(undone(live, attempt), Effect.die(new CallError({ reason: new NotRepeated({ key }) })))
+  }
+  const order = engine.nextOrder()
+  const undoBefore = known === undefined ? undefined : engine.undos.get(known.order)
+  // keep the undo of the earlier attempt, in case this effect does not pass
+  if (undoBefore !== undefined) engine.undos.set(order, undoBefore)
+  const effect = { ordinal, key, order, state: "running", hasValue: false } as const
+  live.note({ type: "intended", node, attempt: number, effect })
+  const refuse = (why: EffectRefusal) => {
+    // the effect is already refused if its attempt was left behind meanwhile
+    if (pending.delete(order)) live.note({ type: "effect", node, attempt: number, order, state: "absent", why })
+  }
+  const { pending } = gate
+  pending.set(order, refuse)
+  if (attempt.phase === "leftBehind") {
+    // at once: the report may be made before the store has answered
+    refuse("stop")
+    return Effect.interrupt
+  }
+  const stored = Effect.onExit(Effect.orDie(restore(recorder.kept)), (exit) =>
+    Effect.sync(() => {
+      if (exit._tag === "Failure") refuse(Cause.hasInterruptsOnly(exit.cause) ? "stop" : "journal")
+    })
+  )
+  return Effect.flatMap(stored, () =>
+    Effect.suspend(() => {
+      // invariant I5: from here to the fork nothing else can run
+      if (live.isPutOff(attempt) || !live.mayPass(attempt)) {
+        refuse("stop")
+        return Effect.interrupt
+      }
+      // a commit that the handler did not await may outlive it while waiting for the store
+      if (attempt.hasEnded) {
+        refuse("contract")
+        return Effect.die(new CallError({ reason: new ContractViolation({ rule: "hasEnded" }) }))
+      }
+      pending.delete(order)
+      if (undo !== undefined) engine.undos.set(order, undo(context))
+      gate.hasPassed = true
+      gate.passing++
+      gate.holdsUntil = engine.running() + run.timeoutOf(spec)
+      engine.limit(attempt, gate.holdsUntil + 1, () => engine.hasChanged(live))
+      const own = begin(context, caller, ordinal, (services) => forward(key, services))
+      return Effect.ensuring(
+        Effect.flatMap(ended(live, own, options.timeout), (exit) => {
+          if (undo !== undefined)
+            engine.storage?.overtaken.add({ live, spec, key, undo: () => undo(context)(Exit.getSuccess(exit)) })
+          return conclude(live, attempt, key, order, exit, options)
+        }),
+        Effect.sync(() => {
+          gate.passing--
+          attempt.onLess?.()
+          engine.hasChanged(live)
+        })
+      )
+    })
+  )
+}
 
 /** Starts an effect. The fan-outs inside it belong to this commit. */
 const begin = (

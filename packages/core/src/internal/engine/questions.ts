@@ -42,36 +42,40 @@ export const ask = (caller: Caller, options: QuestionOptions<any>): Effect.Effec
     if (fiber.getRef(IsAtGate)) return violated("asksAtGate")
     if (attempt.hasEnded) return violated("hasEnded")
     const ordinal = caller.questions++
-    const asked = askAt(caller, ordinal, options, suspends)
-    return live.engine.storage?.turnsOf(caller).request(`${placeOfAttempt(caller)}?${ordinal}`, asked) ?? asked
+    const asked = () => askAt(caller, ordinal, options, suspends)
+    return live.engine.storage?.turnsOf(caller).request(`${placeOfAttempt(caller)}?${ordinal}`, asked) ?? asked()
   })
 
-const askAt = (caller: Caller, ordinal: number, options: QuestionOptions<any>, suspends: boolean) =>
-  Effect.suspend((): Effect.Effect<Reaction> => {
-    const { live, own: attempt } = caller
-    const { spec } = attempt
-    const answers = codec.of(options.schema)
-    const known = live.callOf(attempt).history.answered.get(ordinal)
-    if (known?.prompt === options.prompt) {
-      const reaction = replay(known.reply, answers.decode)
-      if (reaction !== undefined) {
-        if (live.isFenceOpen(attempt)) withdrawOther(live, spec, ordinal)
-        return Effect.succeed(reaction)
-      }
+const askAt = (
+  caller: Caller,
+  ordinal: number,
+  options: QuestionOptions<any>,
+  suspends: boolean
+): Effect.Effect<Reaction> => {
+  const { live, own: attempt } = caller
+  const { spec } = attempt
+  const answers = codec.of(options.schema)
+  const known = live.callOf(attempt).history.answered.get(ordinal)
+  if (known?.prompt === options.prompt) {
+    const reaction = replay(known.reply, answers.decode)
+    if (reaction !== undefined) {
+      if (live.isFenceOpen(attempt)) withdrawOther(live, spec, ordinal)
+      return Effect.succeed(reaction)
     }
-    if (!live.mayPass(attempt)) return Effect.interrupt
-    const question = questionOf(live, spec, `?${ordinal}`, options.expires, {
-      kind: "question",
-      prompt: options.prompt,
-      schema: sanitize({ ...answers.jsonSchema(), ...(isSecret(answers) ? { writeOnly: true } : {}) })
-    })
-    const { kept } = live.recorder
-    const waited = waitFor(live, attempt, question, ordinal, answers, suspends && isInsideActing(caller))
-    // an answer is stored before anything is done with it
-    return kept === Effect.void
-      ? waited
-      : Effect.interruptible(Effect.flatMap(waited, (reaction) => Effect.as(Effect.orDie(kept), reaction)))
+  }
+  if (!live.mayPass(attempt)) return Effect.interrupt
+  const question = questionOf(live, spec, `?${ordinal}`, options.expires, {
+    kind: "question",
+    prompt: options.prompt,
+    schema: sanitize({ ...answers.jsonSchema(), ...(isSecret(answers) ? { writeOnly: true } : {}) })
   })
+  const { kept } = live.recorder
+  const waited = waitFor(live, attempt, question, ordinal, answers, suspends && isInsideActing(caller))
+  // an answer is stored before anything is done with it
+  return kept === Effect.void
+    ? waited
+    : Effect.interruptible(Effect.flatMap(waited, (reaction) => Effect.as(Effect.orDie(kept), reaction)))
+}
 
 /** Is every answer a secret? `writeOnly` says so in JSON Schema, and a terminal then does not show what is typed. */
 const isSecret = ({ mask }: codec.Codec): boolean => mask("") !== ""

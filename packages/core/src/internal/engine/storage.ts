@@ -202,13 +202,13 @@ export class Turns {
     return isStored ? [] : this.came.splice(0)
   }
 
-  /** Counts a commit or a question, and holds its result until its turn (R7). Run the Effect in this step. */
-  request<A, E>(place: string, result: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    if (this.isLeftOut(place)) return result
+  /** Counts a commit or a question, and holds its result until its turn (R7). Calls `result` at once. */
+  request<A, E>(place: string, result: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    if (this.isLeftOut(place)) return result()
     const isStored = this.storedRequests.has(place)
     const after = this.begins(place, isStored)
     if (after !== undefined && !isStored) this.host.store({ after, run: place })
-    return Effect.onExit(result, () => this.take(place))
+    return Effect.onExit(result(), () => this.take(place))
   }
 
   isLeftOut(place: string): boolean {

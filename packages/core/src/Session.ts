@@ -217,7 +217,7 @@ export const runs = (log: Log, id: string): Effect.Effect<ReadonlyArray<StoredRu
 
 /**
  * Reads the status of a program from its log. Check it before you delete a session: all fan-outs may have ended while
- * the program is still `open`.
+ * the program is still `open`. An unknown id is `open` too. Fails with a `LogError` if the log cannot be read.
  *
  * @example
  * ```ts
@@ -235,7 +235,8 @@ export const status = (log: Log, id: string): Effect.Effect<Status, LogError> =>
 
 /**
  * Reads from the log whether the first thing that a session ran was this plan, with the same parameters and secrets.
- * Unlike {@link run}, this does not take the session over.
+ * Unlike {@link run}, this does not take the session over. Returns `false` for an unknown id or a plan with faults.
+ * Fails with a `LogError` if the log cannot be read.
  *
  * @example
  * ```ts

@@ -32,12 +32,12 @@ export const commitIn =
     }
     const { compensate, probe } = options
     // an undo or a probe is no part of the attempt, which may have ended
-    const asCallback = <B>(call: () => B | PromiseLike<B>) => {
+    const outsideAttempt = <B>(call: () => B | PromiseLike<B>) => {
       const services = Context.omit(Attempt.Current)(context.services)
       return within({ ...around, kind: "callback", commit: { of: context, services } }, call)
     }
-    if (compensate !== undefined) options.compensate = (done) => asCallback(() => compensate(done))
-    if (probe !== undefined) options.probe = (done) => asCallback(() => probe(done))
+    if (compensate !== undefined) options.compensate = (done) => outsideAttempt(() => compensate(done))
+    if (probe !== undefined) options.probe = (done) => outsideAttempt(() => probe(done))
     return context.commit(
       (key, services) => within({ ...around, commit: { of: context, services } }, () => effect(key)),
       options

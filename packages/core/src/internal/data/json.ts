@@ -123,6 +123,17 @@ export const canonical = (value: unknown): unknown => {
   )
 }
 
+/** Compares without recursion, and ignores the order of keys. `Infinity` equals `null`, as it does once it is stored. */
+export const isSame = (one: Json, other: Json): boolean => {
+  const pairs: Array<readonly [unknown, unknown]> = [[one, other]]
+  for (const [a, b] of pairs) {
+    if (isRecord(a) && isRecord(b)) for (const key of Object.keys({ ...a, ...b })) pairs.push([a[key], b[key]])
+    else if (Array.isArray(a) && Array.isArray(b) && a.length === b.length) a.forEach((x, i) => pairs.push([x, b[i]]))
+    else if (a !== b && !(a === Infinity && b === null)) return false
+  }
+  return true
+}
+
 /** Whether the value is JSON, apart from its dates and its `undefined` fields. Never throws. */
 export const isPlain = (u: unknown): boolean => {
   try {

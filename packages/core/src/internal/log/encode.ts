@@ -8,7 +8,7 @@ import * as CallErrors from "../../CallError.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
-import { canonical, defined, isPlain, sanitize, sanitizeWhole, text } from "../data/json.ts"
+import { defined, isPlain, isSame, sanitize, sanitizeWhole, text } from "../data/json.ts"
 import { type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
@@ -175,8 +175,7 @@ export const decodeOpening = (opened: Json): Opened => {
   return { plan, shown, contracts, names, opening }
 }
 
-export const isSamePlan = (compiled: Compiled, plan: Json): boolean =>
-  JSON.stringify(canonical(encodeNode(compiled).json)) === JSON.stringify(canonical(plan))
+export const isSamePlan = (compiled: Compiled, plan: Json): boolean => isSame(encodeNode(compiled).json, plan)
 
 const encodeEvent = (event: Event | Note, { calls }: Compiled): object => {
   switch (event.type) {

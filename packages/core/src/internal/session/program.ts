@@ -12,7 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
 import * as Journal from "../../Journal.ts"
-import type { Log, LogError, Mail, Opened } from "../../Log.ts"
+import { type Log, LogError, type Mail, type Opened, Unavailable } from "../../Log.ts"
 import * as Quarantine from "../../Quarantine.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
 import { Admission } from "../admission/admission.ts"
@@ -168,7 +168,12 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "end" | "input" | "turn">): void {
     if (this.isHalted) return
     const first = this.seq === 0 ? { salt: this.salt } : {}
-    this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest } satisfies Tick as unknown as Json)
+    try {
+      this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest } satisfies Tick as unknown as Json)
+    } catch (cause) {
+      // `JSON.stringify` throws on a very deep plan, and later ticks would make no sense without this one
+      this.leave(new LogError({ reason: new Unavailable({ cause }) }))
+    }
   }
 
   keep(caller: Caller | undefined, input: Input): Effect.Effect<void> {

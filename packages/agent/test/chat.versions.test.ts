@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { Contract, Log, Session, Tool } from "@toolscope/core"
+import { Contract, Log, Plan, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -136,6 +136,29 @@ describe("an answer that another version of the tools began", () => {
       assert.deepStrictEqual(
         Object.values(resultsOf(end)).map(({ isFailure }) => isFailure),
         [false, true, true]
+      )
+    })
+  )
+
+  it.effect("gives each call its own result if the application made the plan", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      let looks = 0
+      const look = Tool.make("look", {
+        parameters: Schema.Struct({ at: Schema.Number, near: Schema.optionalKey(Schema.String) }),
+        contract: Contract.readOnly,
+        handler: ({ at }) => Effect.succeed(at === 3 ? `twin ${++looks}` : at)
+      })
+      const params = [{ at: 1 }, { at: 2, near: null }, { at: "two" }, { at: 3 }, { at: 3 }]
+      const turn = calls(...params.map((one, i) => [`c${i}`, "look", one] as const), ["p", "pay", { to: "the rent" }])
+      const model = ScriptedModel.make([turn, "Sorry."])
+      const plan = (calls: ReadonlyArray<Agent.Call<never>>) => Plan.all(calls.map(({ plan }) => plan).toReversed())
+      const tools = [look, ...bank({ approval: "always" }).tools]
+      suspendedBy(yield* Effect.flip(chatIn(log, { tools, plan }, model).post("the rent")))
+      const end = yield* chatIn(log, { tools: [look, ...renamed([])], plan }, model).run
+      assert.deepStrictEqual(
+        Object.values(resultsOf(end)).map(({ result }) => result.outcome ?? result),
+        [1, 2, "Refused", "twin 1", "twin 2", "Skipped"]
       )
     })
   )

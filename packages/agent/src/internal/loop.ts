@@ -255,7 +255,7 @@ const giveUp = (
   const concluded = (report: Report.Report) => {
     state.refusals = 0
     state.reports.push(report)
-    return addResults(run, state, resultsOfBegun(turn, report))
+    return addResults(run, state, resultsOfBegun(turn, begun.plan, report))
   }
   return Effect.matchEffect(ended, {
     onSuccess: () => concluded(run.session.reports().at(-1)!),

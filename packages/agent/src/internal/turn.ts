@@ -211,8 +211,22 @@ export const resultsOf = (turn: Turn, places: Places, report: Report.Report): Re
   })
 }
 
-/** The results of a turn that ran with other tools: its calls are found by their ids, or by the names of their tools. */
-export const resultsOfBegun = ({ calls, tools }: Turn, report: Report.Report): ReadonlyArray<Result> => {
+/** Ignores `null`, because a model writes it for an omitted parameter in strict mode. */
+const signatureOf = (tool: unknown, params: unknown): string =>
+  JSON.stringify([tool, params], (_, value: unknown) => value ?? undefined)
+
+/** The signatures of the calls in a stored plan, in the order of its report. */
+const signaturesIn = (node: unknown): ReadonlyArray<string> => {
+  if (isRecord(node) && "call" in node) return [signatureOf(node["call"], node["params"])]
+  return typeof node === "object" && node !== null ? Object.values(node).flatMap(signaturesIn) : []
+}
+
+/** The results of a turn that ran with other tools. We find its calls by their ids, or else by tool and parameters. */
+export const resultsOfBegun = (
+  { calls, tools }: Turn,
+  plan: Schema.Json,
+  report: Report.Report
+): ReadonlyArray<Result> => {
   const json = Report.toJson(report)
   const outputs = new Map(json.calls.map(({ id, tool }) => [id, forStoredValue(tools.get(tool))]))
   const keys = new Set<string>()
@@ -221,9 +235,18 @@ export const resultsOfBegun = ({ calls, tools }: Turn, report: Report.Report): R
   const all = json.calls.map((call, i) => ({ call, outcome: report.calls[i]!.outcome }))
   // if the plan is keyed by call id, a call that the report lacks was refused, so do not give it a sibling's result
   const usesIds = json.calls.every(({ id }) => paths.some((path) => isUnder(path, id)))
+  const [asked, stored] = [calls.map(({ name, params }) => signatureOf(name, params)), signaturesIn(plan)]
+  const runsLike = (i: number) => {
+    const same = all.filter((_, k) => stored[k] === asked[i])
+    // the stored parameters differ if the application has changed them, or if they contain a secret
+    if (same.length === 0)
+      return all.filter(({ call }, k) => call.tool === calls[i]!.name && !asked.includes(stored[k]!))
+    const twins = asked.flatMap((one, k) => (one === asked[i] ? [k] : []))
+    return same.length === twins.length ? [same[twins.indexOf(i)]!] : same
+  }
   return calls.map((call, i): Result => {
     const own = all.filter(({ call: { id } }) => isUnder(paths[i]!, id))
-    const runs = own.length > 0 || usesIds ? own : all.filter(({ call: { tool } }) => tool === call.name)
+    const runs = own.length > 0 || usesIds ? own : runsLike(i)
     const { id, name } = call
     const [first] = runs
     if (first === undefined)

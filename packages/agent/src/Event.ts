@@ -37,8 +37,11 @@ export interface OfCall {
  * @since 0.1.0
  */
 export type Detail =
-  /** The model reads this message of a person next. `number` is the one that `Agent.send` returned. `text` has no files. */
-  | { readonly _tag: "Message"; readonly number: number; readonly text: string }
+  /**
+   * The model reads this message of a person next, unless an earlier message had the same `key`. `number` is the one that
+   * `Agent.send` returned. `text` has no files.
+   */
+  | { readonly _tag: "Message"; readonly number: number; readonly text: string; readonly key?: string }
   | { readonly _tag: "TurnBegan" }
   /** The model writes. */
   | { readonly _tag: "Text" | "Reasoning"; readonly delta: string }

@@ -194,6 +194,23 @@ describe("a chat", () => {
 })
 
 describe("the events of a chat", () => {
+  it.effect("have the key of a message, so that its sender finds the answer after sending it again", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const follow = (key: string) => {
+        const answer = Agent.stream({ chat: true, tools: [] }).pipe(
+          Stream.dropUntil((event) => event._tag === "Message" && event.key === key),
+          Stream.map((event) => (event._tag === "Text" ? event.delta : "")),
+          Stream.mkString
+        )
+        return Effect.andThen(Agent.send(log, "c", "Hello", { key }), Session.run(answer, { id: "c", log }))
+      }
+      const answers = Effect.forEach(["a", "a", "b", "b", "b"], follow)
+      const model = ScriptedModel.layer(["One.", "Two."])
+      assert.deepStrictEqual(yield* Effect.provide(answers, model), ["One.", "One.", "Two.", "Two.", "Two."])
+    })
+  )
+
   it.effect("name each message, so that its sender can follow the answer in any process", () =>
     Effect.gen(function* () {
       const log = Log.memory()

@@ -71,9 +71,10 @@ export const deliver = (run: Run, state: State): Effect.Effect<boolean> =>
         const added = messages.flatMap(({ content, number }) => {
           const { key, parts, text } = read(content)
           const said = saidIn(parts ?? [Ai.textPart(text)])
-          state.heard.push({ number, text })
+          const message = { number, text, ...(key === undefined ? {} : { key }) }
+          state.heard.push(message)
           state.read = number
-          run.emit?.(state.turns + 1, { _tag: "Message", number, text })
+          run.emit?.(state.turns + 1, { _tag: "Message", ...message })
           if (key === undefined) return said
           const isRepeated = state.keys.has(key)
           state.keys.add(key)
@@ -110,7 +111,7 @@ export const converse = (
 /** An answer, as the log keeps it: its part of the conversation, the totals, and how it ended. */
 const Answered = Schema.Struct({
   added: Ai.Prompt.Prompt,
-  heard: Schema.Array(Schema.Struct({ number: Schema.Int, text: Schema.String })),
+  heard: Schema.Array(Schema.Struct({ number: Schema.Int, text: Schema.String, key: Message.fields.key })),
   turns: Schema.Int,
   input: Schema.Number,
   output: Schema.Number,

@@ -40,7 +40,7 @@ export interface State {
   /** In a chat: of the current answer. */
   reports: Array<Report.Report>
   /** The messages that the agent has read for the current answer. */
-  heard: Array<{ readonly number: number; readonly text: string }>
+  heard: Array<{ readonly number: number; readonly text: string; readonly key?: string }>
   /** The number of the last message that the agent has read. */
   read: number
   /** The keys of the messages that the agent has read. */

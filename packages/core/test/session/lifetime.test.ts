@@ -73,6 +73,17 @@ describe("Session.status", () => {
       })
     )
 
+  it.effect("is succeeded if a stopped program continues to its end without another fan-out", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const fiber = yield* Effect.forkChild(Session.run(Effect.andThen(first, Effect.never), { id: "s", log }))
+      yield* TestClock.adjust(10)
+      yield* Fiber.interrupt(fiber)
+      yield* runOnce(first, log)
+      assert.strictEqual(yield* Session.status(log, "s"), "succeeded")
+    })
+  )
+
   it.effect("stays open if a restart fails before it has replayed the log", () =>
     Effect.gen(function* () {
       const log = Log.memory()

@@ -150,7 +150,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     // store no status if the program exits before the replay catches up: stored runs may still be unfinished
     if (status === "open" || !this.turnsOf(undefined).hasCaughtUp) return
     const before = statusIn(this.log.ticks)
-    const isCorrected = before === "died" ? status !== before : before === "failed" && status === "succeeded"
+    const isCorrected = status !== before && (before === "died" || status === "succeeded")
     const isNews = this.seq === 0 ? status === "interrupted" : before === "open" || isCorrected
     if (this.hasAppended || isNews) this.append([], now, { end: status })
   }

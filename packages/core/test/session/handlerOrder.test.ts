@@ -3,7 +3,7 @@
  * parallel branches get the same numbers as before.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
+import { Attempt, Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
@@ -22,6 +22,14 @@ const ask = (prompt: string) => Question.ask({ prompt, schema: Schema.String })
 const keyed = { effect: "additive", commit: "marked", repeat: "keyed" } as const
 const one = (handler: Effect.Effect<unknown, unknown>, contract = Contract.make(keyed)) =>
   Plan.effect(handler, contract)
+const limited = (
+  handler: Effect.Effect<unknown, unknown>,
+  limits: Plan.CallOptions<never>,
+  contract = Contract.make(keyed)
+) => Plan.call(Tool.make("limited", { contract, handler: () => Effect.orDie(handler) }), {}, limits)
+/** Reports progress every second. */
+const work = (seconds: number) =>
+  Effect.replicateEffect(Effect.delay(Attempt.progress({ done: 1 }), 1_000), seconds, { discard: true })
 const each = <A>(item: (name: string, millis: number) => Effect.Effect<A, unknown>) =>
   Effect.all([item("a", 30), item("b", 10)], { concurrency: 2 })
 
@@ -175,6 +183,34 @@ it("a result waits for a branch that took as long in the first run", async () =>
 it("a commit that never ends delays a suspension only until the timeout of its call", async () => {
   const { asked } = await play(() => one(Effect.all([Commit.run(Effect.never), ask("ok?")], { concurrency: 2 })))
   assert.deepStrictEqual(asked, ["ok?"])
+})
+
+it("a commit that reports progress delays a suspension beyond the timeout of its call", async () => {
+  const both = Effect.all([Commit.run(Effect.as(work(40), "upload")), ask("title")], { concurrency: 2 })
+  const { end } = await play(() => limited(both, { timeout: 10_000 }, Contract.make({ ...keyed, repeat: "never" })))
+  assert.deepStrictEqual(end, ["upload", "title"])
+})
+
+it("a commit that never ends delays a suspension only until the total timeout of its call", async () => {
+  for (const [forward, timeout] of [
+    [Effect.never, "Infinity"],
+    [Effect.forever(work(1)), 5_000]
+  ] as const) {
+    const both = Effect.all([Commit.run(forward), ask("ok?")], { concurrency: 2 })
+    const run = Session.run(Fanout.run(limited(both, { timeout, totalTimeout: 10_000 })), { id: "s" })
+    let seconds = 0
+    const { exit } = await runProcess(Effect.flip(run), () => seconds++ < 60)
+    assert.strictEqual(exit?._tag === "Success" && exit.value._tag, "Suspended")
+  }
+})
+
+it("progress does not revive an overdue commit", async () => {
+  const late = Commit.run(Effect.andThen(Effect.delay(work(1), 11_000), Effect.never))
+  const both = limited(Effect.all([late, ask("ok?")], { concurrency: 2 }), { timeout: 10_000 })
+  const run = Session.run(Fanout.run(one(Fanout.run(Plan.all([both, one(Effect.sleep(15_000))])))), { id: "s" })
+  let seconds = 0
+  const { exit } = await runProcess(Effect.flip(run), () => seconds++ < 60)
+  assert.strictEqual(exit?._tag === "Success" && exit.value._tag, "Suspended")
 })
 
 it("random branches get their own results, and act and ask once, wherever the process dies", async () => {

@@ -79,6 +79,8 @@ interface AtGate {
   hasPassed: boolean
   /** Passing effects delay a suspension until this time. The timeout cannot end them, because a question pauses it. */
   holdsUntil: number
+  /** Progress postpones `holdsUntil`, but not beyond this time. */
+  holdsAtMost: number
   /** How to refuse each effect that waits until its intent is stored, by its order. */
   readonly pending: Map<number, (why: EffectRefusal) => void>
 }

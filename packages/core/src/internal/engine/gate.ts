@@ -27,6 +27,7 @@ import { compensateOf } from "./ends.ts"
 import { type BoundUndo, type Caller, type LiveRun, placeOfAttempt } from "./live.ts"
 import { IsAtGate } from "./questions.ts"
 import { undoOrphan } from "./undo.ts"
+import { hold, watchHold } from "./waiting.ts"
 
 type AnyOptions = CommitOptions<any, any, any>
 
@@ -36,7 +37,14 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
     Effect.withFiber(({ context }) => {
       const { live, own: attempt } = caller
       const { number, spec } = attempt
-      const gate = (attempt.gate ??= { commits: 0, passing: 0, hasPassed: false, holdsUntil: 0, pending: new Map() })
+      const gate = (attempt.gate ??= {
+        commits: 0,
+        passing: 0,
+        hasPassed: false,
+        holdsUntil: 0,
+        holdsAtMost: 0,
+        pending: new Map()
+      })
       const ordinal = gate.commits++
       const turns = live.engine.storage?.turnsOf(caller)
       const place = turns === undefined ? "" : `${placeOfAttempt(caller)}#${ordinal}`
@@ -123,8 +131,9 @@ const pass = (
       if (undo !== undefined) engine.undos.set(order, undo(context))
       gate.hasPassed = true
       gate.passing++
-      gate.holdsUntil = engine.running() + run.timeoutOf(spec)
-      engine.limit(attempt, gate.holdsUntil + 1, () => engine.hasChanged(live))
+      gate.holdsAtMost = engine.running() + (spec.terms.totalTimeout ?? Infinity)
+      hold(live, attempt)
+      watchHold(live, attempt)
       const own = begin(context, caller, ordinal, (services) => forward(key, services))
       return Effect.ensuring(
         Effect.flatMap(ended(live, own, options.timeout), (exit) => {

@@ -160,9 +160,26 @@ const lacksPermits = (live: LiveRun, attempt: Attempt): boolean => {
 }
 
 /** Restarts the `timeout` of an attempt and of all its callers. */
-export const showLife = ({ caller, engine, run }: LiveRun, { spec, timeouts }: Attempt): void => {
+export const showLife = (live: LiveRun, attempt: Attempt): void => {
+  const { caller, engine, run } = live
+  const { spec, timeouts } = attempt
+  // an overdue effect stays overdue, because its timer has fired
+  if (attempt.passing > 0 && engine.running() < attempt.gate!.holdsUntil) hold(live, attempt)
   if (timeouts !== undefined) timeouts.silentAt = (timeouts.pausedAt ?? engine.running()) + run.timeoutOf(spec)
   if (caller !== undefined) showLife(caller.live, caller.own)
+}
+
+/** Lets the running effects of an attempt delay a suspension for another `timeout`. */
+export const hold = ({ engine, run }: LiveRun, { gate, spec }: Attempt): void => {
+  gate!.holdsUntil = Math.min(engine.running() + run.timeoutOf(spec), gate!.holdsAtMost)
+}
+
+export const watchHold = (live: LiveRun, attempt: Attempt): void => {
+  const due = attempt.gate!.holdsUntil
+  live.engine.limit(attempt, due + 1, () => {
+    if (attempt.passing > 0 && attempt.gate!.holdsUntil > due) watchHold(live, attempt)
+    else live.engine.hasChanged(live)
+  })
 }
 
 // ---- child runs

@@ -180,6 +180,15 @@ it("a result waits for a branch that took as long in the first run", async () =>
   assert.deepStrictEqual(end, ["remind", "upload"])
 })
 
+it("a branch does not take the child run of a sibling that is much slower on replay", async () => {
+  const { done, end } = await play(({ commit, done }) => {
+    const child = (name: string) => Fanout.run(one(commit(name)))
+    const slow = Effect.suspend(() => Effect.delay(child("create"), done.length === 0 ? 0 : 15_000))
+    return one(Effect.all([slow, Effect.andThen(Effect.delay(ask("ok?"), 10), child("charge"))], { concurrency: 2 }))
+  })
+  assert.deepStrictEqual([end._tag, done], ["Diverged", ["create"]])
+})
+
 it("a commit that never ends delays a suspension only until the timeout of its call", async () => {
   const { asked } = await play(() => one(Effect.all([Commit.run(Effect.never), ask("ok?")], { concurrency: 2 })))
   assert.deepStrictEqual(asked, ["ok?"])
@@ -263,6 +272,14 @@ describe("a handler that takes another path", () => {
       return one(login.pipe(Effect.andThen(commit("hold")), Effect.andThen(ask("ok?")), Effect.andThen(commit("book"))))
     })
     assert.deepStrictEqual([end, done], ["book", ["book", "hold"]])
+  })
+
+  it("does not take a stored child run for a new one", async () => {
+    const { done, end } = await play(({ commit, done }) => {
+      const create = Effect.suspend(() => (done.length === 0 ? Fanout.run(one(commit("create"))) : Effect.void))
+      return one(create.pipe(Effect.andThen(ask("charge?")), Effect.andThen(Fanout.run(one(commit("charge"))))))
+    })
+    assert.deepStrictEqual([end._tag, done], ["Diverged", ["create"]])
   })
 
   it("may leave out a step", async () => {

@@ -14,7 +14,7 @@
  * - **R6 Never at once.** A new result does not arrive in the synchronous step that asked for it. A replay may be slower,
  *   and a branch that starts in the same step would then overtake that result.
  * - **R7 Commits and questions take turns too.** They are numbered as runs are. A changed handler may omit one, so we
- *   stop waiting for it after a while. A commit that comes later may be a different one, and must not get its result.
+ *   stop waiting for it after a while. A commit or a run that comes later may be a different one, and must not get its result.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -129,6 +129,8 @@ export interface Host {
   readonly store: (turn: Omit<Turn, "of">) => void
   /** Receives the place of the run that the replay of a program is waiting for (R3). Absent for a handler (R7). */
   readonly stuck: ((run: string) => void) | undefined
+  /** Ends the program, because a run or an input has taken a place that the replay has left out (R7). */
+  readonly diverged: (place: string) => void
   /** How many milliseconds a replay may make no progress. */
   readonly patience: number
   /** Whether the program waits for its log or for a nested program. */
@@ -194,6 +196,7 @@ export class Turns {
    */
   begins(place: string, isStored: boolean): ReadonlyArray<string> | undefined {
     if (this.phase === "over") return undefined
+    if (this.host.stuck === undefined && this.isLeftOut(place)) this.host.diverged(place)
     if (this.missing !== undefined) this.pass(place)
     this.open.add(place)
     this.markFresh()

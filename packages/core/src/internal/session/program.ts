@@ -213,6 +213,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
         this.append([], this.engine.instant(), { turn: { of: ownerPlace, ...turn } })
       },
       stuck: caller === undefined ? this.isMissing : undefined,
+      diverged: (place) => this.diverged(place, "its handler has omitted it, or reached it much later than before"),
       patience: caller === undefined ? 30_000 : patienceOf(caller, this.past.durationOf(ownerPlace)),
       isBusy: () => this.busy > 0
     })

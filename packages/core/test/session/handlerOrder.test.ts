@@ -180,6 +180,16 @@ it("a result waits for a branch that took as long in the first run", async () =>
   assert.deepStrictEqual(end, ["remind", "upload"])
 })
 
+it("a result waits for a branch that took as long in the first run, even beyond the timeout of its call", async () => {
+  for (const lookup of [work(20), Effect.sleep(9_500), Effect.sleep(20_000)]) {
+    const { end } = await play(({ commit }) => {
+      const branches = [Effect.andThen(lookup, commit("remind")), Commit.run(Effect.as(work(25), "upload"))]
+      return limited(Effect.tap(Effect.all(branches, { concurrency: 2 }), ask("ok?")), { timeout: 10_000 })
+    })
+    assert.deepStrictEqual(end, ["remind", "upload"])
+  }
+})
+
 it("a branch does not take the child run of a sibling that is much slower on replay", async () => {
   const { done, end } = await play(({ commit, done }) => {
     const child = (name: string) => Fanout.run(one(commit(name)))
@@ -272,6 +282,19 @@ describe("a handler that takes another path", () => {
       return one(login.pipe(Effect.andThen(commit("hold")), Effect.andThen(ask("ok?")), Effect.andThen(commit("book"))))
     })
     assert.deepStrictEqual([end, done], ["book", ["book", "hold"]])
+  })
+
+  it("does not time out while it waits for a question that it leaves out", async () => {
+    let runs = 0
+    const { end } = await play(({ commit }) => {
+      const handler = Effect.gen(function* () {
+        if (++runs < 3) yield* ask("password")
+        yield* Effect.delay(commit("hold", 45_000), 8_000)
+        return yield* Effect.andThen(ask("ok?"), commit("book"))
+      })
+      return limited(handler, { timeout: 60_000 })
+    })
+    assert.strictEqual(end, "book")
   })
 
   it("does not take a stored child run for a new one", async () => {

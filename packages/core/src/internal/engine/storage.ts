@@ -16,15 +16,13 @@
  * - **R7 Commits and questions take turns too.** They are numbered as runs are. A changed handler may omit one, so we
  *   stop waiting for it after a while. A commit or a run that comes later may be a different one, and must not get its result.
  */
-import type * as Clock from "effect/Clock"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import type { LogError } from "../../Log.ts"
-import type { Input, Opened, Part, PastPart, Turn } from "../log/encode.ts"
+import type { Input, Opened, Part, PastPart, PastTurn, Turn } from "../log/encode.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
 import type { Run } from "../run/run.ts"
 import type { Instant } from "../run/event.ts"
@@ -122,7 +120,6 @@ export interface Storage<Live extends { readonly caller: unknown }> {
 
 /** The services that `Turns` needs from its program. */
 export interface Host {
-  readonly clock: Clock.Clock
   /** Runs a task after all fibers that are ready now. */
   readonly later: (task: () => void) => void
   /** Stores the order of results in a tick of its own. */
@@ -131,8 +128,8 @@ export interface Host {
   readonly stuck: ((run: string) => void) | undefined
   /** Ends the program, because a run or an input has taken a place that the replay has left out (R7). */
   readonly diverged: (place: string) => void
-  /** How many milliseconds a replay may make no progress. */
-  readonly patience: number
+  /** Ends when a replay has made no progress for too long. The missing requests took `before` milliseconds to begin. */
+  readonly patience: (before: number) => Effect.Effect<void>
   /** Whether the program waits for its log or for a nested program. */
   readonly isBusy: () => boolean
 }
@@ -155,7 +152,10 @@ interface Waiter {
 export class Turns {
   /** The stored turns that are still to come, last one first. `begun` says how many stored runs must begin before. */
   private readonly next: Array<{ readonly turn: string; readonly begun: number }> = []
-  private readonly stored = new Set<string>()
+  /** For each stored turn, the milliseconds between the first request and the last one before that turn. */
+  private readonly stored = new Map<string, number>()
+  /** The milliseconds between the first and the last stored request. */
+  private readonly duration: number = 0
   /** The places of the stored runs, in the order in which they began. */
   private readonly past: Array<string> = []
   private readonly storedRequests = new Set<string>()
@@ -177,15 +177,17 @@ export class Turns {
   private watch: Fiber.Fiber<void> | undefined
   private readonly host: Host
 
-  constructor(past: ReadonlyArray<Turn>, host: Host) {
+  constructor(past: ReadonlyArray<PastTurn>, host: Host) {
     this.host = host
-    for (const { after, run } of past) {
+    for (const { after, age, run } of past) {
       for (const turn of after) {
         this.next.push({ turn, begun: this.past.length })
-        this.stored.add(turn)
+        this.stored.set(turn, this.duration)
       }
-      if (run !== undefined) this.past.push(run)
-      if (run !== undefined && isRequest(run)) this.storedRequests.add(run)
+      if (run === undefined) continue
+      this.past.push(run)
+      this.duration = age - past[0]!.age
+      if (isRequest(run)) this.storedRequests.add(run)
     }
     this.next.reverse()
   }
@@ -349,7 +351,7 @@ export class Turns {
 
   /** Delivers the next result soon, or starts the watchdog if no waiting result can be delivered yet (R3). */
   private schedule(): void {
-    const { clock, isBusy, patience, stuck = this.giveUp } = this.host
+    const { isBusy, patience, stuck = this.giveUp } = this.host
     if (this.waiting.size === 0) return this.stopWatching()
     if (this.phase !== "idle") return
     if (this.free !== undefined) {
@@ -360,12 +362,8 @@ export class Turns {
       return queueMicrotask(this.deliver)
     }
     if (this.watch !== undefined) return
-    const watch = (this.watch = Effect.runFork(
-      Effect.repeat(
-        Effect.suspend(() => clock.sleep(Duration.millis(patience))),
-        { while: isBusy }
-      )
-    ))
+    const before = this.stored.get(this.waiting.keys().next().value!) ?? this.duration
+    const watch = (this.watch = Effect.runFork(Effect.repeat(patience(before), { while: isBusy })))
     watch.addObserver(() => {
       if (this.watch === watch) stuck(this.missing ?? this.first!.turn)
     })

@@ -75,6 +75,7 @@ export interface Tick {
 }
 
 export type PastPart = Part & Instant
+export type PastTurn = Turn & Pick<Instant, "age">
 
 /** The parts of each run, in order, by its place. */
 export const partsByRun = (ticks: ReadonlyArray<Tick>): ReadonlyMap<string, ReadonlyArray<PastPart>> => {

@@ -20,11 +20,19 @@ import { bounded } from "../engine/timers.ts"
 import { Board } from "../engine/board.ts"
 import { isIdle, TheEngine } from "../engine/engine.ts"
 import { hasNews, isBusy, suspend } from "../engine/attempts.ts"
-import { type Caller, callerOf, type LiveRun, placeOfAttempt, type SessionContext } from "../engine/live.ts"
+import {
+  type Caller,
+  callerOf,
+  type Engine,
+  type LiveRun,
+  placeOfAttempt,
+  type SessionContext
+} from "../engine/live.ts"
 import { newId } from "../engine/open.ts"
 import { isPause, Places, type StoredProgram } from "../engine/program.ts"
 import { Flushing, type Storage, Turns } from "../engine/storage.ts"
 import { leaveUndos } from "../engine/undo.ts"
+import { showLife } from "../engine/waiting.ts"
 import type * as Tool from "../../Tool.ts"
 import { highestOrder, type Input, type Part, type Status, type Tick } from "../log/encode.ts"
 import { unread } from "../report/recorder.ts"
@@ -199,7 +207,6 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     const known = this.turns.get(ownerPlace)
     if (known !== undefined) return known
     const turns = new Turns(this.past.turnsOf(ownerPlace), {
-      clock: this.engine.clock,
       later: (task) => {
         this.busy++
         this.engine.later(() => {
@@ -214,7 +221,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       },
       stuck: caller === undefined ? this.isMissing : undefined,
       diverged: (place) => this.diverged(place, "its handler has omitted it, or reached it much later than before"),
-      patience: caller === undefined ? 30_000 : patienceOf(caller, this.past.durationOf(ownerPlace)),
+      patience: (before) => (caller === undefined ? sleep(this.engine, 30_000) : patienceOf(caller, before)),
       isBusy: () => this.busy > 0
     })
     this.turns.set(ownerPlace, turns)
@@ -401,8 +408,16 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 }
 
-/** A handler repeats its pauses, so it may take as long as `before` to reach a stored request (R7). */
-const patienceOf = ({ live, own }: Caller, before: number): number => {
-  const timeout = live.run.timeoutOf(own.spec)
-  return Math.min(before + Math.min(10_000, timeout / 2), 0.9 * timeout)
+const sleep = ({ clock }: Engine, millis: number) => Effect.suspend(() => clock.sleep(Duration.millis(millis)))
+
+/**
+ * A handler repeats its pauses, so it may take as long as `before` to reach a stored request (R7). Its timeout keeps
+ * restarting meanwhile, because we hold back its results and skip the commits that reported its progress.
+ */
+const patienceOf = ({ live, own }: Caller, before: number): Effect.Effect<void> => {
+  const slack = Math.min(10_000, Math.max(1, live.run.timeoutOf(own.spec) / 2))
+  const times = Math.ceil(before / slack)
+  const alive = Effect.sync(() => showLife(live, own))
+  const step = Effect.andThen(alive, sleep(live.engine, (before + slack) / (times + 1)))
+  return Effect.andThen(Effect.repeat(step, { times }), alive)
 }

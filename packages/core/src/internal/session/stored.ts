@@ -27,9 +27,9 @@ import {
   type Opened,
   partsByRun,
   type PastPart,
+  type PastTurn,
   type Status,
-  type Tick,
-  type Turn
+  type Tick
 } from "../log/encode.ts"
 import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
@@ -191,9 +191,7 @@ export class StoredPast implements Past {
   private readonly runs: ReadonlyMap<string, ReadonlyArray<PastPart>>
   private readonly byCaller = new ByCaller()
   /** The stored turns of the program and of each handler, by its place. */
-  private readonly turns = new Map<string, Array<Turn>>()
-  /** The age of the session at the first and the last turn of each owner. */
-  private readonly ages = new Map<string, readonly [first: number, last: number]>()
+  private readonly turns = new Map<string, Array<PastTurn>>()
   /** The places of all stored runs, by their outermost run. */
   private byTop: Readonly<Record<string, ReadonlyArray<string>>> | undefined
 
@@ -204,14 +202,11 @@ export class StoredPast implements Past {
     this.tools = new Map(tools.map((tool) => [tool.name, tool]))
     this.runs = partsByRun(ticks)
     for (const run of this.runs.keys()) this.byCaller.add(run, run)
+    const add = (turn: PastTurn) => this.turns.get(turn.of)?.push(turn) ?? this.turns.set(turn.of, [turn])
     for (const { age, input, parts, turn } of ticks) {
-      const add = (turn: Turn) => {
-        if (this.turns.get(turn.of)?.push(turn) === undefined) this.turns.set(turn.of, [turn])
-        this.ages.set(turn.of, [this.ages.get(turn.of)?.[0] ?? age, age])
-      }
       if (input !== undefined) this.inputs.set(input.place, input.value)
-      if (turn !== undefined) add(input === undefined ? turn : { ...turn, run: input.place })
-      for (const { run, turn } of parts) if (turn !== undefined) add({ ...turn, run })
+      if (turn !== undefined) add({ ...turn, age, ...(input && { run: input.place }) })
+      for (const { run, turn } of parts) if (turn !== undefined) add({ ...turn, age, run })
     }
   }
 
@@ -232,14 +227,8 @@ export class StoredPast implements Past {
     return this.placesInside(run, call).map((at) => replayed(this.of(at)!))
   }
 
-  turnsOf(ownerPlace: string): ReadonlyArray<Turn> {
+  turnsOf(ownerPlace: string): ReadonlyArray<PastTurn> {
     return this.turns.get(ownerPlace) ?? []
-  }
-
-  /** How many milliseconds passed between the first and the last stored turn of an owner. */
-  durationOf(ownerPlace: string): number {
-    const [first, last] = this.ages.get(ownerPlace) ?? [0, 0]
-    return last - first
   }
 
   placesOf(top: string): ReadonlyArray<string> {

@@ -153,17 +153,13 @@ export class State {
       }
       const place = `${this.place}.part${++this.parts}`
       const inside = { engine, session: program.session, places: new Places(program.session, place) }
-      const stored = Effect.suspend(() =>
-        once(around, this.at(place), Effect.provideService(part, CurrentProgram, inside), success)
-      )
+      // before the result is stored, or a detached fiber could take a place meanwhile
+      const ended = Effect.sync(() => (inside.places.hasEnded = true))
+      const own = Effect.ensuring(Effect.provideService(part, CurrentProgram, inside), ended)
       return Effect.acquireUseRelease(
         Effect.sync(() => (this.places = inside.places)),
-        () => stored,
-        () =>
-          Effect.sync(() => {
-            inside.places.hasEnded = true
-            this.places = places
-          })
+        () => once(around, this.at(place), own, success),
+        () => Effect.sync(() => (this.places = places))
       )
     })
   }

@@ -7,8 +7,8 @@
  * - **R2 New results last.** A result without a stored turn waits until every stored run has begun again.
  * - **R3 No silent hang.** A changed program may omit a stored run. We call `stuck` after 30 seconds without progress.
  *   If the program omits a stored interruption, the run fails as `Stopped` after about a second.
- * - **R4 One at a time.** Between the results of parallel runs, we yield to the scheduler. So the fibers that one result
- *   wakes, for example through a semaphore, run before the next result arrives, however fast the log is.
+ * - **R4 One at a time.** A result arrives only when all fibers of its owner are waiting, however fast the log is. So
+ *   it cannot overtake a branch that is still computing. A branch that never stops delays it by at most `maxYields`.
  * - **R5 Waits take turns too.** A mailbox read or a nested program is not a run, but it takes time. So its start and
  *   its end each get a turn.
  * - **R6 Never at once.** A new result does not arrive in the synchronous step that asked for it. A replay may be slower,
@@ -122,6 +122,8 @@ export interface Storage<Live extends { readonly caller: unknown }> {
 export interface Host {
   /** Runs a task after all fibers that are ready now. */
   readonly later: (task: () => void) => void
+  /** Whether a fiber of the owner has yielded, and is ready to continue (R4). */
+  readonly hasTasks: () => boolean
   /** Stores the order of results in a tick of its own. */
   readonly store: (turn: Omit<Turn, "of">) => void
   /** Receives the place of the run that the replay of a program is waiting for (R3). Absent for a handler (R7). */
@@ -142,6 +144,9 @@ const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "
 
 /** The place of a commit ends in `#ORDINAL`, and that of a question in `?ORDINAL`. */
 const isRequest = (place: string): boolean => /[#?]\d+$/.test(place)
+
+/** How often a result yields to a busy branch, which may be polling for that very result (R4). */
+const maxYields = 10_000
 
 interface Waiter {
   readonly deliver: () => void
@@ -174,6 +179,7 @@ export class Turns {
   /** Whether a run or a wait has begun in this synchronous step (R6). */
   private isFresh = false
   private freshDeliveries = 0
+  private yields = 0
   private watch: Fiber.Fiber<void> | undefined
   private readonly host: Host
 
@@ -372,6 +378,11 @@ export class Turns {
   private readonly deliver = (): void => {
     const { came, free: turn, host, open } = this
     if (turn === undefined) return this.becomeIdle()
+    if (host.hasTasks() && this.yields++ < maxYields) {
+      this.phase = "busy"
+      return host.later(this.deliver)
+    }
+    this.yields = 0
     const { deliver, isLazy } = this.waiting.get(turn)!
     this.waiting.delete(turn)
     open.delete(turn.replace(/!$/, ""))

@@ -10,6 +10,7 @@ import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import { Scheduler } from "effect/Scheduler"
 import type { Json } from "effect/Schema"
 import * as Journal from "../../Journal.ts"
 import { type Log, LogError, type Mail, type Opened, Unavailable } from "../../Log.ts"
@@ -39,6 +40,7 @@ import { unread } from "../report/recorder.ts"
 import { questionsOf, Replies } from "./mail.ts"
 import { Overtaken } from "./overtaken.ts"
 import { Mailbox, type Running } from "../log/mailbox.ts"
+import { CountingScheduler } from "./scheduler.ts"
 import { quarantineIn, writeEvent } from "./shared.ts"
 import { statusIn, StoredPast } from "./stored.ts"
 import type { Instant } from "../run/event.ts"
@@ -50,6 +52,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly id: string
   private readonly log: Opened
   readonly engine: TheEngine
+  readonly scheduler: CountingScheduler
   private readonly end: (why: End) => void
   readonly session: SessionContext
   readonly past: StoredPast
@@ -92,6 +95,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.id = id
     this.log = log
     this.end = end
+    this.scheduler = new CountingScheduler(fiber.getRef(Scheduler))
     const halt = (why: LogError) =>
       Effect.sync(() => {
         this.leave(why)
@@ -214,6 +218,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
           this.becomeLessBusy()
         })
       },
+      hasTasks: () => this.scheduler.hasTasks(ownerPlace),
       store: (turn) => {
         // the interruptions that end the program in this process do not happen on replay
         if (this.hasEnded) return

@@ -70,7 +70,8 @@ const runNow = <A, E, R>(
         // detach from an enclosing handler, which has another log or none
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
-        running = Effect.runForkWith(Context.add(span?.within(own) ?? own, CurrentProgram, host))(program)
+        const services = Context.add(span?.within(own) ?? own, CurrentProgram, host)
+        running = Effect.runForkWith(services)(program, { scheduler: host.scheduler })
         if (end !== undefined) interrupt()
         running.addObserver((exit) => {
           if (end === undefined && exit._tag === "Success") host.hasResult()

@@ -57,6 +57,8 @@ export interface SqlLog extends Log {
   readonly sessions: Effect.Effect<ReadonlyArray<StoredSession>, LogError>
   /** The replies that wait for the owner of a session. */
   readonly mail: (session: string) => Effect.Effect<ReadonlyArray<Mail>, LogError>
+  /** Removes waiting mail without taking its session over. */
+  readonly drop: (session: string, mail: Mail) => Effect.Effect<void, LogError>
   /** Deletes a session. A process that still runs it can store nothing more. */
   readonly remove: (session: string) => Effect.Effect<void, LogError>
   /** Gives the space of deleted sessions back to the disk. PostgreSQL does that by itself. */
@@ -210,6 +212,14 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
         )
       )
 
+    const drop = (session: string, { askedAt, question }: Mail, isUsed = false) => {
+      const which = sql`WHERE session = ${session} AND question = ${question} AND asked = ${askedAt}`
+      // the row of a reply that was used stays, so that a later one is refused
+      return use(
+        persist(isUsed ? sql`UPDATE toolscope_mail SET body = NULL ${which}` : sql`DELETE FROM toolscope_mail ${which}`)
+      )
+    }
+
     /** Fails if the owner was replaced. Each retry doubles how long a check stays valid, so the loop ends even with a slow database. */
     const confirm = (owner: Owner, millis = freshMillis): Effect.Effect<void, SqlError | LogError> =>
       Effect.suspend(() => {
@@ -245,15 +255,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
           },
           flush: use(Effect.andThen(persist(flushAll), confirm(owner))),
           mail: use(mailOf(session)),
-          drop: ({ askedAt, question }, isUsed) => {
-            const which = sql`WHERE session = ${session} AND question = ${question} AND asked = ${askedAt}`
-            // the row of a reply that was used stays, so that a later one is refused
-            return use(
-              persist(
-                isUsed ? sql`UPDATE toolscope_mail SET body = NULL ${which}` : sql`DELETE FROM toolscope_mail ${which}`
-              )
-            )
-          }
+          drop: (mail, isUsed) => drop(session, mail, isUsed)
         }
       })
 
@@ -276,6 +278,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
         )
       ),
       mail: (session) => use(mailOf(session)),
+      drop,
       remove: (session) =>
         use(
           persist(

@@ -7,6 +7,8 @@
  * - **Requests of one session run one after the other.** The second finds the result of the first in the log.
  * - **A stopped session stays stopped.** A replay could catch the stop and continue. The exception is a session with an
  *   unread message, because a chat must continue after a stop.
+ * - **A stop is marked before it begins.** The log stores a stop only after the replay and the undos. Until then, a mark
+ *   in the mailbox tells every owner to replay the program only to stop it.
  * - **A runner that lost the log gives no answer.** Its failure would be stored as the result of a session that continues elsewhere.
  */
 import * as Journal from "@toolscope/core/Journal"
@@ -21,7 +23,6 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as ErrorReporter from "effect/ErrorReporter"
 import * as Exit from "effect/Exit"
-import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Rpc from "effect/rpc/Rpc"
 import * as Schedule from "effect/Schedule"
@@ -50,6 +51,9 @@ const mayPass = (error: unknown): boolean =>
   ["Replaced", "Unavailable", "Full"].includes((error as LogError).reason._tag)
 
 const isMessage = ({ question }: Mail): boolean => /^message \d+$/.test(question)
+
+const stopMark: Mail = { question: "stop", askedAt: 0, reply: { answer: null } }
+const isStopMark = ({ question }: Mail): boolean => question === stopMark.question
 
 const toProgramError =
   (session: string) =>
@@ -81,52 +85,67 @@ export const ownerOf = <I, A, E, R>(
     const { entityId: id } = yield* Entity.CurrentAddress
     const context = yield* Effect.context<R>()
     const journal = Journal.make({ write: () => {}, flush: Effect.void })
+    /** Stops the request that runs now, if there is one. */
     let stopping: Deferred.Deferred<void> | undefined
-    let isRunning = false
 
-    const isStopped = Effect.flatMap(Session.status(log, id), (status) =>
-      status === "interrupted" ? Effect.map(log.mail(id), (mail) => !mail.some(isMessage)) : Effect.succeed(false)
-    )
+    const status = Session.status(log, id)
+    const patiently = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+      Effect.retry(effect, { while: mayPass, schedule: Schedule.spaced(lease) })
     const failAsStopped = Effect.fail(new Errors.ProgramError({ session: id, reason: new Errors.Stopped() }))
 
     const run = (input: I): Effect.Effect<A, E | Errors.ProgramError> =>
       Effect.suspend(() => {
         const stopped = (stopping = Deferred.makeUnsafe<void>())
-        const hasBegun = Latch.makeUnsafe()
-        isRunning = true
         // an error of the program must not be mistaken for one of the session
         const own = Effect.mapError(program(input, id), (error) => ({ _tag: "Own", error }) as const)
-        const continued = Session.run(Effect.andThen(hasBegun.open, own), {
-          id,
-          log,
-          tools,
+        const options = { id, log, tools, drain }
+        const continued = Session.run(own, {
+          ...options,
           // if nobody has stopped the session, the runner is ending or the session moves
-          onInterrupt: () => (Deferred.isDoneUnsafe(stopped) ? "stop" : "handOver"),
-          drain
+          onInterrupt: () => (Deferred.isDoneUnsafe(stopped) ? "stop" : "handOver")
+        })
+        const replayedToStop = Effect.catchCause(
+          Session.run(own, { ...options, stop: true, onInterrupt: "handOver" }),
+          (cause) => {
+            const error = Option.getOrUndefined(Cause.findErrorOption(cause))
+            return error?._tag === "LogError" ? Effect.fail(error) : Effect.void
+          }
+        )
+        /** Completes a marked stop, and returns whether the session is stopped. */
+        const isStopped = Effect.gen(function* () {
+          if ((yield* log.mail(id)).some(isStopMark)) {
+            if ((yield* status) === "open") yield* replayedToStop
+            // a changed program cannot catch up with its log, so the mark stays
+            if ((yield* status) === "open") return true
+            yield* log.drop(id, stopMark)
+          }
+          return (yield* status) === "interrupted" && !(yield* log.mail(id)).some(isMessage)
         })
         const ran = Effect.flatMap(isStopped, (isStopped) =>
           isStopped ? Effect.succeedNone : Effect.asSome(continued)
-        ).pipe(
-          Effect.retry({ while: mayPass, schedule: Schedule.spaced(lease) }),
+        )
+        return Effect.raceFirst(patiently(ran), Effect.as(Deferred.await(stopped), Option.none<A>())).pipe(
+          Effect.tap(() => (Deferred.isDoneUnsafe(stopped) ? Effect.asVoid(patiently(isStopped)) : Effect.void)),
           Effect.mapError((error) => (error._tag === "Own" ? error.error : toProgramError(id)(error))),
           Effect.flatMap(Option.match({ onNone: () => failAsStopped, onSome: Effect.succeed })),
           Effect.provideService(Journal.Current, journal),
           // outside `Session.run`, or the cluster's clock would replace the one that stores pauses
-          Effect.provideContext(context)
-        )
-        const stop = Deferred.await(stopped).pipe(
-          // the log can store a stop only once the program has begun
-          Effect.andThen(Effect.timeoutOption(hasBegun.await, lease)),
-          Effect.andThen(failAsStopped)
-        )
-        return Effect.ensuring(
-          Effect.raceFirst(ran, stop),
-          Effect.sync(() => {
-            isRunning = false
-            journal.write({ ...over } as never)
-          })
+          Effect.provideContext(context),
+          Effect.ensuring(
+            Effect.sync(() => {
+              stopping = undefined
+              journal.write({ ...over } as never)
+            })
+          )
         )
       })
+
+    const stop = Effect.gen(function* () {
+      if (stopping === undefined || Deferred.isDoneUnsafe(stopping)) return
+      yield* Effect.orDie(patiently(log.post(id, stopMark)))
+      // the request may have ended meanwhile
+      yield* Effect.suspend(() => (stopping === undefined ? Effect.void : Deferred.succeed(stopping, undefined)))
+    })
 
     const replyTo = (request: string) =>
       Effect.gen(function* () {
@@ -152,9 +171,8 @@ export const ownerOf = <I, A, E, R>(
     )
     return {
       Run: ({ payload }: { readonly payload: { readonly request: string } }) => replyTo(payload.request),
-      Stop: () =>
-        Rpc.fork(Effect.suspend(() => (stopping === undefined ? Effect.void : Deferred.succeed(stopping, undefined)))),
-      IsRunning: () => Rpc.fork(Effect.sync(() => isRunning)),
+      Stop: () => Rpc.fork(stop),
+      IsRunning: () => Rpc.fork(Effect.sync(() => stopping !== undefined)),
       Events: () => Rpc.fork(events)
     }
   })

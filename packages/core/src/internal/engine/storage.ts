@@ -97,6 +97,8 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   readonly changed: () => void
   /** Somebody has interrupted the program as a whole. */
   readonly isInterrupted: boolean
+  /** The program replays only to be interrupted, so every run is stopped as it begins. */
+  readonly isStopping: boolean
   readonly past: Past
   /** The random part of idempotency keys, because a later session may have the same id. */
   readonly salt: string
@@ -181,6 +183,7 @@ export class Turns {
   private freshDeliveries = 0
   private yields = 0
   private watch: Fiber.Fiber<void> | undefined
+  onCaughtUp: (() => void) | undefined
   private readonly host: Host
 
   constructor(past: ReadonlyArray<PastTurn>, host: Host) {
@@ -247,6 +250,7 @@ export class Turns {
   private pass(run: string): void {
     this.ahead.add(run)
     while (this.ahead.delete(this.past[this.begun]!)) this.begun++
+    if (this.hasCaughtUp) this.onCaughtUp?.()
   }
 
   /** Waits for a turn. Calls `came` on delivery, even if the waiter is interrupted at that moment. */

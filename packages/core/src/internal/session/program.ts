@@ -80,6 +80,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly postponed: Array<() => void> = []
   private onChange: (() => void) | undefined
   isInterrupted = false
+  isStopping = false
 
   constructor(
     id: string,
@@ -175,6 +176,20 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   interrupted(): void {
     this.isInterrupted = true
     this.turns.get("")?.end()
+  }
+
+  /** Interrupts an unfinished program once its replay has caught up. Before that, it could not undo its stored runs. */
+  stopAfterReplay(interrupt: () => void): void {
+    this.isStopping = statusIn(this.log.ticks) === "open"
+    const stop = () => {
+      if (!this.isStopping || this.isEnding) return
+      this.isStopping = false
+      interrupt()
+      this.interrupted()
+    }
+    const turns = this.turnsOf(undefined)
+    turns.onCaughtUp = () => queueMicrotask(stop)
+    if (turns.hasCaughtUp) turns.onCaughtUp()
   }
 
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "end" | "input" | "turn">): void {
@@ -347,6 +362,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.announce()
     if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
     this.open.add(live)
+    if (this.isStopping) live.requestStop({ source: "parent", reason: "the session was stopped" })
   }
 
   closed(live: LiveRun): void {

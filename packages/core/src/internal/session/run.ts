@@ -34,21 +34,19 @@ export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOp
 
 const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> => {
   const { drain: time = "2 seconds", id, ifRunning = "takeOver", log = memory(), onInterrupt = "stop" } = options
-  const { tools = [] } = options
   const drain = toMillis(time)
   if (drain === undefined) return Effect.die(new Error(`Session.run: drain: ${notADuration(time)}`))
   const interruption = typeof onInterrupt === "function" ? onInterrupt : () => onInterrupt
-  return inTurn(log, id, ifRunning === "wait", (entry) => runNow(program, id, log, entry, drain, interruption, tools))
+  return inTurn(log, id, ifRunning === "wait", (entry) => runNow(program, log, entry, drain, interruption, options))
 }
 
 const runNow = <A, E, R>(
   program: Effect.Effect<A, E, R>,
-  id: string,
   log: Log,
   entry: Running,
   drain: number,
   onInterrupt: () => "stop" | "handOver",
-  tools: ReadonlyArray<Tool.Any>
+  { id, stop: isStopped = false, tools = [] }: ProgramOptions
 ): Effect.Effect<A, E | End, R> =>
   Effect.flatMap(Effect.flatMap(log.open(id), withMail), ([opened, mail]) =>
     Effect.withFiber((fiber) =>
@@ -67,6 +65,7 @@ const runNow = <A, E, R>(
         const stored = Effect.suspend(() => (host.hasAppended ? host.flush : Effect.void))
         const caller = callerOf(fiber)
         const parent = fiber.getRef(CurrentProgram)
+        if (isStopped || parent?.engine.storage!.isStopping === true) host.stopAfterReplay(interrupt)
         // detach from an enclosing handler, which has another log or none
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)

@@ -181,7 +181,9 @@ export const SessionState = Schema.Struct({
 export const Replies = Schema.Struct({
   answers: Schema.Record(Schema.String, Schema.Json),
   deny: Schema.Array(Schema.String),
-  by: Schema.optionalKey(Schema.String)
+  by: Schema.optionalKey(Schema.String),
+  /** The plan that the client will run next. If the server would refuse that plan, it stores no reply. */
+  document: Schema.optionalKey(Schema.Json)
 })
 
 const params = { id: SessionId }

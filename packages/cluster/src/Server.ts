@@ -60,6 +60,20 @@ const handlers = (tools: Options["tools"]) =>
       const runner = yield* Runner
       const { log } = runner
       const provided = Effect.provideService(Runner, runner)
+      /** Refuses a plan that has faults, or differs from the one in the session. */
+      const checkPlan = Effect.fnUntraced(function* (own: string, document: unknown) {
+        const { plan } = yield* Plans.decode(document, tools)
+        // refuse now, or this client would follow the other plan, and could stop it
+        const isOther = Effect.zipWith(
+          Session.runs(log, own),
+          Session.beginsWith(log, own, plan),
+          (runs, isSame) => runs.length > 0 && !isSame
+        )
+        if (yield* Effect.orElseSucceed(isOther, () => false)) {
+          const { message } = new Diverged({ run: `${own}.1`, why: "this is another plan" })
+          return yield* new Refused({ faults: [{ pointer: "", _tag: "Diverged", message }] })
+        }
+      })
       return group.handleAll({
         list: () =>
           Effect.gen(function* () {
@@ -82,22 +96,13 @@ const handlers = (tools: Options["tools"]) =>
         run: ({ params: { id }, payload }) =>
           Effect.gen(function* () {
             const own = yield* owned(id)
-            const { plan } = yield* Plans.decode(payload.document, tools)
-            // refuse now, or this client would follow the other plan, and could stop it
-            const isOther = Effect.zipWith(
-              Session.runs(log, own),
-              Session.beginsWith(log, own, plan),
-              (runs, isSame) => runs.length > 0 && !isSame
-            )
-            if (yield* Effect.orElseSucceed(isOther, () => false)) {
-              const { message } = new Diverged({ run: `${own}.1`, why: "this is another plan" })
-              return yield* new Refused({ faults: [{ pointer: "", _tag: "Diverged", message }] })
-            }
+            yield* checkPlan(own, payload.document)
             return Stream.provideService(follow(own, payload), Runner, runner)
           }),
-        reply: ({ params: { id }, payload: { answers, by, deny } }) =>
+        reply: ({ params: { id }, payload: { answers, by, deny, document } }) =>
           Effect.gen(function* () {
             const own = yield* owned(id)
+            if (document !== undefined) yield* checkPlan(own, document)
             const who = by === undefined ? {} : { by }
             const mail = yield* log.mail(own)
             // a client that runs its line again cannot see the replies that nobody has read yet
@@ -109,11 +114,11 @@ const handlers = (tools: Options["tools"]) =>
             for (const question of deny)
               if (unread(question).denied === undefined) yield* Session.deny(log, own, question, who)
           }).pipe(
-            Effect.mapError((error) =>
-              error._tag === "LogError"
-                ? unavailable(error)
-                : new Refused({ faults: [{ pointer: "", _tag: error.reason._tag, message: error.message }] })
-            )
+            Effect.catchTags({
+              LogError: unavailable,
+              QuestionError: ({ message, reason }) =>
+                new Refused({ faults: [{ pointer: "", _tag: reason._tag, message }] })
+            })
           ),
         stop: ({ params: { id } }) =>
           Effect.flatMap(owned(id), (own) => provided(Effect.mapError(Plans.Plans.stop(own), unavailable)))

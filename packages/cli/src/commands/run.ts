@@ -32,7 +32,7 @@ const elsewhere = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refu
     yield* Effect.addFinalizer(() => Effect.promise(async () => journal.value?.close()))
     const faults = [...misplaced(flags), ...document.faults, ...journal.faults]
     if (faults.length > 0) return yield* new Refusal({ faults })
-    return yield* runRemote(running, document.value, journal.value)
+    return yield* runRemote(running, document.value as Schema.Json, journal.value)
   })
 
 const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, Scope.Scope> =>

@@ -49,7 +49,7 @@ export const misplaced = (flags: RunFlags): ReadonlyArray<Fault> => [
 
 export const runRemote = (
   running: Running,
-  document: unknown,
+  document: Schema.Json,
   file: JournalFile | undefined
 ): Effect.Effect<Result, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
@@ -71,7 +71,8 @@ export const runRemote = (
       if (flags.answer.length + flags.deny.length > 0) {
         const by = flags.by ?? userName()
         const answers = value.answers as { readonly [id: string]: Schema.Json }
-        yield* sessions.reply({ params, payload: { answers, deny: value.deny, ...(by === undefined ? {} : { by }) } })
+        const payload = { answers, deny: value.deny, document, ...(by === undefined ? {} : { by }) }
+        yield* sessions.reply({ params, payload })
       }
       const isContinued = past.runs.length > 0
       // standard input had the plan, so it cannot have answers
@@ -94,7 +95,7 @@ export const runRemote = (
       }
 
       const approve = flags.approve === undefined ? {} : { approve: flags.approve }
-      const followed = Client.run(id, { document: document as Schema.Json, ...approve }).pipe(
+      const followed = Client.run(id, { document, ...approve }).pipe(
         Stream.tap(({ event }) =>
           Effect.sync(() => {
             if (event === undefined) return

@@ -123,6 +123,20 @@ describe("a plan on a server", () => {
     assert.notInclude(other.stderr, "this is its report")
   })
 
+  it("keeps no answer of a line that it refuses for its plan", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const line = ["--session", "s", "--approve", "always"]
+    const plan = { plan: call("mail", { to: "Ada" }) }
+    await runOn(server.url, plan, line)
+    for (const other of [call("mail", { to: "Bob" }), call("nowhere")]) {
+      const refused = await runOn(server.url, { plan: other }, [...line, "--answer", "me.s.1/?approval=y"])
+      assert.strictEqual(refused.code, 2)
+      assert.match(refused.stderr, /another plan|unknown tool/)
+    }
+    assert.strictEqual((await runOn(server.url, plan, line)).code, 3)
+  })
+
   it("asks for an approval on the terminal of its client, and continues with the answer", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())

@@ -190,7 +190,7 @@ const remove = (
     if (ids.length === 0 && until === undefined)
       return yield* refuse("name the sessions to delete, or use --before TIME")
     const named = yield* Effect.forEach(ids, find)
-    const running = named.filter(({ runs, state }) => state === "running" && runs.some((run) => run.state !== "ended"))
+    const running = named.filter(({ state }) => state === "running")
     if (running.length > 0)
       return yield* refuse(`${running.map(({ id }) => id).join(", ")} runs in another process: stop that first`)
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))

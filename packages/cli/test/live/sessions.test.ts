@@ -268,6 +268,17 @@ describe("toolscope sessions", () => {
     })
   })
 
+  it("refuses to delete a program that runs, even between two fan-outs", async () => {
+    using it = place(dies)
+    const file = it.files.path("app.db")
+    const step = Session.step("greet", Effect.void, { success: Schema.Void })
+    const deletion = Effect.promise(() => it.sessions("delete", "live", "--log", file))
+    const { code, stderr } = await Effect.flatMap(SqliteLog.make(file), (log) =>
+      Session.run(Effect.andThen(step, deletion), { id: "live", log })
+    ).pipe(Effect.scoped, Effect.runPromise)
+    assert.deepStrictEqual([code, stderr], [2, "toolscope: live runs in another process: stop that first\n"])
+  })
+
   it("copies the answers that a session has not used yet", async () => {
     using it = place(call("room"))
     await it.run(["--session", "trip"])

@@ -42,7 +42,7 @@ export interface StoredSession {
   /** When its first and its last tick were stored, in milliseconds since the epoch. */
   readonly startedAt: number
   readonly updatedAt: number
-  /** The process that owns the session, or owned it last. */
+  /** The process that owns the session, or owned it last. `pid` is 0 if that process has released the session. */
   readonly host: string
   readonly pid: number
 }
@@ -59,11 +59,17 @@ export interface SqlLog extends Log {
   readonly mail: (session: string) => Effect.Effect<ReadonlyArray<Mail>, LogError>
   /** Removes waiting mail without taking its session over. */
   readonly drop: (session: string, mail: Mail) => Effect.Effect<void, LogError>
+  /** Records that this process no longer runs a session. Does nothing if another process owns it. */
+  readonly release: (session: string) => Effect.Effect<void, LogError>
   /** Deletes a session. A process that still runs it can store nothing more. */
   readonly remove: (session: string) => Effect.Effect<void, LogError>
   /** Gives the space of deleted sessions back to the disk. PostgreSQL does that by itself. */
   readonly compact: Effect.Effect<void, LogError>
 }
+
+type Process = Pick<StoredSession, "host" | "pid">
+
+const thisProcess = (): Process => ({ host: hostname(), pid: process.pid })
 
 /** One owner of a session: the process that opened it with this token. */
 interface Owner {
@@ -109,6 +115,9 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
     let waiting: Array<Row> = []
     // SQLite has one writer at a time. PostgreSQL has to lock the rows that the statement relies on.
     const lock = sql.onDialectOrElse({ pg: () => sql`FOR SHARE OF toolscope_sessions`, orElse: () => sql`` })
+
+    const isOwnedBy = ({ host, pid }: Process) =>
+      sql`toolscope_sessions.host = ${host} AND toolscope_sessions.pid = ${pid}`
 
     const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
       Effect.mapError(Effect.withTracerEnabled(effect, false), toLogError)
@@ -239,7 +248,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       Effect.gen(function* () {
         const clock = yield* Clock.Clock
         // the first owner is a random number: the owner of a deleted session must not pass for that of a new one with its id
-        const owned = { id: session, owner: randomInt(2 ** 30), host: hostname(), pid: process.pid }
+        const owned = { id: session, owner: randomInt(2 ** 30), ...thisProcess() }
         const [taken] = yield* persist(sql<{ readonly owner: number }>`
           INSERT INTO toolscope_sessions ${sql.insert(owned)}
           ON CONFLICT (id) DO UPDATE SET owner = toolscope_sessions.owner + 1, host = excluded.host, pid = excluded.pid
@@ -279,6 +288,8 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       ),
       mail: (session) => use(mailOf(session)),
       drop,
+      release: (session) =>
+        use(persist(sql`UPDATE toolscope_sessions SET pid = 0 WHERE id = ${session} AND ${isOwnedBy(thisProcess())}`)),
       remove: (session) =>
         use(
           persist(

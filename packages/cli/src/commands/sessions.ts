@@ -152,7 +152,7 @@ const nextSteps = (
 ): ReadonlyArray<string> => {
   const again = howToContinue(id)
   if (state === "running") return [`process ${pid} on ${host} runs it`]
-  if (state === "unfinished") return [`its process has ended: ${again}`]
+  if (state === "unfinished") return [`no process runs it: ${again}`]
   if (state !== "suspended") return []
   return unanswered.length === 0
     ? [`all questions have an answer: ${again}`]

@@ -9,7 +9,7 @@ import { hostname } from "node:os"
 export interface Summary extends SqlLog.StoredSession {
   /**
    * - `running`: a process runs it.
-   * - `unfinished`: its process or its program has died, so the same command continues it.
+   * - `unfinished`: its process or its program has died, or its runner has given up, so the same command continues it.
    * - `suspended`: it waits for answers.
    * - Otherwise the status of its program or, if that has succeeded, of its last report.
    */
@@ -42,6 +42,8 @@ export const isOver = ({ state }: Summary): boolean => !["running", "suspended",
 
 /** Whether another process owns the session. Processes of other machines are out of sight, so these count as alive. */
 const isAlive = ({ host, pid }: SqlLog.StoredSession): boolean => {
+  // its process has released it
+  if (pid === 0) return false
   if (host !== hostname()) return true
   if (pid === process.pid) return false
   try {

@@ -1,7 +1,7 @@
 /**
  * `toolscope serve`, and runs that use it.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
@@ -34,14 +34,15 @@ const freePort = async (): Promise<number> => {
 
 interface Server extends AsyncDisposable {
   readonly url: string
+  readonly pid: number
   readonly stderr: () => string
   /** Ends the server with a signal. Resolves with its exit code. */
   readonly end: (signal: NodeJS.Signals) => Promise<number | null>
 }
 
 /** Starts a server with its log in the folder, and waits until it serves. */
-const serve = async (files: Folder, port: number): Promise<Server> => {
-  const args = ["serve", "--tools", fixture("asking.ts"), "--log", files.path("serve.db"), "--port", String(port)]
+const serve = async (files: Folder, port: number, tools = "asking.ts"): Promise<Server> => {
+  const args = ["serve", "--tools", fixture(tools), "--log", files.path("serve.db"), "--port", String(port)]
   const process_ = spawn(process.execPath, ["--conditions=@toolscope/source", bin, ...args], {
     env: { ...process.env, TOOLSCOPE_TOKENS: `me=${secret}`, TOOLSCOPE_MARK: files.path("mark") },
     stdio: ["ignore", "ignore", "pipe"]
@@ -63,6 +64,7 @@ const serve = async (files: Folder, port: number): Promise<Server> => {
   }
   return {
     url: `http://127.0.0.1:${port}`,
+    pid: process_.pid!,
     stderr: () => stderr,
     end,
     [Symbol.asyncDispose]: () => end("SIGKILL") as Promise<never>
@@ -238,6 +240,24 @@ describe("a plan on a server", () => {
     assert.strictEqual(done.code, 130, done.stderr)
     const { calls, status } = reportOf(done)
     assert.deepStrictEqual([status, calls[0]?.outcome], ["interrupted", "Cancelled"])
+  })
+
+  it("is listed as unfinished if the next server lacks its tool", async () => {
+    using files = folder()
+    const port = await freePort()
+    const first = await serve(files, port)
+    await runOn(first.url, { plan: call("forever") }, ["--session", "s"], {
+      onStderr: (text, kill) => {
+        if (text.includes("started")) kill("SIGKILL")
+      }
+    })
+    await first.end("SIGKILL")
+    await using second = await serve(files, port, "slow.ts")
+    const list = () => toolscope(["sessions", "list", "--json", "--log", files.path("serve.db")])
+    // wait until the second server has opened the session
+    await vi.waitFor(async () => assert.notInclude((await list()).stdout, `"pid":${first.pid}`), { timeout: 20_000 })
+    await vi.waitFor(async () => assert.include((await list()).stdout, '"state":"unfinished"'), { timeout: 5_000 })
+    assert.strictEqual((await fetch(`${second.url}/health/live`)).status, 200)
   })
 
   for (const [signal, code] of [

@@ -153,6 +153,8 @@ export const ownerOf = <I, A, E, R>(
         if (Exit.isFailure(exit)) {
           // an interruption is not a result: the cluster decides whether to deliver the request again
           if (Cause.hasInterruptsOnly(exit.cause)) return yield* Effect.failCause(exit.cause as Cause.Cause<never>)
+          // the log may have no end for this program, which would then count as running for as long as we live
+          yield* Effect.ignore(log.release(id))
           yield* ErrorReporter.report(exit.cause)
         }
         return yield* messages.reply.encode(id, exit)

@@ -48,6 +48,13 @@ export interface StoredSession {
 }
 
 /**
+ * A process that runs sessions.
+ *
+ * @since 0.1.0
+ */
+export type Process = Pick<StoredSession, "host" | "pid">
+
+/**
  * A log that can list and delete its sessions.
  *
  * @since 0.1.0
@@ -59,6 +66,11 @@ export interface SqlLog extends Log {
   readonly mail: (session: string) => Effect.Effect<ReadonlyArray<Mail>, LogError>
   /** Removes waiting mail without taking its session over. */
   readonly drop: (session: string, mail: Mail) => Effect.Effect<void, LogError>
+  /**
+   * Names this process as the one that runs a session, if the session is new or `from` is still its process. Returns the
+   * process that is named afterwards. Unlike `open`, this replaces no owner.
+   */
+  readonly claim: (session: string, from?: Process) => Effect.Effect<Process, LogError>
   /** Records that this process no longer runs a session. Does nothing if another process owns it. */
   readonly release: (session: string) => Effect.Effect<void, LogError>
   /** Deletes a session. A process that still runs it can store nothing more. */
@@ -66,8 +78,6 @@ export interface SqlLog extends Log {
   /** Gives the space of deleted sessions back to the disk. PostgreSQL does that by itself. */
   readonly compact: Effect.Effect<void, LogError>
 }
-
-type Process = Pick<StoredSession, "host" | "pid">
 
 const thisProcess = (): Process => ({ host: hostname(), pid: process.pid })
 
@@ -116,6 +126,8 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
     // SQLite has one writer at a time. PostgreSQL has to lock the rows that the statement relies on.
     const lock = sql.onDialectOrElse({ pg: () => sql`FOR SHARE OF toolscope_sessions`, orElse: () => sql`` })
 
+    // the first owner is a random number: the owner of a deleted session must not pass for that of a new one with its id
+    const newSession = (id: string) => sql.insert({ id, owner: randomInt(2 ** 30), ...thisProcess() })
     const isOwnedBy = ({ host, pid }: Process) =>
       sql`toolscope_sessions.host = ${host} AND toolscope_sessions.pid = ${pid}`
 
@@ -247,10 +259,8 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
     const open = (session: string): Effect.Effect<Opened, SqlError | LogError> =>
       Effect.gen(function* () {
         const clock = yield* Clock.Clock
-        // the first owner is a random number: the owner of a deleted session must not pass for that of a new one with its id
-        const owned = { id: session, owner: randomInt(2 ** 30), ...thisProcess() }
         const [taken] = yield* persist(sql<{ readonly owner: number }>`
-          INSERT INTO toolscope_sessions ${sql.insert(owned)}
+          INSERT INTO toolscope_sessions ${newSession(session)}
           ON CONFLICT (id) DO UPDATE SET owner = toolscope_sessions.owner + 1, host = excluded.host, pid = excluded.pid
           RETURNING owner`)
         const owner: Owner = { session, token: taken!.owner, isReplaced: false, checkedAt: -Infinity }
@@ -288,6 +298,15 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       ),
       mail: (session) => use(mailOf(session)),
       drop,
+      claim: (session, from = thisProcess()) =>
+        use(
+          Effect.gen(function* () {
+            yield* persist(sql`INSERT INTO toolscope_sessions ${newSession(session)} ON CONFLICT (id)
+              DO UPDATE SET host = excluded.host, pid = excluded.pid WHERE ${isOwnedBy(from)}`)
+            const [named] = yield* persist(sql<Process>`SELECT host, pid FROM toolscope_sessions WHERE id = ${session}`)
+            return named ?? thisProcess()
+          })
+        ),
       release: (session) =>
         use(persist(sql`UPDATE toolscope_sessions SET pid = 0 WHERE id = ${session} AND ${isOwnedBy(thisProcess())}`)),
       remove: (session) =>

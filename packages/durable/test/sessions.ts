@@ -42,6 +42,17 @@ export const listsAndDeletes = (name: string, make: Effect.Effect<SqlLog.SqlLog,
         })
     )
 
+    it.effect("grants a claim only if the session is new, or its process is the expected one", () =>
+      Effect.gen(function* () {
+        const log = yield* make
+        const [own, nobody] = [process.pid, 0].map((pid) => ({ host: hostname(), pid }))
+        assert.deepStrictEqual({ ...(yield* log.claim("trip")) }, own)
+        yield* log.release("trip")
+        assert.deepStrictEqual({ ...(yield* log.claim("trip", own)) }, nobody)
+        assert.deepStrictEqual({ ...(yield* log.claim("trip", nobody)) }, own)
+      })
+    )
+
     it.effect("deletes a session with its answers, and accepts nothing more from its owner", () =>
       Effect.gen(function* () {
         const log = yield* make

@@ -13,7 +13,7 @@ import { unfinishedIn } from "./journalFile.ts"
 import { nameOf, orRefuse } from "./logs.ts"
 import { fault, Refusal } from "./refusal.ts"
 import { newRunId } from "./runId.ts"
-import { isOver, type Summary, summaryOf } from "./summary.ts"
+import { isAlive, isOver, type Summary, summaryOf } from "./summary.ts"
 
 export interface Choice {
   readonly id: string
@@ -21,6 +21,8 @@ export interface Choice {
   readonly isContinued: boolean
   /** Whether the session has ended: then its stored report is printed, and nothing runs. */
   readonly hasEnded: boolean
+  /** The process that ran the session last. */
+  readonly lastOwner?: SqlLog.Process
 }
 
 /** `plan` is `undefined` if the plan has faults. */
@@ -87,10 +89,7 @@ const continued = (
   flags: RunFlags,
   isSamePlan: boolean
 ): Effect.Effect<Choice, Refusal> => {
-  if (state === "running" && !flags.takeOver)
-    return refuse(
-      `process ${pid} on ${host} runs session ${id}: wait until it has ended. If that process is gone, add --take-over`
-    )
+  if (state === "running" && !flags.takeOver) return refuseRunning(id, { host, pid })
   const [run] = runs
   // refuse now, before the command stores its answers and takes the session over
   if (run !== undefined && !isSamePlan) {
@@ -98,7 +97,24 @@ const continued = (
     return new Refusal({ faults: [fault(message, "Diverged")] })
   }
   const hasEnded = run !== undefined && runs.every(({ state }) => state === "ended")
-  return Effect.succeed({ id, isContinued: true, hasEnded })
+  return Effect.succeed({ id, isContinued: true, hasEnded, lastOwner: { host, pid } })
 }
+
+/** Claims a session for this process. Another one may have chosen it too, and opening it would cut off that one's calls. */
+export const claim = (
+  log: SqlLog.SqlLog,
+  target: string,
+  id: string,
+  from: SqlLog.Process | undefined
+): Effect.Effect<void, Refusal> =>
+  Effect.flatMap(orRefuse(target, log.claim(id, from)), (owner) => {
+    if (isAlive(owner)) return refuseRunning(id, owner)
+    return owner.pid === process.pid ? Effect.void : claim(log, target, id, owner)
+  })
+
+const refuseRunning = (id: string, { host, pid }: SqlLog.Process): Refusal =>
+  refuse(
+    `process ${pid} on ${host} runs session ${id}: wait until it has ended. If that process is gone, add --take-over`
+  )
 
 const refuse = (message: string): Refusal => new Refusal({ faults: [fault(message, "BadUsage")] })

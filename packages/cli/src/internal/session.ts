@@ -10,7 +10,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { type Given, readAnswers } from "./answers.ts"
 import type { RunFlags } from "./arguments.ts"
-import { type Choice, chooseSession } from "./choice.ts"
+import { type Choice, chooseSession, claim } from "./choice.ts"
 import { defaultLog, openLog, orRefuse } from "./logs.ts"
 import { fault, Refusal } from "./refusal.ts"
 import { newRunId } from "./runId.ts"
@@ -24,7 +24,7 @@ export interface Stored extends Choice {
 
 const noReplies: Given = { answers: {}, deny: [] }
 
-/** Checks all arguments that concern the session. Changes nothing. */
+/** Checks all arguments that concern the session. Claims the session only if they and the plan have no faults. */
 export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect.Effect<Stored, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const { answer, deny, journal, log: named, session } = flags
@@ -45,6 +45,8 @@ export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect
     const questions = yield* orRefuse(target, Session.questions(log, choice.id))
     const { faults, value } = readAnswers(questions, flags, yield* orRefuse(target, log.mail(choice.id)))
     if (faults.length > 0) return yield* new Refusal({ faults })
+    if (plan !== undefined && !choice.hasEnded && !flags.takeOver)
+      yield* claim(log, target, choice.id, choice.lastOwner)
     return { ...choice, log, target, replies: value }
   })
 

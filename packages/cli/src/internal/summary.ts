@@ -41,7 +41,7 @@ const stateOf = (
 export const isOver = ({ state }: Summary): boolean => !["running", "suspended", "unfinished"].includes(state)
 
 /** Whether another process owns the session. Processes of other machines are out of sight, so these count as alive. */
-const isAlive = ({ host, pid }: SqlLog.StoredSession): boolean => {
+export const isAlive = ({ host, pid }: SqlLog.Process): boolean => {
   // its process has released it
   if (pid === 0) return false
   if (host !== hostname()) return true

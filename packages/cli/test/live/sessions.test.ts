@@ -121,12 +121,24 @@ describe("a run whose process was killed", () => {
   it("acts once if two terminals start it in the same log at the same moment", async () => {
     using it = place({ all: [child("slow", "slow"), child("mail", "mail", { to: "Ada" })] })
     const log = ["--log", it.files.path("log")]
-    await Promise.all([it.run(log), it.run(log)])
+    // the second one is refused, or prints the report of the first
+    for (const { code, stderr } of await Promise.all([it.run(log), it.run(log)])) assert.oneOf(code, [0, 2], stderr)
     assert.strictEqual((await it.run(log)).code, 0)
     assert.deepStrictEqual(
       it.marks().filter((mark) => mark === "mail Ada"),
       ["mail Ada"]
     )
+  })
+
+  it("is refused if another process has opened its session, but has stored nothing yet", async () => {
+    using it = place(call("plain"))
+    const file = it.files.path("log")
+    await Effect.runPromise(Effect.scoped(Effect.flatMap(SqliteLog.make(file), (log) => log.open("s"))))
+    const line = ["--json", "--log", file, "--session", "s"]
+    const refused = await it.run(line)
+    assert.strictEqual(refused.code, 2)
+    assert.match(message(refused), new RegExp(`^process ${process.pid} on .* runs session s`))
+    assert.strictEqual((await it.run([...line, "--take-over"])).code, 0)
   })
 
   it("reports the calls that it knows of after another process has taken over", async () => {

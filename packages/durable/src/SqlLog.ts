@@ -14,6 +14,7 @@ import { type Log, LogError, type Mail, type Opened, Replaced, Unreadable } from
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import * as SqlClient from "effect/sql/SqlClient"
@@ -110,8 +111,28 @@ const tickAt = (session: string, seq: number): string => JSON.stringify(["tick",
 const mailAt = (session: string, question: string, asked: number): string =>
   JSON.stringify(["mail", session, question, asked])
 
+const isJson = (text: () => string): boolean => Result.isSuccess(Result.try((): unknown => JSON.parse(text())))
+
+/** Keeps encrypted and plain sessions out of one log. We look at several rows, so that a damaged one locks nobody out. */
+const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
+  const sql = yield* SqlClient.SqlClient
+  const rows = yield* persist(sql<{ readonly session: string; readonly seq: number; readonly body: string }>`
+    SELECT session, seq, body FROM toolscope_ticks LIMIT 10`)
+  // an encrypted row that we cannot read may only need an older key
+  const isOtherKind = ({ body, seq, session }: (typeof rows)[number]) =>
+    !isJson(() => encryption.decode(body, tickAt(session, seq))) && (encryption === plain || isJson(() => body))
+  const [row] = rows
+  if (row === undefined || !rows.every(isOtherKind)) return
+  const why =
+    encryption === plain
+      ? "the log is encrypted: open it with its key"
+      : "the log is not encrypted: open it without a key, or start a new log"
+  return yield* new LogError({ reason: new Unreadable({ session: row.session, row: `tick ${row.seq}`, why }) })
+})
+
 /**
- * A log in the database of the `SqlClient`. Creates its tables (`toolscope_…`) if they are missing.
+ * A log in the database of the `SqlClient`. Creates its tables (`toolscope_…`) if they are missing. Fails as
+ * `Unreadable` if you give a key to a log with plain rows, or none to an encrypted log.
  *
  * Give the log a client of its own: a transaction of yours would hold its ticks back, or roll them back.
  *
@@ -121,6 +142,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
   Effect.gen(function* () {
     const sql = yield* SqlClient.SqlClient
     yield* whenFree(migrate)
+    yield* refuseToMix(encryption)
     const turn = Semaphore.makeUnsafe(1)
     let waiting: Array<Row> = []
     // SQLite has one writer at a time. PostgreSQL has to lock the rows that the statement relies on.

@@ -75,10 +75,33 @@ describe("an encrypted log", () => {
     }).pipe(database)
   )
 
-  it.effect("cannot be read without a key", () =>
+  it.effect("cannot be opened without a key", () =>
     Effect.gen(function* () {
-      const { whyUnreadable } = yield* stored
-      assert.include(yield* whyUnreadable(yield* SqlLog.make()), "it is encrypted, or damaged")
+      yield* stored
+      assert.include((yield* Effect.flip(SqlLog.make())).message, "the log is encrypted: open it with its key")
+    }).pipe(database)
+  )
+
+  it.effect("cannot continue a log that has plain rows", () =>
+    Effect.gen(function* () {
+      const opened = yield* (yield* SqlLog.make()).open("plain")
+      opened.append("a tick")
+      yield* opened.flush
+      const { message } = yield* Effect.flip(SqlLog.make({ encryption: Encryption.make([first]) }))
+      assert.include(message, "the log is not encrypted: open it without a key, or start a new log")
+    }).pipe(database)
+  )
+
+  it.effect("may use a cipher that writes JSON", () =>
+    Effect.gen(function* () {
+      const encryption = {
+        encode: (text: string) => JSON.stringify(btoa(text)),
+        decode: (row: string) => atob(JSON.parse(row) as string)
+      }
+      const opened = yield* (yield* SqlLog.make({ encryption })).open("trip")
+      opened.append("a tick")
+      yield* opened.flush
+      assert.deepStrictEqual(yield* (yield* SqlLog.make({ encryption })).read("trip"), ["a tick"])
     }).pipe(database)
   )
 

@@ -320,6 +320,9 @@ describe("toolscope sessions", () => {
     assert.strictEqual(done.code, 0, done.stderr)
     const unreadable = await it.command(["sessions", "show", "trip"], { env: { ...env, TOOLSCOPE_LOG_KEY: "" } })
     assert.strictEqual(unreadable.code, 2)
-    assert.include(unreadable.stderr, "tick 0 of session trip cannot be read: it is encrypted, or damaged")
+    assert.include(
+      unreadable.stderr,
+      "tick 0 of session trip cannot be read: the log is encrypted: open it with its key"
+    )
   })
 })

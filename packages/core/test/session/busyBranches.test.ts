@@ -5,8 +5,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import { setImmediate } from "node:timers/promises"
 import { dyingLog, runProcess } from "./process.ts"
+import { act } from "./replays.ts"
 
 const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
 
@@ -75,4 +77,14 @@ it("a result reaches a branch even if a sibling keeps polling for it", async () 
   const both = Effect.all([Effect.map(commit("a"), (name) => (result = name)), poll], { concurrency: 2 })
   await Effect.runPromise(Session.run(inCall(both), { id: "s" }))
   assert.strictEqual(result, "a")
+})
+
+it("a stop starts no call in a branch whose result is held back", async () => {
+  const done: Array<string> = []
+  const calls = Effect.forEach(["look", "pay"], (name) => Fanout.run(act(done, name)))
+  const program = Effect.all([calls, Effect.forever(Effect.yieldNow)], { concurrency: 2 })
+  const fiber = Effect.runFork(Session.run(program, { id: "s" }))
+  for (let turn = 0; turn < 20; turn++) await setImmediate()
+  await Effect.runPromise(Fiber.interrupt(fiber))
+  assert.deepStrictEqual(done, ["look"])
 })

@@ -351,11 +351,13 @@ export class Turns {
   }
 
   /** Stops ordering results, because the owner is ending. Only finalizers can begin runs after this. */
-  end(): void {
+  end(interrupt?: () => void): void {
     const waiting = [...this.waiting.values()]
     this.phase = "over"
     this.waiting.clear()
     this.stopWatching()
+    // first, or a branch would continue with its held result and start another call
+    interrupt?.()
     for (const { deliver } of waiting) deliver()
   }
 

@@ -172,10 +172,10 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     return this.seq > this.log.ticks.length
   }
 
-  /** Somebody has interrupted the program as a whole: it does not continue later. */
-  interrupted(): void {
+  /** Interrupts the program as a whole: it does not continue later. */
+  stop(interrupt: () => void): void {
     this.isInterrupted = true
-    this.turns.get("")?.end()
+    this.turnsOf(undefined).end(interrupt)
   }
 
   /** Interrupts an unfinished program once its replay has caught up. Before that, it could not undo its stored runs. */
@@ -184,8 +184,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     const stop = () => {
       if (!this.isStopping || this.isEnding) return
       this.isStopping = false
-      interrupt()
-      this.interrupted()
+      this.stop(interrupt)
     }
     const turns = this.turnsOf(undefined)
     turns.onCaughtUp = () => queueMicrotask(stop)

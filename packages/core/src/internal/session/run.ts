@@ -88,8 +88,8 @@ const runNow = <A, E, R>(
             return Fiber.interrupt(running)
           }
           const stop = () => {
-            host.interrupted()
-            return Effect.andThen(Fiber.interrupt(running), Effect.ignore(stored))
+            host.stop(() => running.interruptUnsafe(fiber.id))
+            return Effect.andThen(Fiber.await(running), Effect.ignore(stored))
           }
           // even if `onInterrupt` throws, the program must not outlive its owner
           return Effect.flatMap(Effect.onError(Effect.sync(onInterrupt), stop), (how) =>

@@ -68,6 +68,23 @@ for (const [owner, [whole, each]] of Object.entries(owners))
           )
         }
       })
+
+    it("if a replay of many results would use up the time slice of a fiber", async () => {
+      const commit = (name: string) => each(Commit.run(Effect.succeed(name)))
+      const pair = Effect.gen(function* () {
+        const child = yield* Effect.forkChild(commit("child"))
+        yield* Effect.replicateEffect(nothing(), 200)
+        return [yield* commit("parent"), yield* Fiber.join(child)].join()
+      })
+      for (let before = 0; before < 200; before += 10) {
+        const [memory, seen] = [Log.memory(), [] as Array<string>]
+        const pairs = Effect.map(pair, (names) => seen.push(names))
+        const program = whole(Effect.all([Effect.replicateEffect(commit("earlier"), before), pairs, Effect.never]))
+        for (const count of [1, 2])
+          await runProcess(Session.run(program, { id: "s", log: memory }), () => seen.length < count)
+        assert.deepStrictEqual(seen, ["parent,child", "parent,child"], `after ${before} results`)
+      }
+    })
   })
 
 it("a result reaches a branch even if a sibling keeps polling for it", async () => {

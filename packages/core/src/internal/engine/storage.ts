@@ -11,8 +11,8 @@
  *   it cannot overtake a branch that is still computing. A branch that never stops delays it by at most `maxYields`.
  * - **R5 Waits take turns too.** A mailbox read or a nested program is not a run, but it takes time. So its start and
  *   its end each get a turn.
- * - **R6 Never at once.** A new result does not arrive in the synchronous step that asked for it. A replay may be slower,
- *   and a branch that starts in the same step would then overtake that result.
+ * - **R6 Never at once.** No result arrives in the synchronous step that asked for it. On a slower replay, a branch that
+ *   starts in the same step would overtake it. On a faster one, the fiber would use up its time slice and yield earlier.
  * - **R7 Commits and questions take turns too.** They are numbered as runs are. A changed handler may omit one, so we
  *   stop waiting for it after a while. A commit or a run that comes later may be a different one, and must not get its result.
  */
@@ -265,8 +265,7 @@ export class Turns {
       }
       if (this.phase === "over") return deliver()
       this.waiting.set(turn, { deliver, isLazy })
-      const isTooSoon = this.isFresh && !this.stored.has(turn)
-      if (this.phase === "idle" && !isTooSoon && this.free === turn) this.deliver()
+      if (this.phase === "idle" && !this.isFresh && this.free === turn) this.deliver()
       else this.schedule()
       return Effect.sync(() => this.skip(turn))
     })

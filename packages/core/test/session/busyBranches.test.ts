@@ -69,21 +69,30 @@ for (const [owner, [whole, each]] of Object.entries(owners))
         }
       })
 
-    it("if a replay of many results would use up the time slice of a fiber", async () => {
+    /** Requests some results, forks a commit, and computes before its own commit. Both runs must see the same names. */
+    const forksAfter = async (earlier: Effect.Effect<unknown, unknown>, operations: number) => {
+      const [memory, seen] = [Log.memory(), [] as Array<string>]
       const commit = (name: string) => each(Commit.run(Effect.succeed(name)))
-      const pair = Effect.gen(function* () {
+      const program = Effect.gen(function* () {
+        yield* earlier
         const child = yield* Effect.forkChild(commit("child"))
-        yield* Effect.replicateEffect(nothing(), 200)
-        return [yield* commit("parent"), yield* Fiber.join(child)].join()
+        for (let left = operations; left > 0; left--) yield* nothing()
+        seen.push([yield* commit("parent"), yield* Fiber.join(child)].join())
+        return yield* Effect.never
       })
-      for (let before = 0; before < 200; before += 10) {
-        const [memory, seen] = [Log.memory(), [] as Array<string>]
-        const pairs = Effect.map(pair, (names) => seen.push(names))
-        const program = whole(Effect.all([Effect.replicateEffect(commit("earlier"), before), pairs, Effect.never]))
-        for (const count of [1, 2])
-          await runProcess(Session.run(program, { id: "s", log: memory }), () => seen.length < count)
-        assert.deepStrictEqual(seen, ["parent,child", "parent,child"], `after ${before} results`)
-      }
+      for (const count of [1, 2])
+        await runProcess(Session.run(whole(program), { id: "s", log: memory }), () => seen.length < count)
+      assert.deepStrictEqual(seen, ["parent,child", "parent,child"])
+    }
+
+    it("if a replay of many results would use up the time slice of a fiber", async () => {
+      for (let results = 0; results < 200; results += 10)
+        await forksAfter(Effect.replicateEffect(each(Commit.run(Effect.void)), results), 200)
+    })
+
+    it("if a computation ends close to the end of a time slice", async () => {
+      const slow = each(Commit.run(Effect.promise(() => setImmediate())))
+      for (let operations = 1_950; operations < 2_050; operations += 5) await forksAfter(slow, operations)
     })
   })
 

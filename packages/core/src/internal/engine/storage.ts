@@ -18,7 +18,7 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
-import type * as Fiber from "effect/Fiber"
+import * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import type { LogError } from "../../Log.ts"
@@ -265,8 +265,11 @@ export class Turns {
       }
       if (this.phase === "over") return deliver()
       this.waiting.set(turn, { deliver, isLazy })
-      if (this.phase === "idle" && !this.isFresh && this.free === turn) this.deliver()
-      else this.schedule()
+      if (this.phase === "idle" && !this.isFresh && this.free === turn) {
+        // a replay resumes the fiber with a new time slice, and it must yield at the same points now (R6)
+        Object.assign(Fiber.getCurrent()!, { currentOpCount: 0 })
+        this.deliver()
+      } else this.schedule()
       return Effect.sync(() => this.skip(turn))
     })
 

@@ -4,6 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import { step } from "./replays.ts"
 import { tripOf } from "./trip.ts"
 
 const id = "trip"
@@ -53,6 +54,50 @@ describe("a session that replays only to stop", () => {
       const program = Effect.onInterrupt(booking, () => payment)
       assert.strictEqual(yield* stopped(program, isBooked.await, Effect.void), "interrupted")
       assert.deepStrictEqual(ledger, ["book", "undo", "pay"])
+    })
+  )
+
+  it.live("starts no call if it is stopped a second time", () =>
+    Effect.gen(function* () {
+      const [{ booking, isBooked, ledger, payment }, log] = [tripOf(), Log.memory()]
+      const program = Effect.andThen(booking, payment)
+      yield* Effect.raceFirst(Session.run(program, { id, log }), isBooked.await)
+      const ticks = yield* log.read(id)
+      yield* Effect.exit(Session.run(program, { id, log, stop: true }))
+      assert.deepStrictEqual(ledger, ["book", "undo"])
+      assert.deepStrictEqual(yield* log.read(id), ticks)
+    })
+  )
+
+  it.live("continues no nested program that was already stopped", () =>
+    Effect.gen(function* () {
+      const [inner, outer] = [tripOf(), tripOf()]
+      const slow = Effect.replicateEffect(Effect.yieldNow, 200)
+      const log = Log.memory()
+      const nested = (stop: boolean) =>
+        Session.run(Effect.andThen(inner.booking, inner.payment), { id: "inner", log, stop })
+      const program = Effect.all([nested(false), Effect.andThen(slow, outer.booking)], { concurrency: 2 })
+      // as after a crash in the middle of a stop: only the nested program has stored its end
+      yield* stopped(program, outer.isBooked.await, Effect.exit(nested(true)))
+      assert.deepStrictEqual([...inner.ledger, ...outer.ledger], ["book", "undo", "book", "undo"])
+    })
+  )
+
+  it.live("starts no call if the program died last time", () =>
+    Effect.gen(function* () {
+      const [{ ledger, payment }, log] = [tripOf(), Log.memory()]
+      const program = (middle: Effect.Effect<void>) => Effect.all([step(0), middle, payment])
+      yield* Effect.exit(Session.run(program(Effect.die("a bug")), { id, log }))
+      yield* Effect.exit(Session.run(program(Effect.void), { id, log, stop: true }))
+      assert.deepStrictEqual([ledger, yield* Session.status(log, id)], [[], "interrupted"])
+    })
+  )
+
+  it.live("returns the result of a program that has succeeded", () =>
+    Effect.gen(function* () {
+      const [log, program] = [Log.memory(), Effect.as(step(0), "done")]
+      yield* Session.run(program, { id, log })
+      assert.strictEqual(yield* Session.run(program, { id, log, stop: true }), "done")
     })
   )
 })

@@ -81,6 +81,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private onChange: (() => void) | undefined
   isInterrupted = false
   isStopping = false
+  private stopSoon: (() => void) | undefined
 
   constructor(
     id: string,
@@ -178,17 +179,20 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.turnsOf(undefined).end(interrupt)
   }
 
-  /** Interrupts an unfinished program once its replay has caught up. Before that, it could not undo its stored runs. */
+  /** Interrupts the program once its replay has caught up. Before that, it could not undo its stored runs. */
   stopAfterReplay(interrupt: () => void): void {
-    this.isStopping = statusIn(this.log.ticks) === "open"
+    this.isStopping = true
     const stop = () => {
       if (!this.isStopping || this.isEnding) return
       this.isStopping = false
       this.stop(interrupt)
     }
+    this.stopSoon = () => queueMicrotask(stop)
+    // a program that ended by itself keeps its result, unless it now asks for a new run
+    if (!["open", "interrupted"].includes(statusIn(this.log.ticks))) return
     const turns = this.turnsOf(undefined)
-    turns.onCaughtUp = () => queueMicrotask(stop)
-    if (turns.hasCaughtUp) turns.onCaughtUp()
+    turns.onCaughtUp = this.stopSoon
+    if (turns.hasCaughtUp) this.stopSoon()
   }
 
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "end" | "input" | "turn">): void {
@@ -361,7 +365,9 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.announce()
     if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
     this.open.add(live)
-    if (this.isStopping) live.requestStop({ source: "parent", reason: "the session was stopped" })
+    if (!this.isStopping) return
+    live.requestStop({ source: "parent", reason: "the session was stopped" })
+    if (this.turnsOf(undefined).hasCaughtUp) this.stopSoon?.()
   }
 
   closed(live: LiveRun): void {

@@ -89,6 +89,8 @@ export const ownerOf = <I, A, E, R>(
     let stopping: Deferred.Deferred<void> | undefined
 
     const status = Session.status(log, id)
+    // a program that died continues with the next request, too
+    const isUnfinished = Effect.map(status, (status) => status === "open" || status === "died")
     const patiently = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
       Effect.retry(effect, { while: mayPass, schedule: Schedule.spaced(lease) })
     const failAsStopped = Effect.fail(new Errors.ProgramError({ session: id, reason: new Errors.Stopped() }))
@@ -114,9 +116,9 @@ export const ownerOf = <I, A, E, R>(
         /** Completes a marked stop, and returns whether the session is stopped. */
         const isStopped = Effect.gen(function* () {
           if ((yield* log.mail(id)).some(isStopMark)) {
-            if ((yield* status) === "open") yield* replayedToStop
+            if (yield* isUnfinished) yield* replayedToStop
             // a changed program cannot catch up with its log, so the mark stays
-            if ((yield* status) === "open") return true
+            if (yield* isUnfinished) return true
             yield* log.drop(id, stopMark)
           }
           return (yield* status) === "interrupted" && !(yield* log.mail(id)).some(isMessage)

@@ -76,3 +76,18 @@ describe("a stopped session undoes its booking and never pays", () => {
     }).pipe(runner(program))
   })
 })
+
+it.live("a stop is kept if it comes during the replay of a program that died", () => {
+  const { ledger, payment } = tripOf()
+  const { hold, stop } = replayStop()
+  let bug: Effect.Effect<void> = Effect.die("a bug")
+  const step = Session.step("look", Effect.void, { success: Schema.Void })
+  const program = Effect.asVoid(Effect.all([hold, step, Effect.suspend(() => bug), payment]))
+  return Effect.gen(function* () {
+    yield* Effect.exit(Trip.run(id, ""))
+    bug = Effect.void
+    yield* stop
+    yield* staysStopped
+    assert.isEmpty(ledger)
+  }).pipe(runner(program))
+})

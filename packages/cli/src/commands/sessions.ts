@@ -134,7 +134,7 @@ const show = (session: Summary, mail: ReadonlyArray<Log.Mail>): Printed => {
     ...nextSteps(session, unanswered)
   ]
   return {
-    json: { session: { ...session, answered: mail.map(({ question }) => question) } },
+    json: { session: { ...session, answered: open.filter(isAnswered).map(({ id }) => id) } },
     text: `${lines.join("\n").trimEnd()}\n`
   }
 }

@@ -301,6 +301,16 @@ describe("toolscope sessions", () => {
     assert.deepStrictEqual(it.marks(), ["room 204"])
   })
 
+  it("shows only questions as answered, whatever else is in the mailbox", async () => {
+    using it = place(call("room"))
+    const file = it.files.path("log")
+    await it.run(["--session", "trip", "--log", file])
+    await it.sessions("answer", "trip", "trip.1/?0=204", "--log", file)
+    await Effect.runPromise(Effect.scoped(Effect.flatMap(SqliteLog.make(file), (log) => Session.send(log, "trip", 1))))
+    const { stdout } = await it.sessions("show", "trip", "--json", "--log", file)
+    assert.deepNestedPropertyVal(JSON.parse(stdout), "session.answered", ["trip.1/?0"])
+  })
+
   it("refuses a misspelt outcome or state, which would match no session", async () => {
     using it = place(call("plain"))
     for (const flag of ["--outcome", "--state"]) {

@@ -3,12 +3,15 @@
  * another branch could overtake it and take its numbers.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import { MaxOpsBeforeYield } from "effect/Scheduler"
+import * as Schema from "effect/Schema"
 import { setImmediate } from "node:timers/promises"
 import { dyingLog, runProcess } from "./process.ts"
-import { act } from "./replays.ts"
+import { act, step } from "./replays.ts"
 
 const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
 
@@ -26,13 +29,15 @@ const service = () => {
   return { changes, commit }
 }
 
+const nothing = Effect.sync(() => {})
+/** Effect's default is 2,048 operations, which would only make these tests slower. */
+const yieldingOften = Effect.provideService(MaxOpsBeforeYield, 128)
+
 /** Each of these keeps a fiber busy for about `turns` turns of the event loop. */
 const workloads: Record<string, (turns: number) => Effect.Effect<unknown>> = {
-  "a long loop": (turns) => Effect.whileLoop({ while: countdown(2_048 * turns), body: nothing, step: () => {} }),
+  "a long loop": (turns) => Effect.replicateEffect(nothing, 128 * turns, { discard: true }),
   "explicit yields": (turns) => Effect.replicateEffect(Effect.yieldNow, turns)
 }
-const nothing = () => Effect.sync(() => {})
-const countdown = (left: number) => () => left-- > 0
 
 type Branch = <A, E>(commit: Effect.Effect<A, E>) => Effect.Effect<A, unknown>
 const inCall = <A, E>(effect: Effect.Effect<A, E>) => Fanout.run(Plan.effect(effect, keyed))
@@ -53,7 +58,9 @@ for (const [owner, [whole, each]] of Object.entries(owners))
               yield* work(busy)
               return yield* each(commit(`charge ${name}`))
             })
-          const program = whole(Effect.all([branch("a", 0, 60), branch("b", 45, 30)], { concurrency: 2 }))
+          const program = yieldingOften(
+            whole(Effect.all([branch("a", 0, 60), branch("b", 45, 30)], { concurrency: 2 }))
+          )
           const { isAlive, log } = dyingLog(memory, crashAt)
           await runProcess(Session.run(program, { id: "s", log }), isAlive)
           hasCrashed = !isAlive()
@@ -68,32 +75,6 @@ for (const [owner, [whole, each]] of Object.entries(owners))
           )
         }
       })
-
-    /** Requests some results, forks a commit, and computes before its own commit. Both runs must see the same names. */
-    const forksAfter = async (earlier: Effect.Effect<unknown, unknown>, operations: number) => {
-      const [memory, seen] = [Log.memory(), [] as Array<string>]
-      const commit = (name: string) => each(Commit.run(Effect.succeed(name)))
-      const program = Effect.gen(function* () {
-        yield* earlier
-        const child = yield* Effect.forkChild(commit("child"))
-        for (let left = operations; left > 0; left--) yield* nothing()
-        seen.push([yield* commit("parent"), yield* Fiber.join(child)].join())
-        return yield* Effect.never
-      })
-      for (const count of [1, 2])
-        await runProcess(Session.run(whole(program), { id: "s", log: memory }), () => seen.length < count)
-      assert.deepStrictEqual(seen, ["parent,child", "parent,child"])
-    }
-
-    it("if a replay of many results would use up the time slice of a fiber", async () => {
-      for (let results = 0; results < 200; results += 10)
-        await forksAfter(Effect.replicateEffect(each(Commit.run(Effect.void)), results), 200)
-    })
-
-    it("if a computation ends close to the end of a time slice", async () => {
-      const slow = each(Commit.run(Effect.promise(() => setImmediate())))
-      for (let operations = 1_950; operations < 2_050; operations += 5) await forksAfter(slow, operations)
-    })
   })
 
 it("a result reaches a branch even if a sibling keeps polling for it", async () => {
@@ -105,6 +86,28 @@ it("a result reaches a branch even if a sibling keeps polling for it", async () 
   assert.strictEqual(result, "a")
 })
 
+// the padding moves the point at which the fiber yields, and a forked fiber starts in that gap
+for (const [owner, [whole, each]] of Object.entries(owners))
+  it(`a ${owner} and the fibers that it forks keep their results on replay`, async () => {
+    for (let padding = 0; padding < 128; padding++) {
+      const [{ commit }, log] = [service(), Log.memory()]
+      const body = Effect.gen(function* () {
+        yield* Effect.replicateEffect(each(commit("look")), 2)
+        yield* Effect.replicateEffect(nothing, padding)
+        const forked = yield* Effect.forkChild(each(commit("forked")))
+        const results = [yield* each(commit("own")), yield* Fiber.join(forked)]
+        yield* each(Question.ask({ prompt: "ok?", schema: Schema.String }))
+        return results
+      })
+      const run = yieldingOften(Session.run(whole(body), { id: "s", log }))
+      await runProcess(run)
+      const [question] = Effect.runSync(Session.questions(log, "s"))
+      Effect.runSync(Session.answer(log, "s", question!.id, "yes"))
+      const { exit } = await runProcess(run)
+      assert.deepStrictEqual(exit, Exit.succeed(["own", "forked"]), `after ${padding} operations`)
+    }
+  })
+
 it("a stop starts no call in a branch whose result is held back", async () => {
   const done: Array<string> = []
   const calls = Effect.forEach(["look", "pay"], (name) => Fanout.run(act(done, name)))
@@ -113,4 +116,13 @@ it("a stop starts no call in a branch whose result is held back", async () => {
   for (let turn = 0; turn < 20; turn++) await setImmediate()
   await Effect.runPromise(Fiber.interrupt(fiber))
   assert.deepStrictEqual(done, ["look"])
+})
+
+it("a branch that never stops computing delays its siblings only once", async () => {
+  let turns = 0
+  const endless = Effect.forever(Effect.map(Effect.yieldNow, () => turns++))
+  const steps = Effect.replicateEffect(step(0), 5)
+  const program = Effect.raceFirst(steps, endless)
+  await Effect.runPromise(Session.run(program, { id: "s" }))
+  assert.isBelow(turns, 2_000)
 })

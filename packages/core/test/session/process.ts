@@ -52,10 +52,10 @@ export const dyingLog = (memory: Log.Log, ticks: number) => {
 }
 
 /** Runs an effect on a clock of its own, until it ends or its process dies. Returns its exit, and how long it took. */
-export const runProcess = async <A, E>(effect: Effect.Effect<A, E>, isAlive = () => true) => {
+export const runProcess = async <A, E>(effect: Effect.Effect<A, E>, isAlive = () => true, turnsPerStep = 14) => {
   const { advance, clock } = virtualTime()
   const fiber = Effect.runFork(Effect.provideService(effect, Clock.Clock, clock))
   for (; isAlive() && fiber.pollUnsafe() === undefined; advance())
-    for (let turns = 0; turns < 14; turns++) await setImmediate()
+    for (let turns = 0; turns < turnsPerStep; turns++) await setImmediate()
   return { exit: fiber.pollUnsafe(), millis: clock.currentTimeMillisUnsafe() }
 }

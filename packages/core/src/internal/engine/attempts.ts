@@ -28,6 +28,7 @@ import { charge, endsOf, judge, refuse, undoByContract, withdrawAll, withdrawOpe
 import { asks, commit } from "./gate.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { ask } from "./questions.ts"
+import { newTimeSlice } from "./storage.ts"
 import { isWaiting, release, showLife, startTimeouts } from "./waiting.ts"
 
 export const start = (live: LiveRun, index: number): void => {
@@ -79,6 +80,7 @@ const begin = Effect.withFiber((fiber) => {
   attempt.fiber = fiber
   if (live.isPutOff(attempt) || !live.mayPass(attempt)) return Effect.interrupt
   attempt.phase = "running"
+  if (live.engine.storage !== undefined) newTimeSlice(fiber)
   const handler = attempt.spec.tool.handler as Effect.Effect<Handler>
   const handled = Effect.flatMapEager(handler, (handler) => call(attempt, handler))
   return Effect.onExitPrimitive(handled, (exit) => answered(caller, exit))

@@ -8,11 +8,12 @@
  * - **R3 No silent hang.** A changed program may omit a stored run. We call `stuck` after 30 seconds without progress.
  *   If the program omits a stored interruption, the run fails as `Stopped` after about a second.
  * - **R4 One at a time.** A result arrives only when all fibers of its owner are waiting, however fast the log is. So
- *   it cannot overtake a branch that is still computing. A branch that never stops delays it by at most `maxYields`.
+ *   it cannot overtake a branch that is still computing. After `maxYields`, results no longer wait for that branch.
  * - **R5 Waits take turns too.** A mailbox read or a nested program is not a run, but it takes time. So its start and
  *   its end each get a turn.
- * - **R6 Never at once.** No result arrives in the synchronous step that asked for it. On a slower replay, a branch that
- *   starts in the same step would overtake it. On a faster one, the fiber would use up its time slice and yield earlier.
+ * - **R6 Same interleaving.** No result arrives in the synchronous step that asked for it, because a branch that starts
+ *   in that step could overtake it on replay. Each result and each handler starts a new time slice, so a fiber yields to
+ *   the fibers that it has forked at the same point in every run.
  * - **R7 Commits and questions take turns too.** They are numbered as runs are. A changed handler may omit one, so we
  *   stop waiting for it after a while. A commit or a run that comes later may be a different one, and must not get its result.
  */
@@ -147,8 +148,13 @@ const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "
 /** The place of a commit ends in `#ORDINAL`, and that of a question in `?ORDINAL`. */
 const isRequest = (place: string): boolean => /[#?]\d+$/.test(place)
 
-/** How often a result yields to a busy branch, which may be polling for that very result (R4). */
-const maxYields = 10_000
+/** How often results yield to a busy branch. It may be polling for a result, or its timeout may be waiting (R4). */
+const maxYields = 1_000
+
+/** Restarts the count of operations after which a fiber yields, as Effect does when it resumes a fiber (R6). */
+export const newTimeSlice = (fiber: Fiber.Fiber<unknown, unknown>): void => {
+  Object.assign(fiber, { currentOpCount: 0 })
+}
 
 interface Waiter {
   readonly deliver: () => void
@@ -266,8 +272,7 @@ export class Turns {
       if (this.phase === "over") return deliver()
       this.waiting.set(turn, { deliver, isLazy })
       if (this.phase === "idle" && !this.isFresh && this.free === turn) {
-        // a replay resumes the fiber with a new time slice, and it must yield at the same points now (R6)
-        Object.assign(Fiber.getCurrent()!, { currentOpCount: 0 })
+        newTimeSlice(Fiber.getCurrent()!)
         this.deliver()
       } else this.schedule()
       return Effect.sync(() => this.skip(turn))
@@ -386,11 +391,11 @@ export class Turns {
   private readonly deliver = (): void => {
     const { came, free: turn, host, open } = this
     if (turn === undefined) return this.becomeIdle()
-    if (host.hasTasks() && this.yields++ < maxYields) {
+    this.yields = host.hasTasks() ? this.yields + 1 : 0
+    if (this.yields > 0 && this.yields <= maxYields) {
       this.phase = "busy"
       return host.later(this.deliver)
     }
-    this.yields = 0
     const { deliver, isLazy } = this.waiting.get(turn)!
     this.waiting.delete(turn)
     open.delete(turn.replace(/!$/, ""))

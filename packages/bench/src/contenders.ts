@@ -4,6 +4,7 @@
  */
 import { Contract, Fanout, Journal, Plan, Tool } from "@toolscope/core"
 import * as promise from "@toolscope/promise"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 
@@ -52,7 +53,8 @@ const asynchronous = async (item: Item): Promise<Answer> => {
   return answerTo(item)
 }
 
-const timeout = "30 seconds"
+/** Not as text, because `forEach` would parse that for each call, and Toolscope only once. */
+const timeout = Duration.seconds(30)
 
 /** With `never`, handlers do not answer. That measures the memory of a waiting call. */
 export const contender = (name: Name, kind: Kind | "never"): Run => {
@@ -105,7 +107,7 @@ export const contender = (name: Name, kind: Kind | "never"): Run => {
       })
       return async (items) => {
         const plan = promise.all(items.map((item) => promise.call(tool, item)))
-        const report = await promise.run(plan, { tools: [tool], concurrency: items.length, timeout })
+        const report = await promise.run(plan, { tools: [tool], concurrency: items.length, timeout: 30_000 })
         return report.value ?? []
       }
     }

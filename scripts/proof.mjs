@@ -201,6 +201,10 @@ ${table(
       "kills 40 random programs after every tick; they use parallel branches, parts, pauses and nested programs"
     ],
     [
+      "[branches](../packages/core/test/proof/branches.test.ts)",
+      "kills 300 random programs and 300 random handlers up to three times; they fork, compute, and use streams and semaphores"
+    ],
+    [
       "[kill](../packages/durable/test/proof/kill.test.ts)",
       "kills a process with SIGKILL at every write to its SQLite log"
     ]

@@ -41,7 +41,9 @@ const combinators: Record<string, (a: Task, b: Task) => Task> = {
   parallel: (a, b) => Effect.all([a, b], { concurrency: 2 }),
   fork: (a, b) => Effect.flatMap(Effect.forkChild(a), (fiber) => Effect.andThen(b, Fiber.join(fiber))),
   semaphore: (a, b) =>
-    Effect.flatMap(Semaphore.make(1), (lock) => Effect.forEach([a, b], lock.withPermit, { concurrency: 2 })),
+    Effect.flatMap(Semaphore.make(1), (lock) =>
+      Effect.all([lock.withPermit(a), lock.withPermit(b)], { concurrency: 2 })
+    ),
   deferred: (a, b) =>
     Effect.flatMap(Deferred.make<void>(), (done) => {
       const first = Effect.andThen(a, Deferred.succeed(done, undefined))

@@ -194,7 +194,7 @@ describe("a chat", () => {
 })
 
 describe("the events of a chat", () => {
-  it.effect("have the key of a message, so that its sender finds the answer after sending it again", () =>
+  it.effect("include each message's key, so that a client finds the answer after resending the message", () =>
     Effect.gen(function* () {
       const log = Log.memory()
       const follow = (key: string) => {

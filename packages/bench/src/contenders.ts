@@ -53,7 +53,7 @@ const asynchronous = async (item: Item): Promise<Answer> => {
   return answerTo(item)
 }
 
-/** Not as text, because `forEach` would parse that for each call, and Toolscope only once. */
+/** A string would be unfair: `forEach` would parse it for each call, while Toolscope parses it once. */
 const timeout = Duration.seconds(30)
 
 /** With `never`, handlers do not answer. That measures the memory of a waiting call. */

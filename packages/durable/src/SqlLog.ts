@@ -65,11 +65,11 @@ export interface SqlLog extends Log {
   readonly sessions: Effect.Effect<ReadonlyArray<StoredSession>, LogError>
   /** The replies that wait for the owner of a session. */
   readonly mail: (session: string) => Effect.Effect<ReadonlyArray<Mail>, LogError>
-  /** Removes waiting mail without taking its session over. */
+  /** Removes one item from a session's mailbox without taking the session over. */
   readonly drop: (session: string, mail: Mail) => Effect.Effect<void, LogError>
   /**
-   * Names this process as the one that runs a session, if the session is new or `from` is still its process. Returns the
-   * process that is named afterwards. Unlike `open`, this replaces no owner.
+   * Records this process as running the session, if the session is new or still belongs to `from`. Returns the process
+   * on record afterwards. Unlike `open`, this does not stop the current owner from writing.
    */
   readonly claim: (session: string, from?: Process) => Effect.Effect<Process, LogError>
   /** Records that this process no longer runs a session. Does nothing if another process owns it. */

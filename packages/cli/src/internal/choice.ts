@@ -100,7 +100,7 @@ const continued = (
   return Effect.succeed({ id, isContinued: true, hasEnded, lastOwner: { host, pid } })
 }
 
-/** Claims a session for this process. Another one may have chosen it too, and opening it would cut off that one's calls. */
+/** Claims a session first, because opening it would cut off the calls of another process that has chosen it too. */
 export const claim = (
   log: SqlLog.SqlLog,
   target: string,

@@ -125,7 +125,7 @@ describe("a plan on a server", () => {
     assert.notInclude(other.stderr, "this is its report")
   })
 
-  it("keeps no answer of a line that it refuses for its plan", async () => {
+  it("stores no answers from a command whose plan it refuses", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())
     const line = ["--session", "s", "--approve", "always"]

@@ -155,7 +155,7 @@ export const ownerOf = <I, A, E, R>(
         if (Exit.isFailure(exit)) {
           // an interruption is not a result: the cluster decides whether to deliver the request again
           if (Cause.hasInterruptsOnly(exit.cause)) return yield* Effect.failCause(exit.cause as Cause.Cause<never>)
-          // the log may have no end for this program, which would then count as running for as long as we live
+          // if the log has not stored the program's end, the session would count as running until this process exits
           yield* Effect.ignore(log.release(id))
           yield* ErrorReporter.report(exit.cause)
         }

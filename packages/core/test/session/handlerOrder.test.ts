@@ -297,7 +297,7 @@ describe("a handler that takes another path", () => {
     assert.strictEqual(end, "book")
   })
 
-  it("does not take a stored child run for a new one", async () => {
+  it("does not mistake a new child run for a stored one", async () => {
     const { done, end } = await play(({ commit, done }) => {
       const create = Effect.suspend(() => (done.length === 0 ? Fanout.run(one(commit("create"))) : Effect.void))
       return one(create.pipe(Effect.andThen(ask("charge?")), Effect.andThen(Fanout.run(one(commit("charge"))))))

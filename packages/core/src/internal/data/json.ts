@@ -123,9 +123,9 @@ export const canonical = (value: unknown): unknown => {
   )
 }
 
-/** Compares without recursion, and ignores the order of keys. `Infinity` equals `null`, as it does once it is stored. */
-export const isSame = (one: Json, other: Json): boolean => {
-  const pairs: Array<readonly [unknown, unknown]> = [[one, other]]
+/** Compares without recursion, in any order of keys. JSON stores `Infinity` as `null`, so those two match. */
+export const isSame = (live: Json, stored: Json): boolean => {
+  const pairs: Array<readonly [unknown, unknown]> = [[live, stored]]
   for (const [a, b] of pairs) {
     if (isRecord(a) && isRecord(b)) for (const key of Object.keys({ ...a, ...b })) pairs.push([a[key], b[key]])
     else if (Array.isArray(a) && Array.isArray(b) && a.length === b.length) a.forEach((x, i) => pairs.push([x, b[i]]))

@@ -131,9 +131,9 @@ export interface Host {
   readonly store: (turn: Omit<Turn, "of">) => void
   /** Receives the place of the run that the replay of a program is waiting for (R3). Absent for a handler (R7). */
   readonly stuck: ((run: string) => void) | undefined
-  /** Ends the program, because a run or an input has taken a place that the replay has left out (R7). */
+  /** Ends the program as diverged: a run or an input now uses a place that the replay has already skipped (R7). */
   readonly diverged: (place: string) => void
-  /** Ends when a replay has made no progress for too long. The missing requests took `before` milliseconds to begin. */
+  /** Completes when the replay has stalled. The first run took `before` milliseconds to reach the missing requests. */
   readonly patience: (before: number) => Effect.Effect<void>
   /** Whether the program waits for its log or for a nested program. */
   readonly isBusy: () => boolean
@@ -148,7 +148,7 @@ const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "
 /** The place of a commit ends in `#ORDINAL`, and that of a question in `?ORDINAL`. */
 const isRequest = (place: string): boolean => /[#?]\d+$/.test(place)
 
-/** How often results yield to a busy branch. It may be polling for a result, or its timeout may be waiting (R4). */
+/** Limits the wait for a busy branch, or one that polls for a result would hang, and never time out (R4). */
 const maxYields = 1_000
 
 /** Restarts the count of operations after which a fiber yields, as Effect does when it resumes a fiber (R6). */
@@ -363,7 +363,7 @@ export class Turns {
     this.phase = "over"
     this.waiting.clear()
     this.stopWatching()
-    // first, or a branch would continue with its held result and start another call
+    // interrupt first, or a branch would continue with its held result and start another call
     interrupt?.()
     for (const { deliver } of waiting) deliver()
   }

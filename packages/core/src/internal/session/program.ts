@@ -243,7 +243,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
         this.append([], this.engine.instant(), { turn: { of: ownerPlace, ...turn } })
       },
       stuck: caller === undefined ? this.isMissing : undefined,
-      diverged: (place) => this.diverged(place, "its handler has omitted it, or reached it much later than before"),
+      diverged: (place) =>
+        this.diverged(place, "the handler skipped it, or reached it much later than in the first run"),
       patience: (before) => (caller === undefined ? sleep(this.engine, 30_000) : patienceOf(caller, before)),
       isBusy: () => this.busy > 0
     })
@@ -437,8 +438,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 const sleep = ({ clock }: Engine, millis: number) => Effect.suspend(() => clock.sleep(Duration.millis(millis)))
 
 /**
- * A handler repeats its pauses, so it may take as long as `before` to reach a stored request (R7). Its timeout keeps
- * restarting meanwhile, because we hold back its results and skip the commits that reported its progress.
+ * A handler repeats its pauses, so it may take as long as `before` to reach a stored request (R7). We keep restarting
+ * its timeout meanwhile: it cannot report progress while we hold back its results and skip its stored commits.
  */
 const patienceOf = ({ live, own }: Caller, before: number): Effect.Effect<void> => {
   const slack = Math.min(10_000, Math.max(1, live.run.timeoutOf(own.spec) / 2))

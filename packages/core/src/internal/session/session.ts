@@ -153,7 +153,7 @@ export class State {
       }
       const place = `${this.place}.part${++this.parts}`
       const inside = { engine, session: program.session, places: new Places(program.session, place) }
-      // before the result is stored, or a detached fiber could take a place meanwhile
+      // end the part before storing its result, or a detached fiber could take a place in between
       const ended = Effect.sync(() => (inside.places.hasEnded = true))
       const own = Effect.ensuring(Effect.provideService(part, CurrentProgram, inside), ended)
       return Effect.acquireUseRelease(

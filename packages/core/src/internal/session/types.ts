@@ -79,7 +79,10 @@ export interface ProgramOptions {
    * - `"wait"` waits until the earlier run has ended. Use it in servers, where two requests may concern one session.
    */
   readonly ifRunning?: "takeOver" | "wait"
-  /** Stops an unfinished program: it replays its log without starting a call, and is then interrupted. Default `false`. */
+  /**
+   * Stops an unfinished program: replays its log, then interrupts it. Only undos and finalizers start new work.
+   * Default `false`.
+   */
   readonly stop?: boolean
   /** How long running calls may take to end before the session is handed over. Default 2 seconds. */
   readonly drain?: Duration.Input

@@ -4,6 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import { step } from "./replays.ts"
 import { tripOf } from "./trip.ts"
 
@@ -45,6 +46,29 @@ describe("a session that replays only to stop", () => {
       const program = Effect.all([nested, Effect.andThen(slow, outer.booking)], { concurrency: 2 })
       yield* stopped(program, outer.isBooked.await, inner.isConfirmed.open)
       assert.deepStrictEqual(inner.ledger, ["book", "undo"])
+    })
+  )
+
+  it.live("undoes a booking that follows a nested program with an empty log", () =>
+    Effect.gen(function* () {
+      const { booking, isBooked, ledger } = tripOf()
+      const program = Effect.andThen(Session.run(Effect.yieldNow, { id: "inner" }), booking)
+      assert.strictEqual(yield* stopped(program, isBooked.await, Effect.void), "interrupted")
+      assert.deepStrictEqual(ledger, ["book", "undo"])
+    })
+  )
+
+  it.live("starts no call in a nested program with an empty log", () =>
+    Effect.gen(function* () {
+      const [{ booking, isBooked, ledger, payment }, isReady] = [tripOf(), Latch.makeUnsafe()]
+      const slow = Effect.replicateEffect(Effect.yieldNow, 200)
+      const nested = Session.run(Effect.all([isReady.await, Effect.exit(payment), payment]), { id: "inner" })
+      yield* stopped(
+        Effect.all([nested, Effect.andThen(slow, booking)], { concurrency: 2 }),
+        isBooked.await,
+        isReady.open
+      )
+      assert.notInclude(ledger, "pay")
     })
   )
 
@@ -95,7 +119,8 @@ describe("a session that replays only to stop", () => {
 
   it.live("returns the result of a program that has succeeded", () =>
     Effect.gen(function* () {
-      const [log, program] = [Log.memory(), Effect.as(step(0), "done")]
+      const nested = Session.run(Effect.yieldNow, { id: "inner" })
+      const [log, program] = [Log.memory(), Effect.as(Effect.andThen(step(0), nested), "done")]
       yield* Session.run(program, { id, log })
       assert.strictEqual(yield* Session.run(program, { id, log, stop: true }), "done")
     })

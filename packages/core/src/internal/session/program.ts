@@ -180,7 +180,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 
   /** Interrupts the program once its replay has caught up. Before that, it could not undo its stored runs. */
-  stopAfterReplay(interrupt: () => void): void {
+  stopAfterReplay(interrupt: () => void, isForParent: boolean): void {
     this.isStopping = true
     const stop = () => {
       if (!this.isStopping || this.isEnding) return
@@ -190,6 +190,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.stopSoon = () => queueMicrotask(stop)
     // a program that ended by itself keeps its result, unless it now asks for a new run
     if (!["open", "interrupted"].includes(statusIn(this.log.ticks))) return
+    // a program without runs stores no end, and its parent may need its result to catch up
+    if (isForParent && this.log.ticks.length === 0) return
     const turns = this.turnsOf(undefined)
     turns.onCaughtUp = this.stopSoon
     if (turns.hasCaughtUp) this.stopSoon()

@@ -65,7 +65,7 @@ const runNow = <A, E, R>(
         const stored = Effect.suspend(() => (host.hasAppended ? host.flush : Effect.void))
         const caller = callerOf(fiber)
         const parent = fiber.getRef(CurrentProgram)
-        if (isStopped || parent?.engine.storage!.isStopping === true) host.stopAfterReplay(interrupt)
+        if (isStopped || parent?.engine.storage!.isStopping === true) host.stopAfterReplay(interrupt, !isStopped)
         // detach from an enclosing handler, which has another log or none
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)

@@ -118,11 +118,11 @@ it("a stop starts no call in a branch whose result is held back", async () => {
   assert.deepStrictEqual(done, ["look"])
 })
 
-it("a branch that never stops computing delays its siblings only once", async () => {
-  let turns = 0
-  const endless = Effect.forever(Effect.map(Effect.yieldNow, () => turns++))
-  const steps = Effect.replicateEffect(step(0), 5)
-  const program = Effect.raceFirst(steps, endless)
-  await Effect.runPromise(Session.run(program, { id: "s" }))
-  assert.isBelow(turns, 2_000)
+it("a result waits for a busy branch even if an earlier result has given up waiting", async () => {
+  const order: Array<string> = []
+  const note = (name: string) => Effect.sync(() => order.push(name))
+  const steps = Effect.forEach(["first", "second"], (name) => Effect.andThen(step(0), note(name)))
+  const busy = Effect.andThen(Effect.replicateEffect(Effect.yieldNow, 1_500), note("busy"))
+  await Effect.runPromise(Session.run(Effect.all([steps, busy], { concurrency: 2 }), { id: "s" }))
+  assert.deepStrictEqual(order, ["first", "busy", "second"])
 })

@@ -38,6 +38,32 @@ describe("a session that replays only to stop", () => {
     })
   )
 
+  const continuations: Record<string, (payment: Effect.Effect<unknown>) => Effect.Effect<unknown, unknown>> = {
+    "a call": (payment) => payment,
+    "parallel calls": (payment) => Effect.all([payment, payment], { concurrency: 2 }),
+    "a nested program": (payment) => Session.run(payment, { id: "inner" })
+  }
+  for (const [name, next] of Object.entries(continuations))
+    it.live(`does not let a forked fiber start ${name} while the finalizers run`, () =>
+      Effect.gen(function* () {
+        const [first, second] = [tripOf(), tripOf()]
+        const forked = Effect.forkChild(Effect.andThen(first.booking, next(first.payment)))
+        const program = Effect.all([forked, Effect.ensuring(second.booking, Effect.sleep(100))])
+        const areBooked = Effect.all([first.isBooked.await, second.isBooked.await])
+        assert.strictEqual(yield* stopped(program, areBooked, Effect.void), "interrupted")
+        assert.deepStrictEqual(first.ledger, ["book", "undo"])
+      })
+    )
+
+  it.live("lets a finalizer finish its cleanup under a timeout", () =>
+    Effect.gen(function* () {
+      const [{ booking, isBooked }, isClean] = [tripOf(), Latch.makeUnsafe()]
+      const cleanup = Effect.timeoutOption(Effect.delay(isClean.open, 10), 1_000)
+      yield* stopped(Effect.ensuring(booking, cleanup), isBooked.await, isClean.close)
+      assert.isTrue(isClean.isOpen())
+    })
+  )
+
   it.live("continues no nested program", () =>
     Effect.gen(function* () {
       const [inner, outer] = [tripOf(), tripOf()]

@@ -43,7 +43,7 @@ import {
   type Request,
   RunContext
 } from "./live.ts"
-import { CurrentProgram, type StoredProgram } from "./program.ts"
+import { CurrentProgram, isPause, type StoredProgram } from "./program.ts"
 import type { Turns } from "./storage.ts"
 import { bounded } from "./timers.ts"
 import { childHasClosed } from "./waiting.ts"
@@ -299,8 +299,12 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   const turn = Effect.suspend(() =>
     live.run.isLeftByProgram ? Effect.andThen(notInterrupted(live, turns), take(`${place}!`)) : take(place)
   )
+  const closed = Effect.withFiber((fiber) => {
+    if (live.caller === undefined && !isPause(live.run.opening)) live.engine.storage!.interruptIfStopped(fiber)
+    return closes(live, watch)
+  })
   return {
-    came: Effect.andThen(closes(live, watch), Effect.andThen(Effect.uninterruptible(saved), turn)),
+    came: Effect.andThen(closed, Effect.andThen(Effect.uninterruptible(saved), turn)),
     left: Effect.suspend(() => {
       // deliver a result only once, even if the owner happens to be interrupted at that moment
       if (hasCome) return Effect.void

@@ -8,7 +8,7 @@
  * - **R3 No silent hang.** A changed program may omit a stored run. We call `stuck` after 30 seconds without progress.
  *   If the program omits a stored interruption, the run fails as `Stopped` after about a second.
  * - **R4 One at a time.** A result arrives only when all fibers of its owner are waiting, however fast the log is. So
- *   it cannot overtake a branch that is still computing. After `maxYields`, results no longer wait for that branch.
+ *   it cannot overtake a branch that is still computing. Each result waits for at most `maxYields` turns.
  * - **R5 Waits take turns too.** A mailbox read or a nested program is not a run, but it takes time. So its start and
  *   its end each get a turn.
  * - **R6 Same interleaving.** No result arrives in the synchronous step that asked for it, because a branch that starts
@@ -100,6 +100,8 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   readonly isInterrupted: boolean
   /** The program replays only to be interrupted, so every run is stopped as it begins. */
   readonly isStopping: boolean
+  /** Interrupts a fiber that asks for more work after such a replay. A finalizer cannot be interrupted, and continues. */
+  readonly interruptIfStopped: (fiber: Fiber.Fiber<unknown, unknown>) => void
   readonly past: Past
   /** The random part of idempotency keys, because a later session may have the same id. */
   readonly salt: string
@@ -391,11 +393,11 @@ export class Turns {
   private readonly deliver = (): void => {
     const { came, free: turn, host, open } = this
     if (turn === undefined) return this.becomeIdle()
-    this.yields = host.hasTasks() ? this.yields + 1 : 0
-    if (this.yields > 0 && this.yields <= maxYields) {
+    if (host.hasTasks() && this.yields++ < maxYields) {
       this.phase = "busy"
       return host.later(this.deliver)
     }
+    this.yields = 0
     const { deliver, isLazy } = this.waiting.get(turn)!
     this.waiting.delete(turn)
     open.delete(turn.replace(/!$/, ""))

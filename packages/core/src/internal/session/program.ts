@@ -197,6 +197,10 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (turns.hasCaughtUp) this.stopSoon()
   }
 
+  interruptIfStopped(fiber: Fiber.Fiber<unknown, unknown>): void {
+    if (this.isInterrupted && this.stopSoon !== undefined) fiber.interruptUnsafe()
+  }
+
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "end" | "input" | "turn">): void {
     if (this.isHalted) return
     const first = this.seq === 0 ? { salt: this.salt } : {}

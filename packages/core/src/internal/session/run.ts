@@ -180,6 +180,7 @@ const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A,
     const engine = fiber.getRef(CurrentProgram)?.engine
     if (engine === undefined) return effect
     const storage = engine.storage!
+    if (programOf(fiber) !== undefined) storage.interruptIfStopped(fiber)
     const nested = storage.whileBusy(Effect.provideService(effect, Clock.Clock, engine.clock))
     const place = placeOfSession(fiber)
     return place === undefined ? nested : storage.turnsOf(callerOf(fiber)).waitAt(place, () => nested, { isFinal })

@@ -68,8 +68,9 @@ export interface SqlLog extends Log {
   /** Removes one item from a session's mailbox without taking the session over. */
   readonly drop: (session: string, mail: Mail) => Effect.Effect<void, LogError>
   /**
-   * Records this process as running the session, if the session is new or still belongs to `from`. Returns the process
-   * on record afterwards. Unlike `open`, this does not stop the current owner from writing.
+   * Records this process as running the session, if the session is new or still belongs to `from`, which defaults to
+   * this process. Returns the process on record afterwards. Unlike `open`, this does not stop the current owner from
+   * writing. Fails with a `LogError` if the database cannot be used.
    */
   readonly claim: (session: string, from?: Process) => Effect.Effect<Process, LogError>
   /** Records that this process no longer runs a session. Does nothing if another process owns it. */

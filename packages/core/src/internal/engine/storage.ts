@@ -359,7 +359,7 @@ export class Turns {
     return runs
   }
 
-  /** Stops ordering results, because the owner is ending. Only finalizers can begin runs after this. */
+  /** Stops ordering results, because the owner is ending. Its finalizers and forked fibers may still begin runs. */
   end(interrupt?: () => void): void {
     const waiting = [...this.waiting.values()]
     this.phase = "over"

@@ -51,6 +51,7 @@ import {
   countUndoing,
   dequeue,
   endCall,
+  endOf,
   enqueue,
   failed,
   giveVerdict,
@@ -79,7 +80,7 @@ import {
 } from "./internal/decision/state.ts"
 import type { Commands, Decision, Event, Phase, Program } from "./internal/decision/types.ts"
 
-export { isClosed } from "./internal/decision/state.ts"
+export { endOf, isClosed } from "./internal/decision/state.ts"
 export type {
   Acted,
   Commands,
@@ -381,7 +382,7 @@ const beginUndos = (state: State, commands: Commands): void => {
   if (state.changed.length === 0) return
   for (const scope of state.changed.splice(0).sort((a, b) => a - b)) {
     if (state.undoableBelow[scope] === 0 || state.liveBelow[scope] !== 0 || !isDiscarded(state, scope)) continue
-    const { end } = state.program.nodes[scope]!
+    const end = endOf(state, scope)
     for (let i = scope; i < end; i++) {
       if (state.effect[i] === undoable) setEffect(state, i, beingUndone + scope)
     }
@@ -394,7 +395,7 @@ const beginUndos = (state: State, commands: Commands): void => {
 
 /** Records the end of an undo. Effects that could not be undone stay. */
 const recordUndone = (state: State, scope: number, result: "success" | "failure"): void => {
-  const { end } = state.program.nodes[scope]!
+  const end = endOf(state, scope)
   let found = false
   for (let i = scope; i < end; i++) {
     if (state.effect[i] !== beingUndone + scope) continue
@@ -418,7 +419,7 @@ export const isIdle = (state: State, root: number): boolean => {
   if (state.asking === 0 || (root === 0 && state.live > 0)) return false
   const { nodes } = state.program
   let waits = false
-  for (let i = root; i < nodes[root]!.end; i++) {
+  for (let i = root; i < endOf(state, root); i++) {
     if (state.undoingBelow[i]! > 0) return false
     switch (state.phase[i]) {
       case phaseWaiting:
@@ -485,8 +486,7 @@ export const undoing = (state: State): ReadonlyArray<number> => {
  */
 export const undoneBy = (state: State, scope: number): ReadonlyArray<number> => {
   const calls: Array<number> = []
-  for (let i = scope; i < state.program.nodes[scope]!.end; i++)
-    if (state.effect[i] === beingUndone + scope) calls.push(i)
+  for (let i = scope; i < endOf(state, scope); i++) if (state.effect[i] === beingUndone + scope) calls.push(i)
   return calls
 }
 

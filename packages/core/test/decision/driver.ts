@@ -29,7 +29,7 @@ export const toNodes = (tree: Tree): ReadonlyArray<Decision.ProgramNode> => {
       policy: "call",
       parent,
       children: [],
-      end: 0,
+      size: 1,
       need: 0,
       agree: false,
       undoSurplus: false,
@@ -67,7 +67,7 @@ export const toNodes = (tree: Tree): ReadonlyArray<Decision.ProgramNode> => {
         below([tree.deadline])
       }
     }
-    draft.end = nodes.length
+    draft.size = nodes.length - index
     return index
   }
   visit(tree, -1)

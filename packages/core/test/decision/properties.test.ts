@@ -159,7 +159,7 @@ class World {
   }
 
   private isAtRest(scope: number): boolean {
-    for (let i = scope; i < this.nodes[scope]!.end; i++) if (this.phase.has(i)) return false
+    for (let i = scope; i < scope + this.nodes[scope]!.size; i++) if (this.phase.has(i)) return false
     return true
   }
 
@@ -180,7 +180,10 @@ class World {
     const taken = new Set([...this.undos.values()].flat())
     const mine = [...this.acted.keys()].filter(
       (call) =>
-        call >= scope && call < this.nodes[scope]!.end && this.acted.get(call) === "undoable" && !taken.has(call)
+        call >= scope &&
+        call < scope + this.nodes[scope]!.size &&
+        this.acted.get(call) === "undoable" &&
+        !taken.has(call)
     )
     assert.isAbove(mine.length, 0, this.where(`${line} though nothing is left to be undone`))
     this.undos.set(scope, mine)
@@ -251,8 +254,8 @@ class World {
   /** A stop stays within the subtree of the node that caused it. So a failure below a settled or advisory node stops no sibling. */
   private within(call: number, cause: number, line: string): void {
     if (cause === -1) return
-    const { end, policy } = this.nodes[cause]!
-    assert.isTrue(call >= cause && call < end, this.where(`${line} reaches out of its subtree`))
+    const { policy, size } = this.nodes[cause]!
+    assert.isTrue(call >= cause && call < cause + size, this.where(`${line} reaches out of its subtree`))
     assert.notStrictEqual(policy, "settled", this.where(`${line}: settled stops nothing`))
   }
 

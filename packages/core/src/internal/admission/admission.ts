@@ -104,22 +104,22 @@ export class Member {
    * After a restart, `isNeeded` excludes the calls that have already started.
    */
   reserveEssential(
-    { calls, nodes }: Compiled,
+    compiled: Compiled,
     now: number,
     isNeeded: (call: number) => boolean = () => true
   ): ReadonlyArray<Fault> {
     const { account } = this
     if (account === undefined) return []
     const faults: Array<Fault> = []
-    for (const spec of calls.values()) {
+    for (const spec of compiled.calls()) {
       const { index } = spec
-      if (!isUnconditional(nodes, index) || !isNeeded(index)) continue
+      if (!isUnconditional(compiled.nodes, index) || !isNeeded(index)) continue
       const reservation = amountsOf(spec, true)
       const shortage = account.reserve(reservation, now)
       if (shortage === undefined) this.tickets.set(index, makeTicket(this, spec, reservation))
       else {
         const message = `${budgetExceeded(shortage)}; raise the limit or plan less`
-        faults.push({ pointer: nodes[index]!.pointer, _tag: "OverBudget", message })
+        faults.push({ pointer: spec.pointer, _tag: "OverBudget", message })
       }
     }
     if (faults.length > 0) for (const [call, { isOwed }] of [...this.tickets]) if (!isOwed) this.end(call)

@@ -194,6 +194,13 @@ export class State extends Memory {
   }
 }
 
+/**
+ * The index after the last descendant of a node.
+ *
+ * @since 0.1.0
+ */
+export const endOf = (state: State, node: number): number => node + state.program.nodes[node]!.size
+
 export const isDecided = (state: State, node: number): boolean => state.status[node]! >= succeeded
 
 /**
@@ -325,13 +332,13 @@ export const countUndoing = (state: State, scope: number, by: 1 | -1): void => {
  */
 export const activate = (state: State, commands: Commands, root: number): void => {
   const { nodes } = state.program
-  const end = nodes[root]!.end
+  const end = endOf(state, root)
   for (let i = root; i < end;) {
     const node = nodes[i]!
     if (i !== root) {
       const parent = nodes[node.parent]!
       if (parent.policy === "firstSuccess" && parent.stagger !== "none" && parent.children[0] !== i) {
-        i = node.end
+        i += node.size
         continue
       }
     }
@@ -421,11 +428,10 @@ const addUngrouped = ({ ungrouped }: State, quorum: number, child: number): void
 
 /** Ends everything undecided below `node`: skips inactive nodes, and stops the others. */
 const closeBelow = (state: State, commands: Commands, node: number, cause: number): void => {
-  const { nodes } = state.program
-  const end = nodes[node]!.end
+  const end = endOf(state, node)
   for (let i = node + 1; i < end;) {
     if (isDecided(state, i)) {
-      i = nodes[i]!.end
+      i = endOf(state, i)
       continue
     }
     cutOff(state, commands, i, state.status[i] === inactive ? skipped : stopped, byStop, cause)
@@ -465,16 +471,16 @@ export const endCall = (state: State, commands: Commands, call: number, cause: n
  */
 export const applyDeadline = (state: State, commands: Commands, deadline: number): void => {
   const { nodes } = state.program
-  const end = nodes[deadline]!.end
+  const end = endOf(state, deadline)
   for (let i = deadline + 1; i < end;) {
     if (isDecided(state, i)) {
-      i = nodes[i]!.end
+      i = endOf(state, i)
       continue
     }
     if (state.status[i] === inactive) {
-      for (let k = i; k < nodes[i]!.end; k++) cutOff(state, commands, k, skipped, byDeadline, deadline)
+      for (let k = i; k < endOf(state, i); k++) cutOff(state, commands, k, skipped, byDeadline, deadline)
       tellParent(state, i)
-      i = nodes[i]!.end
+      i = endOf(state, i)
       continue
     }
     if (nodes[i]!.policy === "call") {
@@ -503,6 +509,6 @@ export const causeOf = (state: State, node: number, status: number): number =>
   status !== some &&
   state.deadline !== -1 &&
   node >= state.deadline &&
-  node < state.program.nodes[state.deadline]!.end
+  node < endOf(state, state.deadline)
     ? byDeadline
     : byChildren

@@ -10,7 +10,8 @@
 export type Policy = "call" | "all" | "advisory" | "quorum" | "firstSuccess" | "settled" | "atomic" | "deadline"
 
 /**
- * One node of a {@link Program}. Nodes are listed in plan order, parents before children.
+ * One node of a {@link Program}. Nodes are listed in plan order, parents before children. Calls with the same parent
+ * can share one object.
  *
  * @since 0.1.0
  */
@@ -20,8 +21,8 @@ export interface ProgramNode {
   readonly parent: number
   /** Indexes of the children, in plan order. */
   readonly children: ReadonlyArray<number>
-  /** Index after the last descendant: the subtree is `[index, end)`. */
-  readonly end: number
+  /** How many nodes its subtree has, including itself. They follow it without a gap. */
+  readonly size: number
   /** For `quorum`: how many children must succeed. Otherwise 0. */
   readonly need: number
   /** For `quorum`: the successes must agree; see {@link Program.agrees}. */

@@ -174,20 +174,17 @@ const openingOf = (
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
 }
 
-const approvalsOf = (
-  { calls, typical }: Compiled,
-  { approval }: Pick<RunContext, "approval">
-): Opening["approvals"] => {
+const approvalsOf = (program: Compiled, { approval }: Pick<RunContext, "approval">): Opening["approvals"] => {
   const approvals = new Map<number, string>()
-  if (approval === undefined && typical.every(({ tool }) => tool.approval === undefined)) return approvals
-  for (const spec of calls.values()) {
+  if (approval === undefined && program.typical.every(({ tool }) => tool.approval === undefined)) return approvals
+  for (const spec of program.calls()) {
     const asked = approvalOf(spec, approval)
     if (asked !== undefined) approvals.set(spec.index, asked)
   }
   return approvals
 }
 
-const placeOf = ({ caller, engine, fiber, placement, options }: Request, { calls }: Compiled): Identity => {
+const placeOf = ({ caller, engine, fiber, placement, options }: Request, program: Compiled): Identity => {
   const { runId: given } = options
   if (placement !== undefined) {
     const { place, runId: id } = placement
@@ -205,7 +202,7 @@ const placeOf = ({ caller, engine, fiber, placement, options }: Request, { calls
   // one `~` per level of nesting, so that keys differ by the level at which the second run began
   const mark = number === 1 && inCommit === "" ? "" : `${"~".repeat(depthOf(caller))}${number}${inCommit.slice(1)}`
   // a plan without ids has its one call on the path of its caller
-  const isAtCaller = calls.values().some(({ id }) => id === caller.call)
+  const isAtCaller = program.calls().some(({ id }) => id === caller.call)
   const end = `${mark}${(isAtCaller && mark === "") || caller.call === "/" ? "/" : ""}`
   return {
     id: given ?? `${caller.runId}${caller.call === "/" ? "" : caller.call}${place.slice(place.lastIndexOf("@"))}`,

@@ -67,7 +67,7 @@ const withdrawDropped = (live: LiveRun, { isRunning, spec, stop }: CallFacts): v
 /** Replays a run, and reports settled calls to its session. Returns the first divergence (invariant I6). */
 const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefined => {
   const pathsOf = (starts: ReadonlyArray<number>) =>
-    starts.map((node) => live.run.compiled.nodes[node]?.path ?? `call ${node}`).join(", ") || "nothing"
+    starts.map((node) => live.run.compiled.callAt(node)?.id ?? `call ${node}`).join(", ") || "nothing"
   for (const part of past) {
     const { settled, starts } = replayPart(live.run, part)
     if (starts.join() !== part.starts.join())
@@ -109,9 +109,9 @@ const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   for (const [node, amounts] of reserved) {
     const phase = Decision.phase(live.run.core, node)
     if (phase === "ended" || phase === "skipped") account.settle({}, amounts, known)
-    else live.member!.hold(live.run.compiled.calls.get(node)!, amounts, known)
+    else live.member!.hold(live.run.compiled.callAt(node)!, amounts, known)
   }
-  for (const spec of live.run.compiled.calls.values())
+  for (const spec of live.run.compiled.calls())
     for (const place of stored.placesInside(live.run.opening, spec)) chargeAgain(account, stored.of(place)!, known)
   watchBudget(live, account)
 }

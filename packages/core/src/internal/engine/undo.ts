@@ -42,7 +42,7 @@ class Undo implements Undoing {
 
   /** Without `onOver`, the end of the undo is an event of its run. */
   constructor(live: LiveRun, scope: number, items: ReadonlyArray<Item>, onOver?: () => void) {
-    const { end } = live.run.compiled.nodes[scope]!
+    const end = Decision.endOf(live.run.core, scope)
     this.live = live
     this.scope = scope
     this.items = items
@@ -168,7 +168,7 @@ const tellLost = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void => {
 export const undoScope = (live: LiveRun, scope: number): void => {
   const { compiled, calls } = live.run
   const below: Array<CallFacts> = []
-  for (let i = scope; i < compiled.nodes[scope]!.end; i++) {
+  for (let i = scope; i < scope + compiled.nodes[scope]!.size; i++) {
     const call = calls.get(i)
     // a call that was left behind may still act, so `undoLate` waits for its end
     if (call !== undefined && !call.history.leftBehind) below.push(call)

@@ -150,7 +150,7 @@ const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
 const lacksPermits = (live: LiveRun, attempt: Attempt): boolean => {
   if (live.member?.isQueued(attempt.spec.index) === true) return true
   const calls = [...live.childrenOf(attempt)].flatMap((child) =>
-    child.run.compiled.calls.values().flatMap(({ index }) => {
+    child.run.compiled.calls().flatMap(({ index }) => {
       const running = isWaiting(child, index) ? undefined : runningAttempt(child, index)
       if (running !== undefined) return [lacksPermits(child, running)]
       return child.member?.isQueued(index) === true ? [true] : []

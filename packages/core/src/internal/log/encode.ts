@@ -151,8 +151,8 @@ const encodeOpening = ({ compiled, opening: { approvals, ...rest } }: Run): Json
   approvals: [...approvals]
 })
 
-const hasSecrets = ({ calls }: Compiled): boolean =>
-  [...calls.values()].some(({ paramsJson, tool }) => codec.of(tool.parameters).mask(paramsJson) !== paramsJson)
+const hasSecrets = (compiled: Compiled): boolean =>
+  compiled.calls().some(({ paramsJson, tool }) => codec.of(tool.parameters).mask(paramsJson) !== paramsJson)
 
 export interface Opened {
   readonly plan: Json
@@ -178,23 +178,23 @@ export const decodeOpening = (opened: Json): Opened => {
 
 export const isSamePlan = (compiled: Compiled, plan: Json): boolean => isSame(encodeNode(compiled).json, plan)
 
-const encodeEvent = (event: Event | Note, { calls }: Compiled): object => {
+const encodeEvent = (event: Event | Note, compiled: Compiled): object => {
   switch (event.type) {
     case "ended":
     case "leftBehind": {
       const { effect, end, inside } = event
       // `end` already holds the value, so do not store it twice
       const own = effect && encodeEffect(end._tag === "success" ? { ...effect, hasValue: false } : effect)
-      const saved = saveEnd(end, calls.get(event.node)!.tool)
+      const saved = saveEnd(end, compiled.callAt(event.node)!.tool)
       return { ...event, end: saved, ...defined({ effect: own, inside: inside?.map(encodeEffect) }) }
     }
     case "gaveUp":
-      return event.end === undefined ? event : { ...event, end: saveEnd(event.end, calls.get(event.node)!.tool) }
+      return event.end === undefined ? event : { ...event, end: saveEnd(event.end, compiled.callAt(event.node)!.tool) }
     case "childClosed":
       return { ...event, effects: event.effects.map(encodeEffect) }
     case "effect":
       if (event.failure !== undefined) {
-        const error = saveCommitError(event.failure.error, calls.get(event.node)!.tool)
+        const error = saveCommitError(event.failure.error, compiled.callAt(event.node)!.tool)
         return { ...event, failure: { ...event.failure, error } }
       }
       if (!("value" in event)) return event
@@ -210,12 +210,12 @@ const encodeEvent = (event: Event | Note, { calls }: Compiled): object => {
 const encodeEffect = ({ hasValue, value, ...effect }: EffectFact) =>
   hasValue && isPlain(value) ? { ...effect, value: sanitizeWhole(value), hasValue } : { ...effect, hasValue: false }
 
-export const decodeEvent = (json: Json, { calls }: Compiled): Event | Note => {
+export const decodeEvent = (json: Json, compiled: Compiled): Event | Note => {
   const event = json as unknown as Event | Note
   switch (event.type) {
     case "ended":
     case "leftBehind": {
-      const end = restoreEnd(event.end as unknown as SavedEnd, calls.get(event.node)!.tool)
+      const end = restoreEnd(event.end as unknown as SavedEnd, compiled.callAt(event.node)!.tool)
       const { effect } = event
       if (effect === undefined || end._tag !== "success") return { ...event, end }
       return { ...event, end, effect: { ...effect, value: end.value, hasValue: true } }
@@ -223,11 +223,11 @@ export const decodeEvent = (json: Json, { calls }: Compiled): Event | Note => {
     case "gaveUp": {
       const { end } = event
       if (end === undefined) return event
-      return { ...event, end: restoreEnd(end as unknown as SavedEnd, calls.get(event.node)!.tool) }
+      return { ...event, end: restoreEnd(end as unknown as SavedEnd, compiled.callAt(event.node)!.tool) }
     }
     case "effect": {
       if (event.failure !== undefined) {
-        const error = restoreError(event.failure.error as SavedError, calls.get(event.node)!.tool)
+        const error = restoreError(event.failure.error as SavedError, compiled.callAt(event.node)!.tool)
         return { ...event, failure: { ...event.failure, error } }
       }
       const { hasNoValue, value: _, ...rest } = event as typeof event & { readonly hasNoValue?: true }

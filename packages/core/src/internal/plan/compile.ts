@@ -11,24 +11,22 @@ import * as codec from "../data/codec.ts"
 import * as json from "../data/json.ts"
 import { duplicateTool, type Faults, mustBe, wrongAmounts } from "./limits.ts"
 import {
-  Call,
   type CallNode,
-  callsAmong,
+  CallSpec,
   childrenOf,
-  type Compiled,
+  Compiled,
   type CompiledNode,
   type Group,
   type Level,
   type Node,
-  pathIn,
-  pointerIn,
+  pathOf,
+  type Terms,
   tokensOf
 } from "./node.ts"
 
 /** The children of a node that are being compiled, and what the nodes above say about all of them. */
 interface Open extends Level {
   readonly above: Draft | undefined
-  readonly children: ReadonlyArray<Node>
   next: number
   /** Pointer of the nearest `firstSuccess` whose children overlap. */
   readonly overlap: string | undefined
@@ -43,8 +41,9 @@ type Draft = { -readonly [K in keyof CompiledNode]: CompiledNode[K] } & { childr
 /** Returns `undefined` if the plan has faults. `prefix` is the path of the caller, if a handler runs the fan-out. */
 export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | undefined => {
   const before = faults.all.length
-  const nodes: Array<CompiledNode> = []
-  const typical: Array<Call> = []
+  const plan = new Compiled(sizeOf(root))
+  const { nodes, typical } = plan
+  let count = 0
   const outside = { overlap: undefined, agreeing: undefined, undoing: undefined, isEssential: true }
   const levels: Array<Open> = [
     { parent: -1, above: undefined, node: undefined, children: [root], next: 0, pointer: "", path: prefix, ...outside }
@@ -56,42 +55,45 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
     const node = level.children[position]
     const { above, agreeing, isEssential, overlap, parent, undoing } = level
     if (node === undefined) {
-      if (above !== undefined) above.end = nodes.length
+      if (above !== undefined) above.size = count - parent
       levels.pop()
       continue
     }
-    const index = nodes.length
+    const index = count++
     if (above !== undefined) above.children[position] = index
-    if (node.policy === "call") {
-      const last = typical.at(-1)
-      // if the call before had a fault, this one may have it too
-      const isAlike = last?.terms.level === level && isLike(last.node, node) && faults.all.length === before
-      const call = new Call(node, index, isAlike ? last.terms : { level, ...noTerms }, position)
-      if (isAlike) readParams(call, faults)
-      else {
-        check(call, level, faults, toolsByName)
-        typical.push(call)
-      }
-      nodes.push(call)
+    const last = position === 0 ? undefined : nodes[index - 1]!
+    // if the call before had a fault, this one may have it too
+    if (last?.level === level && isLike(last.node, node) && faults.all.length === before) {
+      nodes[index] = last
+      readParams(plan, index, node, faults)
       continue
     }
-    const pointer = pointerIn(level, position)
-    const path = pathIn(level, position)
     const draft: Draft = {
       node,
-      pointer,
-      path: path || "/",
+      level,
+      offset: position - index,
       policy: node.policy === "faulty" ? "settled" : (node.policy satisfies Policy),
       parent,
       children: new Array(childrenOf(node).length),
-      end: index + 1,
+      size: 1,
       need: 0,
       agree: false,
       undoSurplus: false,
       stagger: "none",
-      millis: 0
+      millis: 0,
+      decodes: false,
+      terms: undefined
     }
-    nodes.push(draft)
+    nodes[index] = draft
+    if (node.policy === "call") {
+      const call = new CallSpec(plan, index)
+      draft.decodes = node.encoded || codec.of(node.tool.parameters).isOneWay
+      draft.terms = check(plan, call, level, faults, toolsByName)
+      typical.push(call)
+      continue
+    }
+    const pointer = plan.pointerAt(index)
+    const path = level.node === undefined ? prefix : pathOf(level.node, level.path, position)
     let below = overlap
     switch (node.policy) {
       case "quorum": {
@@ -144,18 +146,33 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
       undoing: draft.undoSurplus || node.policy === "atomic" ? pointer : undoing
     })
   }
-  return faults.all.length > before ? undefined : { nodes, typical, calls: callsAmong(nodes) }
+  return faults.all.length > before ? undefined : plan
 }
 
-const noTerms = { timeout: undefined, totalTimeout: undefined, resource: undefined, cost: {} }
+/** Counts the nodes first, because growing a large array copies it many times. */
+const sizeOf = (root: Node): number => {
+  let size = 1
+  const policies = [root]
+  for (const policy of policies) {
+    const children = childrenOf(policy)
+    size += children.length
+    for (const child of children) if (child.policy !== "call") policies.push(child)
+  }
+  return size
+}
 
-/** Whether two calls differ only in their parameters, and their terms do not depend on those. */
-const isLike = (a: CallNode, { inline, options, tool }: CallNode): boolean =>
-  !inline &&
-  a.tool === tool &&
-  a.options === options &&
-  typeof tool.cost !== "function" &&
-  typeof tool.contract.resource !== "function"
+const noCost: Amounts = {}
+
+/** Whether two nodes are calls that differ only in their parameters, and whose terms do not depend on those. */
+const isLike = (a: Node, b: Node): b is CallNode =>
+  a.policy === "call" &&
+  b.policy === "call" &&
+  !b.inline &&
+  a.tool === b.tool &&
+  a.options === b.options &&
+  a.encoded === b.encoded &&
+  typeof b.tool.cost !== "function" &&
+  typeof b.tool.contract.resource !== "function"
 
 const noChildren = (policy: string): string => `${policy} needs at least one child`
 
@@ -165,8 +182,14 @@ const badQuorum = (need: number, size: number): string => {
   return mustBe("quorum", size === 1 ? "1" : `${whole}between 1 and ${size}`, need)
 }
 
-/** Finds the faults of a call, and completes it. */
-const check = (call: Call, level: Open, faults: Faults, toolsByName: Map<string, Tool.Any>): void => {
+/** Finds the faults of a call, and returns its terms. */
+const check = (
+  plan: Compiled,
+  call: CallSpec,
+  level: Open,
+  faults: Faults,
+  toolsByName: Map<string, Tool.Any>
+): Terms => {
   const { contract, node, retry, tool } = call
   if (!node.inline) {
     const namesake = toolsByName.get(tool.name)
@@ -176,22 +199,21 @@ const check = (call: Call, level: Open, faults: Faults, toolsByName: Map<string,
   }
   if (typeof retry === "number") faults.whole(`${call.pointer}/retry`, retry, 0)
   if (contract.effect !== "none") checkActing(call, level, faults)
-  const isReadable = node.inline || readParams(call, faults)
+  const isReadable = readParams(plan, call.index, node, faults)
   const limit = (name: "timeout" | "totalTimeout"): number | undefined => {
     const duration = node.options[name] ?? tool[name]
     return duration === undefined ? undefined : faults.millis(`${call.pointer}/${name}`, duration, 0)
   }
-  call.terms = {
-    level,
+  return {
     timeout: limit("timeout"),
     totalTimeout: limit("totalTimeout"),
     resource: isReadable ? resourceOf(call, faults) : undefined,
-    cost: isReadable ? costOf(call, faults) : noTerms.cost
+    cost: isReadable ? costOf(call, faults) : noCost
   }
 }
 
 /** Checks that the contract of a tool with side effects allows what the plan asks for. */
-const checkActing = (call: Call, { overlap, undoing }: Open, faults: Faults): void => {
+const checkActing = (call: CallSpec, { overlap, undoing }: Open, faults: Faults): void => {
   const { contract, retry, tool } = call
   const contradiction = Contract.contradiction(contract)
   if (contradiction !== undefined)
@@ -224,28 +246,24 @@ const checkActing = (call: Call, { overlap, undoing }: Open, faults: Faults): vo
 }
 
 /** Decodes the parameters, or encodes them. Returns whether the schema accepts them. */
-const readParams = (call: Call, faults: Faults): boolean => {
-  const { node, tool } = call
+const readParams = (plan: Compiled, index: number, node: CallNode, faults: Faults): boolean => {
+  const { encoded, inline, params, tool } = node
   const { decode, decodeExactly, encode, isOneWay } = codec.of(tool.parameters)
-  const checked = node.encoded ? decodeExactly(node.params) : encode(node.params)
-  if (Result.isFailure(checked)) {
-    for (const issue of checked.failure)
-      faults.add(`${call.pointer}/params${issue.pointer}`, "BadParameters", `${nameOf(tool)}: ${issue.message}`)
-    return false
-  }
-  if (node.encoded) {
-    call.params = checked.success
+  // a Standard Schema may transform the value, and the handler gets the result
+  const read = encoded ? decodeExactly : isOneWay ? decode : encode
+  const checked = inline ? Result.succeed(params) : read(params)
+  if (Result.isSuccess(checked)) {
+    plan.checked[index] = checked.success
     return true
   }
-  call.paramsJson = checked.success
-  // a Standard Schema may transform the value, and the handler gets the result
-  if (isOneWay) call.params = Result.getOrThrow(decode(node.params))
-  return true
+  for (const { message, pointer } of checked.failure)
+    faults.add(`${plan.pointerAt(index)}/params${pointer}`, "BadParameters", `${nameOf(tool)}: ${message}`)
+  return false
 }
 
 const nameOf = ({ name }: Tool.Any): string => JSON.stringify(name)
 
-const resourceOf = (call: Call, faults: Faults): string | undefined => {
+const resourceOf = (call: CallSpec, faults: Faults): string | undefined => {
   const { params, tool } = call
   const { resource } = tool.contract
   if (typeof resource !== "function") return resource
@@ -264,10 +282,10 @@ const resourceOf = (call: Call, faults: Faults): string | undefined => {
 const threw = (defect: unknown): string =>
   `the function threw: ${json.text(defect, "message") ?? "something that cannot be shown"}`
 
-const costOf = (call: Call, faults: Faults): Amounts => {
+const costOf = (call: CallSpec, faults: Faults): Amounts => {
   const { params, tool } = call
   const { cost } = tool
-  if (cost === undefined) return noTerms.cost
+  if (cost === undefined) return noCost
   let wrong: string | undefined
   try {
     const amounts = typeof cost === "function" ? cost(params as never) : cost
@@ -277,7 +295,7 @@ const costOf = (call: Call, faults: Faults): Amounts => {
     wrong = threw(defect)
   }
   faults.add(`${call.pointer}/call`, "BadCost", `cost of ${nameOf(tool)}: ${wrong}`)
-  return noTerms.cost
+  return noCost
 }
 
 const forbidden = new Set(["__proto__", "constructor", "prototype"])

@@ -18,18 +18,19 @@ const settings = [
 ]
 
 export const encodeNode = (
-  { calls, nodes }: Compiled,
+  compiled: Compiled,
   paramsOf = ({ paramsJson }: CallSpec): unknown => paramsJson
 ): { readonly json: Json; readonly custom: ReadonlyArray<{ readonly pointer: string; readonly part: string }> } => {
+  const { nodes } = compiled
   const custom: Array<{ pointer: string; part: string }> = []
   const made: Array<{ [key: string]: Json }> = []
   for (let i = nodes.length - 1; i >= 0; i--) {
-    const { children, node, pointer } = nodes[i]!
+    const { children, node } = nodes[i]!
     const json: { [key: string]: Json } = (made[i] = {})
     if (node.policy === "call") {
       json["call"] = node.inline ? "custom" : node.tool.name
-      if (node.inline) custom.push({ pointer: `${pointer}/call`, part: "an inline Effect" })
-      else json["params"] = sanitizeWhole(paramsOf(calls.get(i)!))
+      if (node.inline) custom.push({ pointer: `${compiled.pointerAt(i)}/call`, part: "an inline Effect" })
+      else json["params"] = sanitizeWhole(paramsOf(compiled.callAt(i)!))
     }
     const own = (node.policy === "call" ? node.options : node) as { readonly [name: string]: unknown }
     for (const name of settings) {
@@ -37,7 +38,7 @@ export const encodeNode = (
       if (value === undefined) continue
       const isObject = typeof value === "object" || typeof value === "function"
       if (isObject && (name === "agree" || name === "retry")) {
-        custom.push({ pointer: `${pointer}/${name}`, part: name })
+        custom.push({ pointer: `${compiled.pointerAt(i)}/${name}`, part: name })
         json[name] = "custom"
       } else
         json[name] =

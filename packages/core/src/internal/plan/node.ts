@@ -62,7 +62,7 @@ export const childrenOf = (node: Node): ReadonlyArray<Node> =>
 export const idOf = ({ ids }: Group, child: number): string => (ids === undefined ? String(child) : ids[child]!)
 
 /** The path of a child. Wrappers add nothing to it. */
-const pathOf = (node: Node, path: string, child: number): string =>
+export const pathOf = (node: Node, path: string, child: number): string =>
   "children" in node ? `${path}/${idOf(node, child)}` : path
 
 /** The key of a plan document that holds the children of a node. */
@@ -123,24 +123,22 @@ export const outline = (root: Node, parts: ReadonlyArray<Node>): ReadonlyArray<P
   return places
 }
 
+/**
+ * A policy, or a **series** of calls: adjacent siblings that differ only in their parameters. A plan may have 100,000
+ * calls, and the garbage collector copies every object that lives as long as the run. So a series shares one node.
+ */
 export interface CompiledNode extends ProgramNode {
+  /** The node of the tree. In a series, that is its first call. */
   readonly node: Node
-  /** JSON Pointer into the plan. */
-  readonly pointer: string
-  /** The ids that lead to the node, as a path. */
-  readonly path: string
+  readonly level: Level
+  /** The position among its siblings, minus its index. */
+  readonly offset: number
   /** `advisory`: its grace, `firstSuccess`: its stagger, `deadline`: its duration; milliseconds. */
   readonly millis: number
-}
-
-export interface Compiled {
-  readonly nodes: ReadonlyArray<CompiledNode>
-  readonly calls: {
-    readonly get: (index: number) => CallSpec | undefined
-    readonly values: () => ReadonlyArray<CallSpec>
-  }
-  /** The first call of each series of siblings with the same tool and the same terms. */
-  readonly typical: ReadonlyArray<CallSpec>
+  /** Whether the calls hold JSON, which the check decodes. Otherwise the check encodes their parameters. */
+  readonly decodes: boolean
+  /** Absent for a policy. */
+  readonly terms: Terms | undefined
 }
 
 /** The context that the children of a node share. */
@@ -148,6 +146,7 @@ export interface Level {
   /** The index of the node, or -1 above the root. */
   readonly parent: number
   readonly node: Node | undefined
+  readonly children: ReadonlyArray<Node>
   readonly pointer: string
   /** The ids that lead to the node; `""` at the root. */
   readonly path: string
@@ -155,17 +154,8 @@ export interface Level {
   readonly isEssential: boolean
 }
 
-export const pointerIn = ({ node, pointer }: Level, child: number): string =>
-  pointer + (node === undefined ? "/plan" : tokensOf(node, child))
-
-export const pathIn = ({ node, path }: Level, child: number): string =>
-  node === undefined ? path : pathOf(node, path, child)
-
-const noChildren: ReadonlyArray<never> = []
-
-/** The place and the checked settings of a call. Adjacent siblings with the same tool and options can share one object. */
+/** The checked settings of a series of calls. */
 export interface Terms {
-  readonly level: Level
   /** Milliseconds, or `undefined` for the default. */
   readonly timeout: number | undefined
   readonly totalTimeout: number | undefined
@@ -175,31 +165,75 @@ export interface Terms {
   readonly cost: Amounts
 }
 
-/** A call, as the engine knows it before it starts. */
-export type CallSpec = Readonly<Call>
+export class Compiled {
+  readonly nodes: Array<CompiledNode>
+  /** The first call of each series. */
+  readonly typical: Array<CallSpec> = []
+  /** By index: what the check made of the parameters. */
+  readonly checked: Array<unknown>
+  private list: ReadonlyArray<CallSpec> | undefined
 
-/**
- * The compiler writes the fields. A call is its own node, and whatever follows from other fields is a getter: a plan may have 100,000 calls, and the
- * garbage collector copies every object that lives as long as the run.
- */
-export class Call implements CompiledNode {
-  readonly node: CallNode
-  readonly index: number
-  params: unknown
-  paramsJson: unknown
-  terms: Terms
-  private readonly position: number
-  private knownPath: string | undefined
-
-  constructor(node: CallNode, index: number, terms: Terms, position: number) {
-    this.node = node
-    this.index = index
-    this.params = node.params
-    this.paramsJson = node.params
-    this.terms = terms
-    this.position = position
+  constructor(size: number) {
+    this.nodes = new Array(size)
+    this.checked = new Array(size)
   }
 
+  callAt(index: number): CallSpec | undefined {
+    return this.nodes[index]?.policy === "call" ? new CallSpec(this, index) : undefined
+  }
+
+  /** All calls in plan order. This makes an object for each of them, so prefer `typical` where it is enough. */
+  calls(): ReadonlyArray<CallSpec> {
+    return (this.list ??= this.nodes.flatMap((_, index) => this.callAt(index) ?? []))
+  }
+
+  /** The JSON Pointer of a node in the plan. */
+  pointerAt(index: number): string {
+    const { level, offset } = this.nodes[index]!
+    return level.pointer + (level.node === undefined ? "/plan" : tokensOf(level.node, index + offset))
+  }
+
+  /** The ids that lead to a node, as a path. */
+  pathAt(index: number): string {
+    const { level, offset } = this.nodes[index]!
+    return (level.node === undefined ? level.path : pathOf(level.node, level.path, index + offset)) || "/"
+  }
+}
+
+/** A view of one call of a compiled plan. Two views of the same call are different objects, so compare `index`. */
+export class CallSpec {
+  readonly node: CallNode
+  readonly index: number
+  private readonly plan: Compiled
+  private readonly series: CompiledNode
+  private knownId: string | undefined
+
+  constructor(plan: Compiled, index: number) {
+    const { level, offset } = (this.series = plan.nodes[index]!)
+    this.node = level.children[index + offset] as CallNode
+    this.index = index
+    this.plan = plan
+  }
+
+  /** The path of the call in the plan. */
+  get id(): string {
+    return (this.knownId ??= this.plan.pathAt(this.index))
+  }
+  get pointer(): string {
+    return this.plan.pointerAt(this.index)
+  }
+  get terms(): Terms {
+    return this.series.terms!
+  }
+  get isEssential(): boolean {
+    return this.series.level.isEssential
+  }
+  get params(): unknown {
+    return this.series.decodes ? this.plan.checked[this.index] : this.node.params
+  }
+  get paramsJson(): unknown {
+    return this.series.decodes ? this.node.params : this.plan.checked[this.index]
+  }
   get tool(): Tool.Any {
     return this.node.tool
   }
@@ -212,60 +246,6 @@ export class Call implements CompiledNode {
   get idempotencyKey(): string | undefined {
     return this.node.options.idempotencyKey
   }
-  get isEssential(): boolean {
-    return this.terms.level.isEssential
-  }
-  get pointer(): string {
-    return pointerIn(this.terms.level, this.position)
-  }
-  get path(): string {
-    return (this.knownPath ??= pathIn(this.terms.level, this.position) || "/")
-  }
-  /** The path of the call in the plan. */
-  get id(): string {
-    return this.path
-  }
-
-  // ---- as a node of the decision core
-  get policy(): "call" {
-    return "call"
-  }
-  get parent(): number {
-    return this.terms.level.parent
-  }
-  get children(): ReadonlyArray<never> {
-    return noChildren
-  }
-  get end(): number {
-    return this.index + 1
-  }
-  get need(): number {
-    return 0
-  }
-  get agree(): boolean {
-    return false
-  }
-  get undoSurplus(): boolean {
-    return false
-  }
-  get stagger(): "none" {
-    return "none"
-  }
-  get millis(): number {
-    return 0
-  }
-}
-
-/** The calls among the nodes of a plan. */
-export const callsAmong = (nodes: Compiled["nodes"]): Compiled["calls"] => {
-  let list: ReadonlyArray<CallSpec> | undefined
-  return {
-    get: (index) => {
-      const node = nodes[index]
-      return node instanceof Call ? node : undefined
-    },
-    values: () => (list ??= nodes.filter((node) => node instanceof Call))
-  }
 }
 
 /** The contracts of a plan: by the name of the tool, or by the id of the call if that is an inline Effect. */
@@ -275,9 +255,9 @@ export const contractsOf = ({ typical }: Compiled): Readonly<Record<string, Cont
 }
 
 /** The names of inline Effects, by the id of their call. */
-export const namesOf = ({ calls }: Compiled): Readonly<Record<string, string>> =>
+export const namesOf = ({ typical }: Compiled): Readonly<Record<string, string>> =>
   Object.fromEntries(
-    calls.values().flatMap(({ id, node, tool }) => (node.inline && tool.name !== "custom" ? [[id, tool.name]] : []))
+    typical.flatMap(({ id, node, tool }) => (node.inline && tool.name !== "custom" ? [[id, tool.name]] : []))
   )
 
 // ---- names

@@ -171,31 +171,30 @@ const causes = (run: Run): ReadonlyArray<FailedCall<unknown>> => {
   const found: Array<FailedCall<unknown>> = []
   const stack = [0]
   for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
-    const { children, path, policy } = compiled.nodes[node]!
+    const { children, policy } = compiled.nodes[node]!
     if (Decision.decision(core, node) !== "failed") continue
     if (policy === "call") {
       const call = calls.get(node)!
       const outcome = call.conclusion?.outcome
       // an answer that came after the timeout changes the outcome, not why the policy failed
       const timeout = call.stop?.timeout === undefined ? undefined : call.lastError
-      found.push({ id: path, error: outcome !== undefined && "error" in outcome ? outcome.error : timeout })
+      found.push({ id: call.spec.id, error: outcome !== undefined && "error" in outcome ? outcome.error : timeout })
     } else for (let i = children.length - 1; i >= 0; i--) stack.push(children[i]!)
   }
   return found
 }
 
 export const nodeReport = (compiled: Compiled, state: Decision.State, node: number): NodeReport => {
-  const { pointer, policy } = compiled.nodes[node]!
   const by = Decision.decidedBy(state, node)
   return {
-    node: pointer,
-    policy: policy as NodeReport["policy"],
+    node: compiled.pointerAt(node),
+    policy: compiled.nodes[node]!.policy as NodeReport["policy"],
     decision: Decision.decision(state, node) ?? "suspended",
     decidedBy:
       Decision.decision(state, node) === undefined
         ? []
         : typeof by === "string"
           ? by
-          : by.map((child) => compiled.nodes[child]!.path)
+          : by.map((child) => compiled.pathAt(child))
   }
 }

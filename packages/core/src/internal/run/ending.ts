@@ -166,12 +166,13 @@ export const stopReason = (
   cause: number,
   elapsedOf: (call: CallSpec) => number
 ): StopReason => {
-  const { agree, children, millis, need, path, policy } = compiled.nodes[cause]!
+  const { agree, children, millis, need, policy } = compiled.nodes[cause]!
+  const path = compiled.pathAt(cause)
   const isRoot = path === "/"
   const [at, inside, node] = isRoot ? ["", "", "the plan"] : [` at ${path}`, ` in ${path}`, path]
   switch (policy) {
     case "call":
-      return { source: "timeout", call: path, reason: `no answer within ${elapsedOf(compiled.calls.get(cause)!)} ms` }
+      return { source: "timeout", call: path, reason: `no answer within ${elapsedOf(compiled.callAt(cause)!)} ms` }
     case "deadline":
       return { source: "deadline", reason: `the deadline of ${millis} ms${at} elapsed` }
     case "advisory":
@@ -210,5 +211,5 @@ const originOf = (compiled: Compiled, state: Decision.State, node: number): stri
     if (next === undefined) return undefined
     at = next
   }
-  return compiled.nodes[at]!.path
+  return compiled.pathAt(at)
 }

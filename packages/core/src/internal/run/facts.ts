@@ -319,12 +319,13 @@ export class CallFacts {
  * packed into four slots again. Otherwise the garbage collector would copy two more objects for each call of a large plan.
  */
 export class Calls {
-  private readonly specs: Compiled["calls"]
+  private readonly plan: Compiled
   private readonly unpacked: Array<CallFacts | undefined>
   private readonly packed: Array<unknown>
 
-  constructor({ calls, nodes }: Compiled) {
-    this.specs = calls
+  constructor(plan: Compiled) {
+    const { nodes } = plan
+    this.plan = plan
     this.unpacked = new Array(nodes.length)
     this.packed = new Array(4 * nodes.length)
   }
@@ -335,7 +336,7 @@ export class Calls {
 
   /** In plan order. */
   values(): ReadonlyArray<CallFacts> {
-    return this.specs.values().map(({ index }) => this.get(index)!)
+    return this.plan.calls().map(({ index }) => this.get(index)!)
   }
 
   /** The number of the attempt that waits for a permit. A call that was answered continues its attempt. */
@@ -361,7 +362,7 @@ export class Calls {
   }
 
   private unpack(index: number): CallFacts | undefined {
-    const spec = this.specs.get(index)
+    const spec = this.plan.callAt(index)
     const call = spec && new CallFacts(spec)
     if (call === undefined || this.packed[4 * index + 3] === undefined) return call
     const [value, json, startedAt, settledAt] = this.packed.slice(4 * index, 4 * index + 4)

@@ -360,7 +360,7 @@ export class Run {
     if (Decision.isClosed(this.core)) changed.push(0)
     let i = 0
     for (const node of changed.splice(0).sort((a, b) => a - b))
-      for (i = Math.max(i, node); i < compiled.nodes[node]!.end; i++)
+      for (i = Math.max(i, node); i < node + compiled.nodes[node]!.size; i++)
         if (provisional.delete(i)) over.push(this.calls.get(i)!)
   }
 
@@ -471,9 +471,9 @@ const bottomUp = (
   make: (node: CompiledNode, index: number, partOf: PartOf) => unknown
 ): PartOf => {
   // V8 turns an empty array into a slow dictionary if it is filled from the end
-  const parts = new Array<unknown>(nodes[root]!.end - root).fill(undefined)
+  const parts = new Array<unknown>(nodes[root]!.size).fill(undefined)
   const partOf: PartOf = (node) => parts[node - root]
-  for (let i = nodes[root]!.end - 1; i >= root; i--) parts[i - root] = make(nodes[i]!, i, partOf)
+  for (let i = root + parts.length - 1; i >= root; i--) parts[i - root] = make(nodes[i]!, i, partOf)
   return partOf
 }
 

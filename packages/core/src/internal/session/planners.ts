@@ -38,9 +38,9 @@ export class Loops {
   }
 
   /** Lists the calls of a plan that have failed too often. */
-  find({ calls }: Compiled): ReadonlyArray<Looping> {
+  find(compiled: Compiled): ReadonlyArray<Looping> {
     const found: Array<Looping> = []
-    for (const spec of calls.values()) {
+    for (const spec of compiled.calls()) {
       if (spec.node.inline) continue
       const failures = this.failures.get(keyOf(spec))
       if (failures === undefined || failures.times < this.limit) continue

@@ -182,7 +182,7 @@ const callerOf = (
   const { call, place } = found
   const caller = runs.get(place)!
   const { account, of, run } = caller
-  caller.byId ??= new Map(run.compiled.calls.values().map(({ id, index }) => [id, index]))
+  caller.byId ??= new Map(run.compiled.calls().map(({ id, index }) => [id, index]))
   const attempt = run.calls.get(caller.byId.get(call)!)!.attempts
   return { runId: run.id, call, attempt, account, of }
 }

@@ -76,7 +76,7 @@ const checkDiscarded = (
 ): void => {
   let atRest = true
   let left = false
-  for (let i = scope; i < nodes[scope]!.end; i++) {
+  for (let i = scope; i < scope + nodes[scope]!.size; i++) {
     if (nodes[i]!.policy !== "call") continue
     const phase = Decision.phase(state, i)
     if (phase === "stopping" || phase === "leaving") atRest = false
@@ -85,7 +85,8 @@ const checkDiscarded = (
     if (world.did[i] === deeds.undoable && world.undoneWith[i] === 0) left = true
   }
   for (const call of asked.starts())
-    if (call >= scope && call < nodes[scope]!.end) complain(`call ${call} starts, although scope ${scope} is discarded`)
+    if (call >= scope && call < scope + nodes[scope]!.size)
+      complain(`call ${call} starts, although scope ${scope} is discarded`)
   if (atRest && left)
     complain(`scope ${scope} is discarded and nothing in it runs, but a part of it is not being undone`)
 }
@@ -100,14 +101,14 @@ const checkUndos = (
 ): void => {
   for (const scope of world.vain) complain(`scope ${scope} is undone, although nothing is left to undo`)
   for (const scope of asked.undos()) {
-    const { end, parent, policy } = nodes[scope]!
+    const { parent, policy, size } = nodes[scope]!
     if (!Decision.isDiscarded(state, scope)) complain(`scope ${scope} is undone, but was not discarded`)
     if (Decision.decision(state, scope) === "succeeded" && !(policy === "atomic" && world.isAbandoned)) {
       const isDropped = isChosenFrom(nodes[parent]) && !Decision.isCounted(state, scope)
       if (!isDropped || Decision.decision(state, parent) === undefined)
         complain(`${policy} ${scope} has succeeded, but is undone`)
     }
-    for (let i = scope; i < end; i++) {
+    for (let i = scope; i < scope + size; i++) {
       const phase = nodes[i]!.policy === "call" ? Decision.phase(state, i) : "ended"
       if (phase !== "ended" && phase !== "skipped")
         complain(`scope ${scope} is undone, but call ${i} in it is ${phase}`)
@@ -130,7 +131,7 @@ const checkRace = (
   let busy = 0
   for (const child of children) {
     let isBusy = Decision.isActive(state, child)
-    for (let i = child; i < nodes[child]!.end; i++) {
+    for (let i = child; i < child + nodes[child]!.size; i++) {
       if (nodes[i]!.policy !== "call") continue
       const phase = Decision.phase(state, i)
       if (world.did[i] === deeds.stuck && isBad(Decision.decision(state, child)))

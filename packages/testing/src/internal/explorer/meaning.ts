@@ -195,7 +195,7 @@ export class Meaning implements Rules {
 
   /** Fails undecided calls, and skips nodes that never started. Then the nodes decide by their own rules. */
   private expire(deadline: number): void {
-    for (let i = deadline + 1; i < this.program.nodes[deadline]!.end; i++) {
+    for (let i = deadline + 1; i < deadline + this.program.nodes[deadline]!.size; i++) {
       const isCall = this.program.nodes[i]!.policy === "call"
       if (this.status[i] === status.inactive) this.fix(i, status.skipped, by.deadline)
       else if (this.status[i] === status.active && isCall) this.fix(i, status.failed, by.deadline)
@@ -213,7 +213,7 @@ export class Meaning implements Rules {
   }
 
   private activate(root: number): void {
-    for (let i = root; i < this.program.nodes[root]!.end; i++) {
+    for (let i = root; i < root + this.program.nodes[root]!.size; i++) {
       const { parent, policy } = this.program.nodes[i]!
       if (i !== root && (this.status[parent] !== status.active || this.isLaterContender(i))) continue
       this.status[i] = status.active
@@ -256,7 +256,7 @@ export class Meaning implements Rules {
       }
       const decision = ruleOf(policy)(this, i)
       if (decision !== undefined) {
-        const isLate = deadline !== -1 && i >= deadline && i < nodes[deadline]!.end && !kept(decision)
+        const isLate = deadline !== -1 && i >= deadline && i < deadline + nodes[deadline]!.size && !kept(decision)
         this.fix(i, decision, isLate ? by.deadline : by.children)
         this.close(i, i)
       } else if (policy === "firstSuccess" && this.answerFailures(i)) {
@@ -284,7 +284,7 @@ export class Meaning implements Rules {
   }
 
   private isLive(root: number): boolean {
-    for (let i = root; i < this.program.nodes[root]!.end; i++) {
+    for (let i = root; i < root + this.program.nodes[root]!.size; i++) {
       if (isUnderWay(this.phase[i]!)) return true
     }
     return false
@@ -292,7 +292,7 @@ export class Meaning implements Rules {
 
   /** True if effects remain that this undo or another one must reverse. */
   private isLeftToUndo(root: number): boolean {
-    for (let i = root; i < this.program.nodes[root]!.end; i++) if (this.did[i] === deeds.undoable) return true
+    for (let i = root; i < root + this.program.nodes[root]!.size; i++) if (this.did[i] === deeds.undoable) return true
     return false
   }
 
@@ -316,7 +316,7 @@ export class Meaning implements Rules {
 
   /** Stops everything undecided below a decided node, and skips what never started. */
   private close(node: number, cause: number): void {
-    for (let i = node + 1; i < this.program.nodes[node]!.end; i++) {
+    for (let i = node + 1; i < node + this.program.nodes[node]!.size; i++) {
       if (isDecided(this.status[i]!)) continue
       this.fix(i, this.status[i] === status.inactive ? status.skipped : status.stopped, by.stop)
       if (this.program.nodes[i]!.policy === "call") this.over(i, cause)
@@ -374,7 +374,7 @@ export class Meaning implements Rules {
   /** True if a call below waits for a person, and nothing else happens there. */
   isIdle(root: number): boolean {
     let asks = false
-    for (let i = root; i < this.program.nodes[root]!.end; i++) {
+    for (let i = root; i < root + this.program.nodes[root]!.size; i++) {
       const { children, policy, stagger } = this.program.nodes[i]!
       const phase = this.phase[i]!
       if (policy === "call") {

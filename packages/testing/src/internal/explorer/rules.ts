@@ -109,7 +109,7 @@ const firstSuccess: Rule = (now, node) => {
 }
 
 const isStuck = (now: Rules, root: number): boolean => {
-  for (let i = root; i < now.program.nodes[root]!.end; i++) if (now.did[i] === deeds.stuck) return true
+  for (let i = root; i < root + now.program.nodes[root]!.size; i++) if (now.did[i] === deeds.stuck) return true
   return false
 }
 

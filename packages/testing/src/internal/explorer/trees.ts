@@ -168,7 +168,7 @@ export const toProgram = (tree: Tree, concurrency: number): Program => {
         policy,
         parent,
         children: [],
-        end: 0,
+        size: 1,
         need: 0,
         agree: false,
         undoSurplus: false,
@@ -211,7 +211,7 @@ export const toProgram = (tree: Tree, concurrency: number): Program => {
     }
   }
   const close = (index: number): void => {
-    nodes[index]!.end = nodes.length
+    nodes[index]!.size = nodes.length - index
   }
   visit(tree, -1)
   return {

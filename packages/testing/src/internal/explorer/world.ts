@@ -109,7 +109,7 @@ export class World {
   /** Marks everything below that can be undone and is not being undone yet. */
   undoing(scope: number): void {
     let found = false
-    for (let i = scope; i < this.program.nodes[scope]!.end; i++) {
+    for (let i = scope; i < scope + this.program.nodes[scope]!.size; i++) {
       if (this.did[i] !== deeds.undoable || this.undoneWith[i] !== 0) continue
       this.undoneWith[i] = scope + 1
       found = true

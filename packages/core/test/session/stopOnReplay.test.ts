@@ -143,6 +143,25 @@ describe("a session that replays only to stop", () => {
     })
   )
 
+  it.live("ends a program that died last time, and now waits outside a run", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      yield* Effect.exit(Session.run(Effect.andThen(step(0), Effect.die("a bug")), { id, log }))
+      yield* Effect.exit(Session.run(Effect.andThen(step(0), Effect.never), { id, log, stop: true }))
+      assert.strictEqual(yield* Session.status(log, id), "interrupted")
+    })
+  )
+
+  it.live("undoes a booking that follows a nested program which died", () =>
+    Effect.gen(function* () {
+      const { booking, isBooked, ledger } = tripOf()
+      const nested = Session.run(Effect.andThen(step(0), Effect.die("a bug")), { id: "inner", log: Log.memory() })
+      const program = Effect.catchDefect(nested, () => booking)
+      assert.strictEqual(yield* stopped(program, isBooked.await, Effect.void), "interrupted")
+      assert.deepStrictEqual(ledger, ["book", "undo"])
+    })
+  )
+
   it.live("returns the result of a program that has succeeded", () =>
     Effect.gen(function* () {
       const nested = Session.run(Effect.yieldNow, { id: "inner" })

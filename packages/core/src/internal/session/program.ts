@@ -47,6 +47,9 @@ import type { Instant } from "../run/event.ts"
 
 export type End = Suspended | Diverged | LogError
 
+/** `stop`: the program replays only to be interrupted once it has caught up. `stopped`: that has happened. */
+type Purpose = { readonly _tag: "continue" | "stopped" } | { readonly _tag: "stop"; readonly interrupt: () => void }
+
 export class Program implements Storage<LiveRun>, StoredProgram {
   readonly flush: Opened["flush"]
   private readonly id: string
@@ -80,8 +83,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly postponed: Array<() => void> = []
   private onChange: (() => void) | undefined
   isInterrupted = false
-  isStopping = false
-  private stopSoon: (() => void) | undefined
+  private purpose: Purpose = { _tag: "continue" }
 
   constructor(
     id: string,
@@ -181,24 +183,31 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   /** Interrupts the program once its replay has caught up. Before that, it could not undo its stored runs. */
   stopAfterReplay(interrupt: () => void, isForParent: boolean): void {
-    this.isStopping = true
-    const stop = () => {
-      if (!this.isStopping || this.isEnding) return
-      this.isStopping = false
-      this.stop(interrupt)
-    }
-    this.stopSoon = () => queueMicrotask(stop)
-    // a program that ended by itself keeps its result, unless it now asks for a new run
-    if (!["open", "interrupted"].includes(statusIn(this.log.ticks))) return
-    // a program without runs stores no end, and its parent may need its result to catch up
-    if (isForParent && this.log.ticks.length === 0) return
+    this.purpose = { _tag: "stop", interrupt }
+    const status = statusIn(this.log.ticks)
+    // a program with a result keeps it, unless it now asks for a new run
+    if (status === "succeeded" || status === "failed") return
+    // the parent may need the defect to catch up, or the result of a program without runs, which stores no end
+    if (isForParent && (status === "died" || this.log.ticks.length === 0)) return
     const turns = this.turnsOf(undefined)
     turns.onCaughtUp = this.stopSoon
     if (turns.hasCaughtUp) this.stopSoon()
   }
 
+  private readonly stopSoon = (): void =>
+    queueMicrotask(() => {
+      const { purpose } = this
+      if (purpose._tag !== "stop" || this.isEnding) return
+      this.purpose = { _tag: "stopped" }
+      this.stop(purpose.interrupt)
+    })
+
+  get isStopping(): boolean {
+    return this.purpose._tag === "stop"
+  }
+
   interruptIfStopped(fiber: Fiber.Fiber<unknown, unknown>): void {
-    if (this.isInterrupted && this.stopSoon !== undefined) fiber.interruptUnsafe()
+    if (this.isInterrupted && this.purpose._tag !== "continue") fiber.interruptUnsafe()
   }
 
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "end" | "input" | "turn">): void {
@@ -374,7 +383,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.open.add(live)
     if (!this.isStopping) return
     live.requestStop({ source: "parent", reason: "the session was stopped" })
-    if (this.turnsOf(undefined).hasCaughtUp) this.stopSoon?.()
+    if (this.turnsOf(undefined).hasCaughtUp) this.stopSoon()
   }
 
   closed(live: LiveRun): void {

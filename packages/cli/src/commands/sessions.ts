@@ -179,7 +179,7 @@ const answer = (
   })
 
 const remove = (
-  { before, ids }: DeleteFlags,
+  { before, force, ids }: DeleteFlags,
   target: string,
   log: SqlLog.SqlLog,
   all: ReadonlyArray<SqlLog.StoredSession>,
@@ -191,8 +191,10 @@ const remove = (
       return yield* refuse("name the sessions to delete, or use --before TIME")
     const named = yield* Effect.forEach(ids, find)
     const running = named.filter(({ state }) => state === "running")
-    if (running.length > 0)
-      return yield* refuse(`${running.map(({ id }) => id).join(", ")} runs in another process: stop that first`)
+    if (running.length > 0 && !force)
+      return yield* refuse(
+        `${running.map(({ id }) => id).join(", ")} runs in another process: stop that first, or add --force`
+      )
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
     // a chat counts as ended after each answer, so keep it if it has an unread message
     const hasNoMail = ({ id }: Summary) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length === 0)

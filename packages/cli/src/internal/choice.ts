@@ -89,7 +89,9 @@ const continued = (
   flags: RunFlags,
   isSamePlan: boolean
 ): Effect.Effect<Choice, Refusal> => {
-  if (state === "running" && !flags.takeOver) return refuseRunning(id, { host, pid })
+  // a session still looks suspended while a process is about to continue it
+  const isTaken = state === "running" || (state === "suspended" && isAlive({ host, pid }))
+  if (isTaken && !flags.takeOver) return refuseRunning(id, { host, pid })
   const [run] = runs
   // refuse now, before the command stores its answers and takes the session over
   if (run !== undefined && !isSamePlan) {

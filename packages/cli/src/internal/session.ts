@@ -3,6 +3,7 @@
  * Other sessions are in memory, and {@link store} writes them into a log if the run is suspended.
  */
 import { Log, type Plan, Session } from "@toolscope/core"
+import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -45,10 +46,15 @@ export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect
     const questions = yield* orRefuse(target, Session.questions(log, choice.id))
     const { faults, value } = readAnswers(questions, flags, yield* orRefuse(target, log.mail(choice.id)))
     if (faults.length > 0) return yield* new Refusal({ faults })
-    if (plan !== undefined && !choice.hasEnded && !flags.takeOver)
-      yield* claim(log, target, choice.id, choice.lastOwner)
+    if (plan === undefined) return { ...choice, log, target, replies: value }
+    yield* Effect.addFinalizer(() => release(log, choice.id))
+    if (!choice.hasEnded && !flags.takeOver) yield* claim(log, target, choice.id, choice.lastOwner)
     return { ...choice, log, target, replies: value }
   })
+
+/** Other machines cannot see that this process has ended. If the log does not answer, they need `--take-over`. */
+const release = (log: SqlLog.SqlLog, id: string): Effect.Effect<void> =>
+  Effect.ignore(Effect.timeout(log.release(id), "1 second"))
 
 const inMemory = (): Stored => ({
   log: Log.memory(),
@@ -92,6 +98,7 @@ export const copy = (
     for (const tick of ticks) opened.append(tick)
     yield* orRefuse(target, opened.flush)
     for (const one of mail) yield* orRefuse(target, to.post(id, one))
+    yield* release(to, id)
   }).pipe(Effect.scoped)
 
 /** Writes a session from memory into the default log, or else into the temporary folder. Returns the log, or the errors. */

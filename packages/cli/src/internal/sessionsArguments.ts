@@ -33,6 +33,7 @@ export interface AnswerFlags extends Where {
 export interface DeleteFlags extends Where {
   readonly action: "delete"
   readonly ids: ReadonlyArray<string>
+  readonly force: boolean
   readonly before: string | undefined
 }
 
@@ -136,6 +137,10 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
         "before",
         "TIME",
         `All sessions that have ended, and in which nothing has happened since then: ${time}`
+      ),
+      force: Flag.Boolean("force").pipe(
+        Flag.withDescription("Delete the named sessions even if another process seems to run them"),
+        Flag.withDefault(false)
       ),
       ...where
     },

@@ -37,6 +37,7 @@ const place = (plan: object) => {
 interface Listed {
   readonly id: string
   readonly state: string
+  readonly pid: number
   readonly calls: ReadonlyArray<{ readonly id: string; readonly tool: string; readonly outcome: string }>
 }
 const listOf = ({ stderr, stdout }: Done): ReadonlyArray<Listed> => {
@@ -139,6 +140,30 @@ describe("a run whose process was killed", () => {
     assert.strictEqual(refused.code, 2)
     assert.match(message(refused), new RegExp(`^process ${process.pid} on .* runs session s`))
     assert.strictEqual((await it.run([...line, "--take-over"])).code, 0)
+  })
+
+  it("is refused if another process has just begun to continue its suspended session", async () => {
+    using it = place(call("room"))
+    const file = it.files.path("log")
+    const line = ["--json", "--log", file, "--session", "s"]
+    await it.run(line)
+    await Effect.runPromise(Effect.scoped(Effect.flatMap(SqliteLog.make(file), (log) => log.open("s"))))
+    const answered = [...line, "--answer", "s.1/?0=204"]
+    assert.match(message(await it.run(answered)), new RegExp(`^process ${process.pid} on .* runs session s`))
+    assert.isEmpty(it.marks())
+    assert.strictEqual((await it.run([...answered, "--take-over"])).code, 0)
+  })
+
+  it("leaves a suspended session and its copies without an owner, so that any machine can continue them", async () => {
+    using it = place(call("room"))
+    const pidsIn = async (...log: ReadonlyArray<string>) =>
+      listOf(await it.sessions("list", "--json", ...log)).map(({ pid }) => pid)
+    const copy = it.files.path("copy.db")
+    // the first run is in memory until it is suspended
+    await it.run([])
+    await it.run(["--session", "s"])
+    await it.sessions("export", "s", copy)
+    assert.deepStrictEqual([await pidsIn(), await pidsIn("--log", copy)], [[0, 0], [0]])
   })
 
   it("reports the calls that it knows of after another process has taken over", async () => {
@@ -288,7 +313,27 @@ describe("toolscope sessions", () => {
     const { code, stderr } = await Effect.flatMap(SqliteLog.make(file), (log) =>
       Session.run(Effect.andThen(step, deletion), { id: "live", log })
     ).pipe(Effect.scoped, Effect.runPromise)
-    assert.deepStrictEqual([code, stderr], [2, "toolscope: live runs in another process: stop that first\n"])
+    assert.deepStrictEqual(
+      [code, stderr],
+      [2, "toolscope: live runs in another process: stop that first, or add --force\n"]
+    )
+  })
+
+  it("deletes a running program with --force, which ends it before its next call", async () => {
+    using it = place(dies)
+    const file = it.files.path("app.db")
+    let steps = 0
+    const step = Session.step(
+      "count",
+      Effect.sync(() => ++steps),
+      { success: Schema.Number }
+    )
+    const deletion = Effect.promise(() => it.sessions("delete", "live", "--force", "--log", file))
+    const error = await Effect.flatMap(SqliteLog.make(file), (log) =>
+      Session.run(Effect.all([step, deletion, step]), { id: "live", log })
+    ).pipe(Effect.flip, Effect.scoped, Effect.runPromise)
+    assert.deepStrictEqual([error._tag, steps], ["LogError", 1])
+    assert.isEmpty(listOf(await it.sessions("list", "--json", "--log", file)))
   })
 
   it("copies the answers that a session has not used yet", async () => {

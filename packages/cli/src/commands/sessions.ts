@@ -16,7 +16,7 @@ import { fault, Refusal } from "../internal/refusal.ts"
 import { newRunId } from "../internal/runId.ts"
 import { copy, post } from "../internal/session.ts"
 import type { AnswerFlags, DeleteFlags, ListFlags, SessionsFlags } from "../internal/sessionsArguments.ts"
-import { isOver, type Summary, summaryOf } from "../internal/summary.ts"
+import { isOver, isTaken, type Summary, summaryOf } from "../internal/summary.ts"
 import { questionLines } from "../internal/suspension.ts"
 import { oneLine, paintFor, printable, table } from "../internal/text.ts"
 import { timeOf } from "../internal/time.ts"
@@ -190,10 +190,10 @@ const remove = (
     if (ids.length === 0 && until === undefined)
       return yield* refuse("name the sessions to delete, or use --before TIME")
     const named = yield* Effect.forEach(ids, find)
-    const running = named.filter(({ state }) => state === "running")
+    const running = named.filter(isTaken)
     if (running.length > 0 && !force)
       return yield* refuse(
-        `${running.map(({ id }) => id).join(", ")} runs in another process: stop that first, or add --force`
+        `${running.map(({ id }) => id).join(", ")} may be in use by another process: stop that first, or add --force`
       )
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
     // a chat counts as ended after each answer, so keep it if it has an unread message

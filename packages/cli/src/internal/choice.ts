@@ -13,7 +13,7 @@ import { unfinishedIn } from "./journalFile.ts"
 import { nameOf, orRefuse } from "./logs.ts"
 import { fault, Refusal } from "./refusal.ts"
 import { newRunId } from "./runId.ts"
-import { isAlive, isOver, type Summary, summaryOf } from "./summary.ts"
+import { isAlive, isOver, isTaken, type Summary, summaryOf } from "./summary.ts"
 
 export interface Choice {
   readonly id: string
@@ -84,14 +84,9 @@ export const forgetFirst = (log: SqlLog.SqlLog) => log.remove(first)
 const fromJournal = ({ journal }: RunFlags) =>
   Effect.promise(async () => (journal === undefined ? [] : (await unfinishedIn(journal)).map(({ session }) => session)))
 
-const continued = (
-  { host, id, pid, runs, state }: Summary,
-  flags: RunFlags,
-  isSamePlan: boolean
-): Effect.Effect<Choice, Refusal> => {
-  // a session still looks suspended while a process is about to continue it
-  const isTaken = state === "running" || (state === "suspended" && isAlive({ host, pid }))
-  if (isTaken && !flags.takeOver) return refuseRunning(id, { host, pid })
+const continued = (summary: Summary, flags: RunFlags, isSamePlan: boolean): Effect.Effect<Choice, Refusal> => {
+  const { host, id, pid, runs } = summary
+  if (isTaken(summary) && !flags.takeOver) return refuseRunning(id, { host, pid })
   const [run] = runs
   // refuse now, before the command stores its answers and takes the session over
   if (run !== undefined && !isSamePlan) {

@@ -2,7 +2,7 @@
  * Opens the session of a run. A session in a log is stored from its first event, so the same line can always continue it.
  * Other sessions are in memory, and {@link store} writes them into a log if the run is suspended.
  */
-import { Log, type Plan, Session } from "@toolscope/core"
+import { Log, type Plan, Quarantine, Session } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -52,9 +52,14 @@ export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect
     return { ...choice, log, target, replies: value }
   })
 
-/** Other machines cannot see that this process has ended. If the log does not answer, they need `--take-over`. */
+/**
+ * Other machines cannot see that this process has ended. We keep the session while a call that was left behind may
+ * still act. In that case, or if the log does not answer, they need `--take-over`.
+ */
 const release = (log: SqlLog.SqlLog, id: string): Effect.Effect<void> =>
-  Effect.ignore(Effect.timeout(log.release(id), "1 second"))
+  Effect.flatMap(Quarantine.Current, ({ list }) =>
+    list().some(({ mayAct }) => mayAct) ? Effect.void : Effect.ignore(Effect.timeout(log.release(id), "1 second"))
+  )
 
 const inMemory = (): Stored => ({
   log: Log.memory(),

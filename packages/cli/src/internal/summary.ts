@@ -38,6 +38,10 @@ const stateOf = (
   return status === "succeeded" ? (runs.at(-1)?.report.status ?? status) : status
 }
 
+/** Whether another process holds the session. A session still looks suspended while a process is about to continue it. */
+export const isTaken = (session: Summary): boolean =>
+  session.state === "running" || (session.state === "suspended" && isAlive(session))
+
 export const isOver = ({ state }: Summary): boolean => !["running", "suspended", "unfinished"].includes(state)
 
 /** Whether another process owns the session. Processes of other machines are out of sight, so these count as alive. */

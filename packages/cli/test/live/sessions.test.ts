@@ -150,6 +150,7 @@ describe("a run whose process was killed", () => {
     await Effect.runPromise(Effect.scoped(Effect.flatMap(SqliteLog.make(file), (log) => log.open("s"))))
     const answered = [...line, "--answer", "s.1/?0=204"]
     assert.match(message(await it.run(answered)), new RegExp(`^process ${process.pid} on .* runs session s`))
+    assert.strictEqual((await it.sessions("delete", "s", "--log", file)).code, 2)
     assert.isEmpty(it.marks())
     assert.strictEqual((await it.run([...answered, "--take-over"])).code, 0)
   })
@@ -164,6 +165,12 @@ describe("a run whose process was killed", () => {
     await it.run(["--session", "s"])
     await it.sessions("export", "s", copy)
     assert.deepStrictEqual([await pidsIn(), await pidsIn("--log", copy)], [[0, 0], [0]])
+  })
+
+  it("keeps its session until it exits if a call that was left behind may still act", async () => {
+    using it = place({ all: [{ id: "deaf", settled: { call: "deaf", timeout: 10 } }, child("b", "room")] })
+    assert.strictEqual((await it.run(["--session", "s"])).code, 3)
+    assert.isAbove(listOf(await it.sessions("list", "--json"))[0]!.pid, 0)
   })
 
   it("reports the calls that it knows of after another process has taken over", async () => {
@@ -315,7 +322,7 @@ describe("toolscope sessions", () => {
     ).pipe(Effect.scoped, Effect.runPromise)
     assert.deepStrictEqual(
       [code, stderr],
-      [2, "toolscope: live runs in another process: stop that first, or add --force\n"]
+      [2, "toolscope: live may be in use by another process: stop that first, or add --force\n"]
     )
   })
 

@@ -42,6 +42,7 @@ const lock = callOf("lock", wait, Contract.make({ effect: "mutating", resource: 
 const ask = callOf("ask", Question.ask({ prompt: "Continue?", schema: Schema.Boolean }))
 const retried = Plan.effect(Effect.flip(wait), Contract.readOnly, { retry: Schedule.recurs(1) })
 const stubborn = callOf("stubborn", Effect.uninterruptible(Effect.never))
+const stubbornBooking = callOf("stubborn", Effect.uninterruptible(Effect.never), Contract.compensable({ compensate }))
 const parent = callOf("parent", Fanout.run(read))
 
 type Run = Effect.Effect<unknown, unknown>
@@ -95,6 +96,8 @@ const features: { readonly [name: string]: (n: number) => Run } = {
   timeouts: (n) => all(n, Plan.settled(hang), { concurrency: n, timeout: 1 }),
   "calls that are left behind": (n) =>
     quietly(run(Plan.settled(Plan.all([...times(n, stubborn), fail])), { concurrency: n + 1, drain: 1 })),
+  "calls that are left behind, and can be undone": (n) =>
+    quietly(run(undone(times(n, stubbornBooking)), { concurrency: n + 1, drain: 1 })),
   "one stop for all calls": (n) => run(undone(times(n, hang)), { concurrency: n + 1, drain: "1 hour" }),
   "the gate": (n) => all(n, commit),
   "one atomic that is undone": (n) => run(undone(times(n, book))),
@@ -111,6 +114,7 @@ const features: { readonly [name: string]: (n: number) => Run } = {
   "one child run that is undone": (n) => run(undone([callOf("agent", all(n, book))]), { concurrency: 1 }),
   "log and replay": (n) => storedAndReplayed(all(n, book)),
   "suspension and replay": (n) => storedAndReplayed(all(n, ask)),
+  "approvals, suspension and replay": (n) => storedAndReplayed(all(n, read, { approval: "always" })),
   "steps and replay": (n) => storedAndReplayed(repeated(n, Session.step("step", wait, { success: Schema.Number }))),
   "fan-outs of a session": (n) =>
     Effect.scoped(Effect.flatMap(Session.make(), (session) => repeated(n, session.fanout(read)))),

@@ -105,7 +105,7 @@ export interface Acting extends Common {
 export type Contract = Reading | Acting
 
 /**
- * Makes a contract. Fields that are absent get the default named at the field; `asserted` is `"operator"`.
+ * Makes a contract. Fields that are absent or `undefined` get the default named at the field; `asserted` is `"operator"`.
  *
  * @example
  * ```ts
@@ -123,14 +123,15 @@ export const make = (
     | (Partial<Omit<Acting, "effect">> & { readonly effect: Acting["effect"] })
 ): Contract =>
   fields.effect === "none"
-    ? { asserted: "operator", ...fields }
+    ? { asserted: "operator", ...defined(fields), effect: fields.effect }
     : {
         repeat: "never",
         commit: "atStart",
         failure: "maybe",
         interruption: "beforeCommit",
         asserted: "operator",
-        ...fields
+        ...defined(fields),
+        effect: fields.effect
       }
 
 /**

@@ -17,7 +17,7 @@ import { callerOf, type Closed, type LiveRun } from "./internal/engine/live.ts"
 import { execute, prepare, questionsInView, valueComes } from "./internal/engine/open.ts"
 import type { RunOptions } from "./internal/plan/limits.ts"
 import { isAtOrInside } from "./internal/plan/node.ts"
-import { valueOf } from "./internal/run/run.ts"
+import { callsInValue, valueOf } from "./internal/run/run.ts"
 import { inHandler } from "./internal/session/receive.ts"
 import type { Journal } from "./Journal.ts"
 import * as Plan from "./Plan.ts"
@@ -39,10 +39,10 @@ export interface Handle<out A, out E> extends Questions {
   /**
    * Returns the value as soon as the plan has succeeded, even if calls that are no longer needed are still stopping.
    * The scope waits for those calls when it closes. If the plan does not succeed, this fails at the end of the fan-out,
-   * as `result` does.
+   * as `result` does. Below a `settled`, the value waits for each call that is still stopping or may still be undone.
    *
-   * If the scope closes before anybody has received the value, Toolscope undoes every `atomic`. Once you have received
-   * the value, the plan's effects remain.
+   * If the scope closes before the fan-out has ended, and nobody has received the value, Toolscope undoes every
+   * `atomic`. Otherwise the plan's effects remain.
    */
   readonly value: Effect.Effect<A, FanoutError<E>>
   /**
@@ -132,12 +132,19 @@ const inBackground = (
     const decided = Deferred.makeUnsafe<void>()
     const report = Effect.map(Deferred.await(closed), (c) => c.report())
     const result = Effect.flatMap(Deferred.await(closed), (c) => c.exit)
+    let unsettled: Array<number> | undefined
+    // called in each tick after the decision
+    const succeeded = () => {
+      unsettled ??= callsInValue(live.run)
+      while (unsettled.length > 0 && live.run.calls.get(unsettled.at(-1)!)!.settledAt !== undefined) unsettled.pop()
+      if (unsettled.length === 0) Deferred.doneUnsafe(decided, Effect.void)
+    }
     const driver = (interruptible: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>) =>
       heeding(
         signal,
         stop,
         execute(live, interruptible, {
-          succeeded: () => void Deferred.doneUnsafe(decided, Effect.void),
+          succeeded,
           closed: (c) => {
             Deferred.doneUnsafe(closed, Effect.succeed(c))
             Deferred.doneUnsafe(decided, Effect.void)

@@ -19,7 +19,7 @@ import type { Json } from "effect/Schema"
  */
 export class Replaced extends Data.TaggedClass("Replaced")<{ readonly session: string }> {
   get message(): string {
-    return `another process has taken over session ${this.session}: leave it to that process`
+    return `another process has taken over session ${this.session}, or deleted it: this process can store nothing more`
   }
 }
 

@@ -17,7 +17,9 @@ import type { Equivalence } from "effect/Equivalence"
 import { dual } from "effect/Function"
 import type * as Option from "effect/Option"
 import { Class, type Pipeable } from "effect/Pipeable"
+import { hasProperty } from "effect/Predicate"
 import type { Contract } from "./Contract.ts"
+import { show } from "./internal/data/json.ts"
 import { type CallNode, type Group, type Node, outline, type Place } from "./internal/plan/node.ts"
 import type { Outcome } from "./Outcome.ts"
 import * as Tool from "./Tool.ts"
@@ -146,7 +148,12 @@ const fromNode = (node: Node): any => new Inner(node)
 export const unsafeFromNode: <A, E, R, O>(node: Node) => Plan<A, E, R, O> = fromNode
 
 /** @internal */
-export const toNode = (plan: Any | AnyAdvisory): Node => (plan as Partial<Inner>).node ?? (plan as unknown as ToolCall)
+export const toNode = (plan: Any | AnyAdvisory): Node => {
+  if (isPlan(plan) || hasProperty(plan, AdvisoryTypeId))
+    return (plan as Partial<Inner>).node ?? (plan as unknown as ToolCall)
+  const wrong = `expected a plan, got ${show(plan)}: make one with Plan.call, Plan.effect or Plan.all`
+  return { policy: "faulty", wrong }
+}
 
 /**
  * @since 0.1.0
@@ -155,7 +162,8 @@ export const isPlan = (u: unknown): u is Any => typeof u === "object" && u !== n
 
 const toChildren = (children: Children<Any | AnyAdvisory>): Group => {
   if (Array.isArray(children)) {
-    return { ids: undefined, children: children.map(toNode) }
+    // spreading fills the holes, which `map` would skip
+    return { ids: undefined, children: [...children].map(toNode) }
   }
   const record = children as { readonly [id: string]: Any }
   const wrong = faultOf(record)
@@ -228,7 +236,9 @@ export const call = <Name extends string, I, A, E, R>(
     ? [params?: NoInfer<I>, options?: CallOptions<E>]
     : [params: NoInfer<I>, options?: CallOptions<E>]
 ): Plan<A, E, R, Outcome<A, E>> =>
-  new ToolCall(tool, given[0] ?? {}, given[1] === undefined ? noOptions : { ...given[1] }) as never
+  hasProperty(tool, "drives")
+    ? (new ToolCall(tool, given[0] ?? {}, given[1] === undefined ? noOptions : { ...given[1] }) as never)
+    : fromNode({ policy: "faulty", wrong: `Plan.call needs a tool, got ${show(tool)}` })
 
 /** Shared, because plans may have many calls. */
 const noOptions = {}

@@ -10,7 +10,7 @@ import type * as Format from "./Format.ts"
  * The kind of a fault.
  *
  * - `BadJson`: the text is not JSON
- * - `BadShape`: a part of the document is missing, unknown or of the wrong type
+ * - `BadShape`: a part of the plan is missing, unknown or of the wrong type
  * - `BadVersion`: the document has another version of the format
  * - `UnknownTool`: no tool has this name · `DuplicateTool`: two tools share a name
  * - `BadParameters`: the schema of the tool refuses the parameters
@@ -20,7 +20,7 @@ import type * as Format from "./Format.ts"
  *   out of range
  * - `Misplaced`: an `advisory` does not stand directly under `all`, or a `settled` stands where values must agree
  * - `RetryForbidden`, `OverlapForbidden`, `UndoForbidden`: the contract of the tool can never allow it
- * - `BadContract`: a contract contradicts itself · `BadCost`: the cost of a tool is not a valid amount
+ * - `BadContract`: a contract is invalid, or contradicts itself · `BadCost`: the cost of a tool is not a valid amount
  * - `OverBudget`: the budget does not suffice for one attempt of each essential call
  * - `Unsupported`: the plan holds code, which a document cannot
  *

@@ -109,6 +109,8 @@ const document = {
 const inline = (contract: Contract.Contract) => Plan.effect(Effect.succeed(1), contract, { name: "pay" })
 const cheap = Tool.make("ask", { contract: Contract.readOnly, cost: { usd: -1 }, handler })
 const refused: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
+  Fanout.run(Effect.void as never),
+  Fanout.run(inline(Contract.make({ effect: "additive", repeat: false as never }))),
   PlanDocument.parse("{nonsense", tools),
   PlanDocument.decode(document, tools),
   PlanDocument.decode({ toolscope: 2, plan: searching }, tools),

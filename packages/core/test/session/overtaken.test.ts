@@ -6,6 +6,7 @@ import { Commit, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
+import { untilQuiet } from "../support.ts"
 
 const ledgerOf = (commit: "marked" | "atStart", repeat: "never" | "keyed", isHandedOver: boolean) =>
   Effect.gen(function* () {
@@ -47,3 +48,20 @@ for (const commit of ["marked", "atStart"] as const)
         })
       )
     })
+
+it.effect("a replaced process reads the log once for all effects that end together", () =>
+  Effect.gen(function* () {
+    const [memory, woken] = [Log.memory(), Latch.makeUnsafe()]
+    let [reads, undos] = [0, 0]
+    const log: Log.Log = { ...memory, read: (id) => Effect.suspend(() => (reads++, memory.read(id))) }
+    const contract = Contract.compensable({ compensate: () => Effect.sync(() => undos++) })
+    const plan = Plan.all(Array.from({ length: 8 }, () => Plan.effect(Effect.uninterruptible(woken.await), contract)))
+    const run = Effect.exit(Session.run(Fanout.run(plan), { id: "trip", log }))
+    const first = yield* Effect.forkChild(run)
+    yield* untilQuiet
+    yield* run
+    yield* woken.open
+    yield* Fiber.await(first)
+    assert.deepStrictEqual({ reads, undos }, { reads: 1, undos: 16 })
+  })
+)

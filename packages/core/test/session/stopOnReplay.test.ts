@@ -2,10 +2,10 @@
  * The option `stop` of `Session.run`.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Log, Session } from "@toolscope/core"
+import { Fanout, Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import { step } from "./replays.ts"
+import { act, inSession, step } from "./replays.ts"
 import { tripOf } from "./trip.ts"
 
 const id = "trip"
@@ -159,6 +159,69 @@ describe("a session that replays only to stop", () => {
       const program = Effect.catchDefect(nested, () => booking)
       assert.strictEqual(yield* stopped(program, isBooked.await, Effect.void), "interrupted")
       assert.deepStrictEqual(ledger, ["book", "undo"])
+    })
+  )
+
+  for (const [name, end] of Object.entries({ died: Effect.die("a bug"), "was waiting": Effect.never }))
+    it.live(`does not interrupt a run that had ended before the program ${name}`, () =>
+      Effect.gen(function* () {
+        const [{ ledger, payment }, isPaid, done] = [tripOf(), Latch.makeUnsafe(), [] as Array<string>]
+        const paying = Effect.onInterrupt(payment, () => Effect.orDie(Fanout.run(act(done, "cancel"))))
+        const program = Effect.all([paying, isPaid.open, end])
+        const log = Log.memory()
+        const first = Session.run(program, { id, log, onInterrupt: "handOver" })
+        yield* Effect.raceFirst(Effect.exit(first), Effect.delay(isPaid.await, 20))
+        yield* Effect.exit(Session.run(program, { id, log, stop: true }))
+        assert.deepStrictEqual([ledger, done], [["pay"], []])
+      })
+    )
+
+  it.live("runs a finalizer that the program had added after its last run", () =>
+    Effect.gen(function* () {
+      const [isLocked, done] = [Latch.makeUnsafe(), [] as Array<string>]
+      const unlock = Effect.orDie(Fanout.run(act(done, "unlock")))
+      const holding = Effect.ensuring(Effect.andThen(isLocked.open, Effect.never), unlock)
+      const program = Effect.andThen(Fanout.run(act(done, "lock")), holding)
+      assert.strictEqual(yield* stopped(program, isLocked.await, Effect.void), "interrupted")
+      assert.deepStrictEqual(done, ["lock", "unlock"])
+    })
+  )
+
+  it.live("stops a forked nested program whose log opens slowly", () =>
+    Effect.gen(function* () {
+      const [inner, outer, memory] = [tripOf(), tripOf(), Log.memory()]
+      const log: Log.Log = { ...memory, open: (id) => Effect.delay(memory.open(id), 5) }
+      const nested = Session.run(Effect.andThen(inner.booking, inner.payment), { id: "inner", log })
+      const forked = Effect.forkChild(nested, { startImmediately: true })
+      const program = Effect.andThen(forked, Effect.ensuring(outer.booking, Effect.sleep(100)))
+      yield* stopped(program, Effect.all([inner.isBooked.await, outer.isBooked.await]), inner.isConfirmed.open)
+      assert.notInclude(inner.ledger, "pay")
+    })
+  )
+
+  it.live("runs a nested program of a finalizer at the stop, and not at the handover before it", () =>
+    Effect.gen(function* () {
+      const { booking, isBooked, ledger, payment } = tripOf()
+      const program = Effect.onInterrupt(booking, () => Effect.orDie(Session.run(payment, { id: "inner" })))
+      yield* stopped(program, isBooked.await, Effect.void)
+      assert.deepStrictEqual(ledger, ["book", "undo", "pay"])
+    })
+  )
+
+  it.live("leaves a new message unread", () =>
+    Effect.gen(function* () {
+      const [log, done] = [Log.memory(), [] as Array<string>]
+      const program = inSession((session) =>
+        Effect.flatMap(
+          session.receive,
+          Effect.forEach(() => session.fanout(act(done, "answer")))
+        )
+      )
+      yield* Session.run(Effect.andThen(step(0), program), { id, log })
+      yield* Session.send(log, id, "hello")
+      yield* Session.run(Effect.andThen(step(0), program), { id, log, stop: true })
+      yield* Session.run(Effect.andThen(step(0), program), { id, log })
+      assert.deepStrictEqual(done, ["answer"])
     })
   )
 

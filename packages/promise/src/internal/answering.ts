@@ -69,7 +69,11 @@ type Given = Effect.Effect<void, CoreError.QuestionError>
 /** An approval rule for the core. The rule sees the contract as data, and only `false` lets a call start without asking. */
 export const approvalOf = (rule: Approval<any>): CoreApproval<unknown> =>
   typeof rule === "function"
-    ? (params, contract) => (rule(params, Contract.toData(contract)) as unknown) !== false
+    ? (params, contract) => {
+        const asks: unknown = rule(params, Contract.toData(contract))
+        // the core reports a promise, and handles its rejection
+        return asks instanceof Promise ? (asks as never) : asks !== false
+      }
     : rule
 
 export const checkApproval = (where: string, approval: unknown): void => {

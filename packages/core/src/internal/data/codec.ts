@@ -1,6 +1,7 @@
 /**
  * Schemas of what goes into a tool and what comes out: Effect schemas and Standard Schemas (zod and others) encode and decode in the same way.
  */
+import * as Cause from "effect/Cause"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
@@ -102,7 +103,8 @@ const anything: Codec = {
 
 /** Reports a schema that throws, is asynchronous, or needs a service. */
 const unusable = (defect: unknown): Checked<never> => {
-  const { cause } = defect as { readonly cause?: unknown }
+  const given = defect instanceof Error ? defect.cause : undefined
+  const cause = Cause.isCause(given) ? Cause.squash(given) : given
   const why = cause instanceof Error ? cause.message : String(defect)
   return Result.fail([{ pointer: "", message: `the schema cannot be applied: ${why}` }])
 }

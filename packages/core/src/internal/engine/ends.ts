@@ -41,7 +41,9 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   const timeout = call.stop?.timeout
   // an interruption by the timeout is not a bug in the handler, so it may be retried
   const why = timeout !== undefined && end._tag === "noAnswer" ? { _tag: end._tag } : end
-  if (spec.retry !== undefined && isOpen(live, node) && Retry.mayFollow(spec.contract, why, event.acted !== "no")) {
+  // a pending stop drops the retry, unless this end is deferred until after the stop (V3)
+  const mayRetry = spec.retry !== undefined && isOpen(live, node) && !attempt.signal.isAhead
+  if (mayRetry && Retry.mayFollow(spec.contract, why, event.acted !== "no")) {
     const error = timeout !== undefined ? timedOut(timeout) : "error" in end ? end.error : undefined
     const choice = chooseRetry(live, call, error)
     if (choice === undefined || choice.delay !== undefined) event.result = "retry"
@@ -192,9 +194,7 @@ type Choice =
   /** No attempt follows. `end`: the schedule itself has failed. */
   | { readonly delay?: undefined; readonly end?: AttemptEnd; readonly shortage?: Shortage }
 
-/** Is this call undecided, and has nobody asked for a stop? */
-const isOpen = ({ run, stopping }: LiveRun, call: number): boolean =>
-  Decision.decision(run.core, call) === undefined && stopping === undefined
+const isOpen = ({ run }: LiveRun, call: number): boolean => Decision.decision(run.core, call) === undefined
 
 /** Returns the answer if the schedule gives it at once. Otherwise the answer comes as an event, and the call waits for it. */
 const chooseRetry = (live: LiveRun, call: CallFacts, error: unknown): Choice | undefined => {
@@ -230,8 +230,7 @@ const choiceOf = (live: LiveRun, { spec }: CallFacts, exit: Exit.Exit<Option.Opt
     return { end: { _tag: "failure", error } }
   }
   const delay = Option.getOrUndefined(exit.value)
-  // a clock or a schedule is user code, and may have stopped the run
-  if (delay === undefined || !isOpen(live, spec.index)) return {}
-  const shortage = live.context.pace?.forRetry(spec)
+  if (delay === undefined) return {}
+  const shortage = live.stopping === undefined ? live.context.pace?.forRetry(spec) : undefined
   return shortage === undefined ? { delay } : { shortage }
 }

@@ -358,7 +358,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   // a run that an earlier process closed has no trace yet, and late undos belong in the journal
   if (recorder.isRead) run.trace ??= recorder
   // before the owner is notified, so that it starts nothing that a late undo would disturb
-  for (const call of leftBehind) undoLate(live, call)
+  if (leftBehind.length > 0) undoLate(live, leftBehind)
   if (caller !== undefined) {
     const { place } = run.opening
     const done = run.calls

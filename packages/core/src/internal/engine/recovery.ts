@@ -17,6 +17,7 @@ import type { Account } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
 import { costsIn, decodeEvent, decodeOpening, isSamePlan, type PastPart } from "../log/encode.ts"
 import { keyOf } from "../plan/node.ts"
+import type { Pace } from "../admission/admission.ts"
 import type { EffectFact, Event, Note, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
@@ -34,8 +35,6 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { plan } = decodeOpening(past[0]!.opened!)
   const why = isSamePlan(run.compiled, plan) ? replay(live, past) : "this is another plan"
   if (why !== undefined) return engine.storage!.diverged(run.id, why)
-  // the log already has the matches of the last instant
-  run.takeAgreed()
   engine.hasChanged(live)
   restoreBudget(live, past)
   if (run.isClosed) return restoreClosed(live)
@@ -72,23 +71,33 @@ const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefine
     const { settled, starts } = replayPart(live.run, part)
     if (starts.join() !== part.starts.join())
       return `it now starts ${pathsOf(starts)} instead of ${pathsOf(part.starts)}`
+    if (live.context.pace !== undefined)
+      for (const node of starts) takeToken(live.context.pace, live.run.calls.get(node)!)
     for (const call of settled) live.context.onSettled?.(live.run, call)
   }
   return undefined
 }
 
+/** Counts a stored attempt against `retryRatio`, or each restart would bring new retries. Repeating an orphan is free. */
+const takeToken = (pace: Pace, { attempts, history, spec, tries }: CallFacts): void => {
+  if (history.repeats === attempts) return
+  if (tries === 1) pace.forCall(spec)
+  else pace.forRetry(spec)
+}
+
 /** Applies one part of a tick. Returns the calls that start, and those that settle. */
 export const replayPart = (
   run: Run,
-  { age, agreed, events: stored, opened, time }: PastPart
+  part: PastPart
 ): { readonly starts: ReadonlyArray<number>; readonly settled: ReadonlyArray<CallFacts> } => {
+  const { age, events: stored, opened, time } = part
   const events = stored.map((event) => decodeEvent(event, run.compiled))
   const now = { age, time }
-  run.takeAgreed(agreed)
-  if (opened !== undefined) return run.open(now, events as Array<Event>)
   const [first] = events
-  if (events.length !== 1 || !isNote(first!)) return run.apply(events as Array<Event>, now)
-  return { starts: [], settled: run.note(first, now) }
+  if (events.length === 1 && isNote(first!)) return { starts: [], settled: run.note(first, now) }
+  return run.agreements.replay(part, () =>
+    opened === undefined ? run.apply(events as Array<Event>, now) : run.open(now, events as Array<Event>)
+  )
 }
 
 /** Charges a run that may never reopen. Until it does, each of its orphans costs the maximum. */

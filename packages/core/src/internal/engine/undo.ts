@@ -7,6 +7,7 @@
  * - **U3 No stop reaches an undo.** Only its time limit, a handover or a halted program cuts it short. Nothing is
  *   retried after the limit, so the limit pauses while the process is frozen or the log stalls (T3).
  */
+import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -238,11 +239,17 @@ const take = (
 }
 
 /**
- * Undoes a call that was left behind in a discarded scope, once it has ended. That is too late for the report.
+ * Undoes each call that was left behind in a discarded scope, once it has ended. That is too late for the report.
  *
  * Only this process sees that end. So the first owner that has stored the discard runs the undo, even if it has lost the session by then.
  */
-export const undoLate = (live: LiveRun, call: CallFacts): void => {
+export const undoLate = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void => {
+  const attempts = [...live.leftBehind].filter((one) => one instanceof Attempt)
+  const byCall = Arr.groupBy(attempts, ({ spec }) => spec.id)
+  for (const call of calls) undoWhenEnded(live, call, byCall[call.spec.id] ?? [])
+}
+
+const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attempt>): void => {
   const { context, engine } = live
   const { storage, undos } = engine
   const { core } = live.run
@@ -258,7 +265,6 @@ export const undoLate = (live: LiveRun, call: CallFacts): void => {
   const mustUndo = isDiscarded && storage?.isHandingOver !== true
   // later owners rely on `isDue`, so we set it only once the log has confirmed this owner
   const late: Late = { orders, isDue: false }
-  const own = [...live.leftBehind].filter((one) => one instanceof Attempt && one.spec.index === index)
   const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
   const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
   // at once if possible, so that a caller does not count on these undos

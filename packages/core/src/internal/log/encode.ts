@@ -12,6 +12,7 @@ import { defined, isPlain, isSame, sanitize, sanitizeWhole, text } from "../data
 import { type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
+import type { Compared } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 
 /** The results that were delivered before a run began. Stored with the opening of that run. */
@@ -25,13 +26,11 @@ export interface Turn {
 }
 
 /** All events of one run in one instant, with the calls that they start (invariant I6). */
-export interface Part {
+export interface Part extends Compared {
   /** The place of the run. */
   readonly run: string
   readonly events: ReadonlyArray<Json>
   readonly starts: ReadonlyArray<number>
-  /** The children of a quorum that its `agree` function matched, for readers that lack the function. */
-  readonly agreed?: ReadonlyArray<readonly [child: number, earlier: number]>
   /** The request that opened the run; only in its first part. */
   readonly opened?: Json
   /** The turn in which the run began; only in its first part, and absent if a finalizer began the run. */
@@ -137,7 +136,7 @@ export const encodePart = (
   run: run.opening.place,
   events: events.map((event) => encodeEvent(event, run.compiled) as Json),
   starts,
-  ...(run.agreed === undefined ? {} : { agreed: [...run.takeAgreed()!] }),
+  ...run.agreements.take(),
   ...(isFirst ? { opened: encodeOpening(run) } : {})
 })
 
@@ -175,6 +174,9 @@ export const decodeOpening = (opened: Json): Opened => {
   const opening = { ...endless, ...settings, approvals: new Map(approvals) } as Opening
   return { plan, shown, contracts, names, opening }
 }
+
+/** Unlike `decodeOpening`, this takes no time for a run with many approvals. */
+export const topIn = (opened: Json): string => (opened as unknown as SavedOpening).settings.top!
 
 export const isSamePlan = (compiled: Compiled, plan: Json): boolean => isSame(encodeNode(compiled).json, plan)
 

@@ -2,14 +2,17 @@
  * Turns the tree of a plan into the arrays that run it, and collects all faults that can be found before anything
  * starts. There is no recursion, so the depth of a plan is limited only by memory.
  */
+import { isObject } from "effect/Predicate"
 import * as Result from "effect/Result"
+import { isSchedule } from "effect/Schedule"
+import * as Schema from "effect/Schema"
 import type { Amounts } from "../../Budget.ts"
 import * as Contract from "../../Contract.ts"
 import type { Policy } from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import * as json from "../data/json.ts"
-import { duplicateTool, type Faults, mustBe, wrongAmounts } from "./limits.ts"
+import { atOnce, duplicateTool, type Faults, mustBe, wrongAmounts } from "./limits.ts"
 import {
   type CallNode,
   CallSpec,
@@ -63,7 +66,7 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
     if (above !== undefined) above.children[position] = index
     const last = position === 0 ? undefined : nodes[index - 1]!
     // if the call before had a fault, this one may have it too
-    if (last?.level === level && isLike(last.node, node) && faults.all.length === before) {
+    if (last?.level === level && faults.all.length === before && isLike(last.node, node)) {
       nodes[index] = last
       readParams(plan, index, node, faults)
       continue
@@ -98,7 +101,11 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
     switch (node.policy) {
       case "quorum": {
         draft.need = node.quorum
-        draft.agree = node.agree !== undefined
+        draft.agree = node.agree !== undefined && (node.agree as unknown) !== false
+        if (draft.agree && node.agree !== true && node.agree !== "custom" && typeof node.agree !== "function")
+          faults.add(`${pointer}/agree`, "BadSetting", mustBe("agree", "true or a function", node.agree))
+        if (![undefined, "keep", "undo"].includes(node.surplus))
+          faults.add(`${pointer}/surplus`, "BadSetting", mustBe("surplus", '"keep" or "undo"', node.surplus))
         const size = node.children.length
         if (!Number.isInteger(node.quorum) || node.quorum < 1 || node.quorum > size) {
           faults.add(`${pointer}/quorum`, "BadQuorum", badQuorum(node.quorum, size))
@@ -130,7 +137,7 @@ export const compile = (root: Node, faults: Faults, prefix = ""): Compiled | und
           )
         }
     }
-    if ("wrong" in node) faults.add(pointer, "BadId", node.wrong)
+    if ("wrong" in node) faults.add(pointer, node.policy === "faulty" ? "BadShape" : "BadId", node.wrong)
     if ("children" in node) checkIds(node, pointer, faults)
     levels.push({
       parent: index,
@@ -198,7 +205,12 @@ const check = (
     toolsByName.set(tool.name, tool)
   }
   if (typeof retry === "number") faults.whole(`${call.pointer}/retry`, retry, 0)
-  if (contract.effect !== "none") checkActing(call, level, faults)
+  else if (retry !== undefined && !isSchedule(retry))
+    faults.add(`${call.pointer}/retry`, "BadSetting", mustBe("retry", "a number or a Schedule", retry))
+  if (tool.approval !== undefined) faults.approval(`${call.pointer}/call`, tool.approval)
+  const wrong = wrongContract(contract)
+  if (wrong !== undefined) faults.add(`${call.pointer}/call`, "BadContract", `${nameOf(tool)}: ${wrong}`)
+  else if (contract.effect !== "none") checkActing(call, level, faults)
   const isReadable = readParams(plan, call.index, node, faults)
   const limit = (name: "timeout" | "totalTimeout"): number | undefined => {
     const duration = node.options[name] ?? tool[name]
@@ -207,9 +219,31 @@ const check = (
   return {
     timeout: limit("timeout"),
     totalTimeout: limit("totalTimeout"),
-    resource: isReadable ? resourceOf(call, faults) : undefined,
+    resource: isReadable && wrong === undefined ? resourceOf(call, faults) : undefined,
     cost: isReadable ? costOf(call, faults) : noCost
   }
+}
+
+const { commit, effect, failure, interruption, repeat } = Contract.Data.fields
+const choices = Object.entries<ReadonlyArray<unknown>>({
+  effect: effect.literals,
+  repeat: repeat.schema.literals,
+  commit: commit.schema.literals,
+  interruption: interruption.schema.literals
+})
+const isMeaning = Schema.is(failure.schema)
+
+/** A wrong value could allow a repetition, or hide an effect. */
+const wrongContract = (contract: unknown): string | undefined => {
+  if (!isObject(contract)) return mustBe("contract", "an object such as Contract.readOnly", contract)
+  if (contract["effect"] === "none") return undefined
+  for (const [name, allowed] of choices) {
+    if (allowed.includes(contract[name])) continue
+    const quoted = allowed.map(json.show)
+    return mustBe(name, `${quoted.slice(0, -1).join(", ")} or ${quoted.at(-1)}`, contract[name])
+  }
+  const { failure } = contract
+  return isMeaning(failure) ? undefined : mustBe("failure", '"nothing", "maybe", or one of these for each tag', failure)
 }
 
 /** Checks that the contract of a tool with side effects allows what the plan asks for. */
@@ -269,7 +303,7 @@ const resourceOf = (call: CallSpec, faults: Faults): string | undefined => {
   if (typeof resource !== "function") return resource
   let wrong: string
   try {
-    const name: unknown = resource(params)
+    const name: unknown = atOnce(resource(params))
     if (name === undefined || typeof name === "string") return name
     wrong = `the function must return text, got ${typeof name}`
   } catch (defect) {
@@ -288,7 +322,7 @@ const costOf = (call: CallSpec, faults: Faults): Amounts => {
   if (cost === undefined) return noCost
   let wrong: string | undefined
   try {
-    const amounts = typeof cost === "function" ? cost(params as never) : cost
+    const amounts = typeof cost === "function" ? atOnce(cost(params as never)) : cost
     wrong = wrongAmounts(amounts)
     if (wrong === undefined) return amounts
   } catch (defect) {

@@ -4,6 +4,7 @@
  */
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
+import { hasProperty, isPromiseLike } from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import type { Budget } from "../../Budget.ts"
 import type { Fault, FaultTag } from "../../PlanError.ts"
@@ -74,6 +75,9 @@ export const limitsOf = (options: RunOptions, faults: Faults): Limits => {
   const { concurrency = defaults.concurrency } = options
   const budget = options.budget === undefined ? undefined : limitsOfBudget(options.budget, faults)
   faults.whole("/concurrency", concurrency, 1)
+  faults.approval("/approval", options.approval)
+  if (options.signal !== undefined && !hasProperty(options.signal, "aborted"))
+    faults.add("/signal", "BadSetting", mustBe("signal", "an AbortSignal", options.signal))
   const millis = (name: "drain" | "undo" | "timeout") => faults.millis(`/${name}`, options[name] ?? defaults[name], 0)
   const finite = (name: "drain" | "undo"): number => {
     const value = millis(name)
@@ -250,9 +254,24 @@ export class Faults {
     return isWhole
   }
 
+  approval(pointer: string, rule: unknown): void {
+    if (rule === undefined || typeof rule === "function" || approvals.includes(rule)) return
+    this.add(pointer, "BadSetting", mustBe("approval", '"always", "never", "byContract" or a function', rule))
+  }
+
   wholeOrInfinite(pointer: string, value: number, least: number, name?: string): void {
     if (value !== Infinity) this.whole(pointer, value, least, name)
   }
+}
+
+const approvals: ReadonlyArray<unknown> = ["always", "never", "byContract"]
+
+/** Passes on the result of a user's function. Throws if it is a promise, which would count as `true` or as no cost. */
+export const atOnce = <A>(result: A): A => {
+  if (!isPromiseLike(result)) return result
+  // an unhandled rejection would end the process
+  result.then(undefined, () => {})
+  throw new TypeError("this function must not be async")
 }
 
 export const mustBe = (what: string, rule: string, got: unknown): string => `${what} must be ${rule}, got ${show(got)}`
@@ -265,6 +284,8 @@ export const toMillis = (input: unknown): number | undefined => {
   if (input === "infinity") return Infinity
   if (typeof input === "number") return input >= 0 ? input : undefined
   if (input === lastRead.text) return lastRead.millis
+  // Effect would read `{ ms: 5 }` as zero
+  if (isRecord(input) && !Duration.isDuration(input) && !Object.keys(input).every(isUnit)) return undefined
   const duration = Duration.fromInput(input as Duration.Input)
   if (Option.isNone(duration) || Duration.isNegative(duration.value)) return undefined
   const millis = Duration.toMillis(duration.value)
@@ -272,11 +293,15 @@ export const toMillis = (input: unknown): number | undefined => {
   return millis
 }
 
+const isUnit = (key: string): boolean => /^(week|day|hour|minute|(milli|micro|nano)?second)s$/.test(key)
+
 /** Plans repeat their durations, and parsing one is slow. */
 let lastRead = { text: "0 millis", millis: 0 }
 
 /** The message for an input that {@link toMillis} refuses. */
 export const notADuration = (input: unknown): string => {
+  if (isRecord(input) && !Duration.isDuration(input))
+    return 'invalid duration: write milliseconds, text such as "2 seconds", or an object such as { seconds: 2 }'
   const duration = Duration.fromInput(input as Duration.Input)
   return Option.isSome(duration) && Duration.isNegative(duration.value)
     ? mustBe("duration", "0 ms or more", Duration.toMillis(duration.value))

@@ -53,8 +53,8 @@ export type Node =
   | { readonly policy: "settled"; readonly node: Node }
   | { readonly policy: "atomic"; readonly node: Node }
   | { readonly policy: "deadline"; readonly node: Node; readonly deadline: Duration.Input }
-  /** A part of a document that could not be read. Its faults have been reported. */
-  | { readonly policy: "faulty" }
+  /** Something that is not a plan. Without `wrong`, it is part of a document, and its faults have been reported. */
+  | { readonly policy: "faulty"; readonly wrong?: string }
 
 export const childrenOf = (node: Node): ReadonlyArray<Node> =>
   "children" in node ? node.children : "node" in node ? [node.node] : []

@@ -38,6 +38,7 @@ export interface Closing {
 
 export const reportOf = (run: Run, closing: Closing): Report => {
   const { calls, compiled, core, drainMillis } = run
+  const { errors } = run.agreements
   const { budget, drained, isSuspended, journalRefused, questions, reason } = closing
   const report: Report = {
     runId: run.id,
@@ -48,7 +49,7 @@ export const reportOf = (run: Run, closing: Closing): Report => {
     calls: calls.values().map((call) => callReport(run, call)),
     nodes: compiled.nodes.flatMap((node, i) => {
       if (node.policy === "call") return []
-      const error = run.agreeErrors.has(i) ? { error: json.error(run.agreeErrors.get(i), json.sanitize) } : {}
+      const error = errors.has(i) ? { error: json.error(errors.get(i), json.sanitize) } : {}
       return [{ ...nodeReport(compiled, core, i), ...error }]
     }),
     drained,
@@ -162,8 +163,8 @@ export const reasonOf = (run: Run, shortage: () => Shortage | undefined): Reason
 }
 
 /** The error that the `agree` of a failed quorum threw. */
-export const agreeErrorOf = ({ agreeErrors, core }: Run): unknown =>
-  [...agreeErrors].find(([quorum]) => Decision.decision(core, quorum) === "failed")?.[1]
+export const agreeErrorOf = ({ agreements, core }: Run): unknown =>
+  [...agreements.errors].find(([quorum]) => Decision.decision(core, quorum) === "failed")?.[1]
 
 /** The calls that made the root fail, in plan order. Descends only through failed nodes. */
 const causes = (run: Run): ReadonlyArray<FailedCall<unknown>> => {

@@ -8,7 +8,7 @@ import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
 import type { Question, StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
-import { defined } from "../data/json.ts"
+import { defined, sanitize } from "../data/json.ts"
 import { type CallSpec, type Compiled, isAtOrInside } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { CallNote, CommitFailure, EffectFact, EffectState, Event, Instant, Over, Reply } from "./event.ts"
@@ -443,6 +443,53 @@ export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact
 /** Treats a running effect as unknown, for callers that cannot wait for its end. An earlier commit stays committed (F2). */
 export const asSeen = (effect: KnownEffect): KnownEffect =>
   effect.state === "running" ? { ...effect, state: strongest(effect, "unknown"), isTold: false } : effect
+
+// ---- agreements
+
+/** What the quorums with `agree` found in one instant. */
+export interface Compared {
+  readonly agreed?: ReadonlyArray<readonly [child: number, earlier: number]>
+  readonly agreeErrors?: ReadonlyArray<readonly [quorum: number, error: unknown]>
+}
+
+/** Compares results once (invariant I2). A replay may have another `agree` function, and has only the JSON of some values. */
+export class Agreements {
+  /** The first error that the `agree` of a quorum threw, by its node. */
+  readonly errors = new Map<number, unknown>()
+  private fresh: { agreed?: Array<[number, number]>; agreeErrors?: Array<[number, unknown]> } | undefined
+  /** The stored matches of the instant that is being replayed. */
+  private stored: ReadonlyMap<number, number> | undefined
+
+  /** If `compare` throws, the two results count as different. */
+  judge(quorum: number, earlier: number, child: number, compare: () => boolean): boolean {
+    if (this.stored !== undefined) return this.stored.get(child) === earlier
+    try {
+      if (!compare()) return false
+      ;((this.fresh ??= {}).agreed ??= []).push([child, earlier])
+      return true
+    } catch (error) {
+      if (this.errors.has(quorum)) return false
+      this.errors.set(quorum, error)
+      ;((this.fresh ??= {}).agreeErrors ??= []).push([quorum, sanitize(error)])
+      return false
+    }
+  }
+
+  /** Returns the findings since the last call, for the log. */
+  take(): Compared | undefined {
+    const { fresh } = this
+    this.fresh = undefined
+    return fresh
+  }
+
+  replay<A>({ agreed, agreeErrors = [] }: Compared, apply: () => A): A {
+    for (const [quorum, error] of agreeErrors) this.errors.set(quorum, error)
+    this.stored = new Map(agreed)
+    const applied = apply()
+    this.stored = undefined
+    return applied
+  }
+}
 
 // ---- commands
 

@@ -9,6 +9,7 @@ import { AlreadyAnswered, type Reason, Withdrawn } from "../../QuestionError.ts"
 import type { Approval } from "../../Tool.ts"
 import { shownOf } from "../data/codec.ts"
 import { defined, describeError } from "../data/json.ts"
+import { atOnce } from "../plan/limits.ts"
 import type { CallSpec } from "../plan/node.ts"
 import type { Reply } from "./event.ts"
 
@@ -70,6 +71,6 @@ const requires = (rule: Approval<never> | undefined, { contract, params }: CallS
     case "byContract":
       return contract.effect !== "none" && !Contract.canUndo(contract)
     default:
-      return rule(params as never, contract)
+      return atOnce(rule(params as never, contract))
   }
 }

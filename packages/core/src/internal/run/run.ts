@@ -14,10 +14,11 @@ import * as Option from "effect/Option"
 import * as Decision from "../../Decision.ts"
 import type { StopReason } from "../../Format.ts"
 import type { Encoded } from "../data/codec.ts"
+import { atOnce } from "../plan/limits.ts"
 import type { CallSpec, Compiled, CompiledNode, Opening } from "../plan/node.ts"
 import { stopReason } from "./ending.ts"
 import type { Event, Instant, Note, Over } from "./event.ts"
-import { type CallFacts, Calls, Commands, type Due, type Trace } from "./facts.ts"
+import { Agreements, type CallFacts, Calls, Commands, type Due, type Trace } from "./facts.ts"
 
 export class Run {
   readonly opening: Opening
@@ -29,10 +30,7 @@ export class Run {
   readonly due = new Map<number, Due>()
   /** Absent unless the journal has a reader. */
   trace: Trace | undefined
-  /** The first error that the `agree` of a quorum threw, by its node. */
-  readonly agreeErrors = new Map<number, unknown>()
-  /** The children that an `agree` function matched in this instant, each with the earlier child. The log stores them. */
-  agreed: Map<number, number> | undefined
+  readonly agreements = new Agreements()
   /** Why everything was stopped, if it was. */
   stopped: StopReason | undefined
   /** The program interrupted the owner. On replay, the owner waits until the program does so again. */
@@ -145,13 +143,6 @@ export class Run {
     return settled
   }
 
-  /** Returns the matches of `agree` functions since the last call. A replay passes those of its next instant. */
-  takeAgreed(next?: ReadonlyArray<readonly [number, number]>): Run["agreed"] {
-    const { agreed } = this
-    this.agreed = next && new Map(next)
-    return agreed
-  }
-
   get isClosed(): boolean {
     return Decision.isClosed(this.core) && this.withLeftovers.length === 0
   }
@@ -173,15 +164,8 @@ export class Run {
   private readonly elapsedOf = (spec: CallSpec): number =>
     this.calls.get(spec.index)!.history.hasReachedTotal ? spec.terms.totalTimeout! : this.timeoutOf(spec)
 
-  /** If an `Equivalence` throws, the two values count as different. */
-  private readonly agrees = (quorum: number, a: number, b: number): boolean => {
-    try {
-      return agree(this, quorum, a, b)
-    } catch (error) {
-      if (!this.agreeErrors.has(quorum)) this.agreeErrors.set(quorum, error)
-      return false
-    }
-  }
+  private readonly agrees = (quorum: number, a: number, b: number): boolean =>
+    this.agreements.judge(quorum, a, b, () => agree(this, quorum, a, b))
 
   /** Turns the output of the decision core into facts and commands. */
   private readonly listener: Decision.Commands = {
@@ -395,6 +379,17 @@ export const valueOf = ({ calls, compiled, core }: Run, root: number): unknown =
     none: Option.none()
   })
 
+/** The calls whose outcomes may be part of the value: those below a `settled` that has succeeded. */
+export const callsInValue = ({ compiled: { nodes }, core }: Run): Array<number> => {
+  const calls: Array<number> = []
+  let end = 0
+  nodes.forEach(({ policy, size }, i) => {
+    if (policy === "call" && i < end) calls.push(i)
+    if (policy === "settled" && Decision.decision(core, i) === "succeeded") end = Math.max(end, i + size)
+  })
+  return calls
+}
+
 /** Like `valueOf`, but as JSON. The result contains secrets unless `read` masks them. */
 export const jsonOf = (
   { calls, compiled, core }: Run,
@@ -415,14 +410,9 @@ export const jsonOf = (
 /** Do two succeeded children of a quorum agree? Throws if its `Equivalence` does. */
 const agree = (run: Run, quorum: number, a: number, b: number): boolean => {
   const { node } = run.compiled.nodes[quorum]!
-  if (node.policy !== "quorum") return false
-  // a plan that was read from the log lacks the function, but the log has its answers
-  if (node.agree === "custom") return run.agreed?.get(b) === a
-  if (node.agree !== true) {
-    const agrees = node.agree!(valueOf(run, a) as never, valueOf(run, b) as never)
-    if (agrees) (run.agreed ??= new Map()).set(b, a)
-    return agrees
-  }
+  // a plan that was read from the log lacks the function
+  if (node.policy !== "quorum" || node.agree === "custom") return false
+  if (node.agree !== true) return atOnce(node.agree!(valueOf(run, a) as never, valueOf(run, b) as never))
   const json = (root: number) => jsonOf(run, root, ({ conclusion }) => conclusion?.outcome._tag)
   return Equal.equals(json(a), json(b))
 }

@@ -25,6 +25,7 @@ export class Overtaken {
   private readonly unconfirmed = new Set<Acted<LiveRun>>()
   private readonly repeating: Array<Fiber.Fiber<unknown>> = []
   private isReplaced = false
+  private nextRead: Fiber.Fiber<ReadonlySet<string>, LogError> | undefined
   private readonly log: Log
   private readonly session: string
   private readonly inherited: ReadonlyArray<Late>
@@ -84,12 +85,23 @@ export class Overtaken {
     for (const acted of this.unconfirmed) this.repeat(acted)
   }
 
+  /** Reads which effects the log lists as undone (O1). Effects that end together share one read, because it replays the whole log. */
+  private readonly readUndone = Effect.gen({ self: this }, function* () {
+    yield* Effect.yieldNow
+    this.nextRead = undefined
+    const keys = new Set<string>()
+    for (const event of journalIn(this.session, yield* this.log.read(this.session))) {
+      if (event.type === "effect.compensating" || event.type === "effect.compensated") keys.add(event.key)
+      else if ("key" in event) keys.delete(event.key)
+    }
+    return keys
+  })
+
   private repeat({ key, live, spec, undo }: Acted<LiveRun>): void {
-    const repeated = Effect.flatMap(this.log.read(this.session), (ticks) => {
-      const last = journalIn(this.session, ticks).findLast((event) => "key" in event && event.key === key)
-      const isUndone = last?.type === "effect.compensating" || last?.type === "effect.compensated"
-      return isUndone ? Effect.scoped(undo()) : Effect.void
-    })
+    this.nextRead ??= Effect.runForkWith(live.context.services)(this.readUndone)
+    const repeated = Effect.flatMap(Fiber.join(this.nextRead), (keys) =>
+      keys.has(key) ? Effect.scoped(undo()) : Effect.void
+    )
     const checked = Effect.map(Effect.exit(bounded(repeated, live.context.limits.undo)), (exit) => {
       if (exit._tag === "Failure" || exit.value._tag === "None")
         live.warn(spec, `may have acted after the new owner of its session undid it: check the change ${key}`)

@@ -31,7 +31,7 @@ import {
 } from "../engine/live.ts"
 import { newId } from "../engine/open.ts"
 import { isPause, Places, type StoredProgram } from "../engine/program.ts"
-import { Flushing, type Storage, Turns } from "../engine/storage.ts"
+import { Flushing, maxYields, type Storage, Turns } from "../engine/storage.ts"
 import { leaveUndos } from "../engine/undo.ts"
 import { showLife } from "../engine/waiting.ts"
 import type * as Tool from "../../Tool.ts"
@@ -48,7 +48,13 @@ import type { Instant } from "../run/event.ts"
 export type End = Suspended | Diverged | LogError
 
 /** `stop`: the program replays only to be interrupted once it has caught up. `stopped`: that has happened. */
-type Purpose = { readonly _tag: "continue" | "stopped" } | { readonly _tag: "stop"; readonly interrupt: () => void }
+type Purpose =
+  | { readonly _tag: "continue" | "stopped" }
+  | { readonly _tag: "stop"; readonly interrupt: () => void; readonly runs: Array<LiveRun> }
+
+/** Whether the run has no stored result that its owner could have received before a stop. */
+const isCutOff = ({ run, wasClosed }: LiveRun): boolean =>
+  !wasClosed || (run.stopped?.source === "parent" && !run.isLeftByProgram)
 
 export class Program implements Storage<LiveRun>, StoredProgram {
   readonly flush: Opened["flush"]
@@ -183,7 +189,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   /** Interrupts the program once its replay has caught up. Before that, it could not undo its stored runs. */
   stopAfterReplay(interrupt: () => void, isForParent: boolean): void {
-    this.purpose = { _tag: "stop", interrupt }
+    this.purpose = { _tag: "stop", interrupt, runs: [] }
     const status = statusIn(this.log.ticks)
     // a program with a result keeps it, unless it now asks for a new run
     if (status === "succeeded" || status === "failed") return
@@ -194,13 +200,19 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (turns.hasCaughtUp) this.stopSoon()
   }
 
-  private readonly stopSoon = (): void =>
-    queueMicrotask(() => {
-      const { purpose } = this
-      if (purpose._tag !== "stop" || this.isEnding) return
-      this.purpose = { _tag: "stopped" }
-      this.stop(purpose.interrupt)
-    })
+  private readonly stopSoon = (): void => queueMicrotask(() => this.stopWhenWaiting(0))
+
+  /** If all stored runs had ended, the program first gets their results. Otherwise we would interrupt finished work. */
+  private stopWhenWaiting(yields: number): void {
+    const { purpose } = this
+    if (purpose._tag !== "stop" || this.isEnding) return
+    const isReplaying =
+      this.open.size + this.busy > 0 || this.turnsOf(undefined).hasWaiters || this.scheduler.hasTasks("")
+    if (isReplaying && yields < maxYields && purpose.runs.length > 0 && !purpose.runs.some(isCutOff))
+      return this.engine.later(() => this.stopWhenWaiting(yields + 1))
+    this.purpose = { _tag: "stopped" }
+    this.stop(purpose.interrupt)
+  }
 
   get isStopping(): boolean {
     return this.purpose._tag === "stop"
@@ -381,7 +393,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.announce()
     if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
     this.open.add(live)
-    if (!this.isStopping) return
+    if (this.purpose._tag !== "stop") return
+    this.purpose.runs.push(live)
     live.requestStop({ source: "parent", reason: "the session was stopped" })
     if (this.turnsOf(undefined).hasCaughtUp) this.stopSoon()
   }

@@ -43,7 +43,7 @@ export const receive = ({ caller, place: first, storage }: InputPlace): Effect.E
     for (;;) {
       const place = `${first}~${taken.length}`
       const stored = past.inputs.get(place) as ReadonlyArray<Message> | undefined
-      const messages = stored ?? (isFollowed ? [] : yield* mailbox.take)
+      const messages = stored ?? (isFollowed || storage.isStopping ? [] : yield* mailbox.take)
       if (messages.length === 0) return taken
       yield* storage.keep(caller, { kind: "messages", place, value: sanitizeWhole(messages) })
       for (const message of messages) {

@@ -20,7 +20,7 @@ import { suspension } from "../engine/attempt.ts"
 import { callerOf, IsInRun, type LiveRun, type Placement } from "../engine/live.ts"
 import { execute, placeOfSession, prepare, programOf, tracerOf } from "../engine/open.ts"
 import { CurrentProgram } from "../engine/program.ts"
-import { notADuration, toMillis } from "../plan/limits.ts"
+import { mustBe, notADuration, toMillis } from "../plan/limits.ts"
 import type { Status } from "../log/encode.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
 import type { Run } from "../run/run.ts"
@@ -36,8 +36,19 @@ const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOpt
   const { drain: time = "2 seconds", id, ifRunning = "takeOver", log = memory(), onInterrupt = "stop" } = options
   const drain = toMillis(time)
   if (drain === undefined) return Effect.die(new Error(`Session.run: drain: ${notADuration(time)}`))
+  if (typeof id !== "string") return Effect.die(new Error(`Session.run: ${mustBe("id", "a string", id)}`))
+  if (typeof onInterrupt !== "function" && !["stop", "handOver"].includes(onInterrupt))
+    return Effect.die(
+      new Error(`Session.run: ${mustBe("onInterrupt", '"stop", "handOver" or a function', onInterrupt)}`)
+    )
   const interruption = typeof onInterrupt === "function" ? onInterrupt : () => onInterrupt
-  return inTurn(log, id, ifRunning === "wait", (entry) => runNow(program, log, entry, drain, interruption, options))
+  return Effect.withFiber((fiber) => {
+    // ask now: the parent may finish its replay while this log opens
+    const isParentStopping = fiber.getRef(CurrentProgram)?.engine.storage!.isStopping === true
+    return inTurn(log, id, ifRunning === "wait", (entry) =>
+      runNow(program, log, entry, drain, interruption, isParentStopping, options)
+    )
+  })
 }
 
 const runNow = <A, E, R>(
@@ -46,6 +57,7 @@ const runNow = <A, E, R>(
   entry: Running,
   drain: number,
   onInterrupt: () => "stop" | "handOver",
+  isParentStopping: boolean,
   { id, stop: isStopped = false, tools = [] }: ProgramOptions
 ): Effect.Effect<A, E | End, R> =>
   Effect.flatMap(Effect.flatMap(log.open(id), withMail), ([opened, mail]) =>
@@ -65,7 +77,7 @@ const runNow = <A, E, R>(
         const stored = Effect.suspend(() => (host.hasAppended ? host.flush : Effect.void))
         const caller = callerOf(fiber)
         const parent = fiber.getRef(CurrentProgram)
-        if (isStopped || parent?.engine.storage!.isStopping === true) host.stopAfterReplay(interrupt, !isStopped)
+        if (isStopped || isParentStopping) host.stopAfterReplay(interrupt, !isStopped)
         // detach from an enclosing handler, which has another log or none
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
@@ -180,7 +192,11 @@ const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A,
     const engine = fiber.getRef(CurrentProgram)?.engine
     if (engine === undefined) return effect
     const storage = engine.storage!
-    if (programOf(fiber) !== undefined) storage.interruptIfStopped(fiber)
+    if (programOf(fiber) !== undefined) {
+      // the parent will ask again on replay, as it does for a run
+      if (storage.isEnding) return Effect.callback((resume) => storage.postpone(() => resume(Effect.interrupt)))
+      storage.interruptIfStopped(fiber)
+    }
     const nested = storage.whileBusy(Effect.provideService(effect, Clock.Clock, engine.clock))
     const place = placeOfSession(fiber)
     return place === undefined ? nested : storage.turnsOf(callerOf(fiber)).waitAt(place, () => nested, { isFinal })

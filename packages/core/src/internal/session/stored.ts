@@ -29,7 +29,8 @@ import {
   type PastPart,
   type PastTurn,
   type Status,
-  type Tick
+  type Tick,
+  topIn
 } from "../log/encode.ts"
 import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
@@ -238,7 +239,7 @@ export class StoredPast implements Past {
 
   /** The place of this run's outermost run. */
   topOf(place: string): string {
-    return this.openingOf(place)!.opening.top
+    return topIn(this.of(place)![0]!.opened!)
   }
 }
 

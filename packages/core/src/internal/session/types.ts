@@ -159,9 +159,10 @@ export interface Session extends Questions {
    * Replaces the running fan-out: checks the plan, stops what runs, waits until it has ended and was undone, and then
    * runs the plan.
    *
-   * A plan that is refused (a fault, a loop, no budget) stops nothing. If several callers wait, only the last plan
-   * runs; the others fail as `Superseded`. Fails as `NotDrained` if a call was left behind that may still change
-   * something. An interruption ends the wait, not the stop.
+   * A plan with a fault or a loop stops nothing, and neither does any plan once the session has no fan-outs or time
+   * left. Its costs are checked after the stop, because the stop may free some budget. If several callers wait, only
+   * the last plan runs; the others fail as `Superseded`. Fails as `NotDrained` if a call was left behind that may
+   * still change something. An interruption ends the wait, not the stop.
    */
   readonly replan: <A, E, R, O>(
     plan: Plan.Plan<A, E, R, O>,

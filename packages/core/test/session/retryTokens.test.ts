@@ -1,0 +1,35 @@
+import { assert, it } from "@effect/vitest"
+import { Contract, Plan, Session, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { ask, finish, read } from "./replays.ts"
+
+/** Counts the attempts of a tool that always fails, in five fan-outs with `between` after each. */
+const attemptsOf = Effect.fn(function* (retryRatio: number, between: Plan.Plan<unknown, unknown>) {
+  let attempts = 0
+  const down = Tool.make("down", {
+    parameters: Schema.Struct({ n: Schema.Number }),
+    failure: Schema.String,
+    contract: Contract.readOnly,
+    retry: 6,
+    handler: () => Effect.suspend(() => Effect.fail(`attempt ${++attempts}`))
+  })
+  const program = Effect.flatMap(Session.make({ retryRatio }), (session) =>
+    Effect.forEach([1, 2, 3, 4, 5], (n) =>
+      Effect.andThen(session.fanout(Plan.settled(Plan.call(down, { n }))), session.fanout(between))
+    )
+  )
+  assert.isArray(yield* finish(Effect.scoped(program)))
+  return attempts
+})
+
+for (const [ratio, attempts] of [
+  [0, 15],
+  [1, 20]
+] as const)
+  it.effect(`retryRatio ${ratio} allows as many retries with suspensions as without`, () =>
+    Effect.gen(function* () {
+      const counts = [yield* attemptsOf(ratio, read(Effect.void)), yield* attemptsOf(ratio, ask("more?"))]
+      assert.deepStrictEqual(counts, [attempts, attempts])
+    })
+  )

@@ -20,7 +20,7 @@ export type Key = Uint8Array | string | Redacted.Redacted<Uint8Array | string>
 /**
  * Turns the text of a row into what the database stores, and back. `place` names the row: bind it to the text, so that nobody can move the row.
  * `decode` throws if the text is not what `encode` returned for this place. `encode` must not return JSON, because the log
- * takes such rows for unencrypted ones.
+ * treats JSON rows as unencrypted.
  *
  * @since 0.1.0
  */

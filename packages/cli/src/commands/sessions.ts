@@ -193,7 +193,7 @@ const remove = (
     const running = named.filter(isTaken)
     if (running.length > 0 && !force)
       return yield* refuse(
-        `${running.map(({ id }) => id).join(", ")} may be in use by another process: stop that first, or add --force`
+        `${running.map(({ id }) => id).join(", ")} may be in use by another process: stop that process, or add --force`
       )
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
     // a chat counts as ended after each answer, so keep it if it has an unread message

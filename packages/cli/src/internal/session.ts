@@ -53,8 +53,8 @@ export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect
   })
 
 /**
- * Other machines cannot see that this process has ended. We keep the session while a call that was left behind may
- * still act. In that case, or if the log does not answer, they need `--take-over`.
+ * Releases the session, because other machines cannot see that this process has ended. If a call that was left behind
+ * may still act, or the log does not answer, the session stays held and they need `--take-over`.
  */
 const release = (log: SqlLog.SqlLog, id: string): Effect.Effect<void> =>
   Effect.flatMap(Quarantine.Current, ({ list }) =>

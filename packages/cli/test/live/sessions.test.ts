@@ -167,7 +167,7 @@ describe("a run whose process was killed", () => {
     assert.deepStrictEqual([await pidsIn(), await pidsIn("--log", copy)], [[0, 0], [0]])
   })
 
-  it("keeps its session until it exits if a call that was left behind may still act", async () => {
+  it("does not release its session if a call that was left behind may still act", async () => {
     using it = place({ all: [{ id: "deaf", settled: { call: "deaf", timeout: 10 } }, child("b", "room")] })
     assert.strictEqual((await it.run(["--session", "s"])).code, 3)
     assert.isAbove(listOf(await it.sessions("list", "--json"))[0]!.pid, 0)
@@ -322,7 +322,7 @@ describe("toolscope sessions", () => {
     ).pipe(Effect.scoped, Effect.runPromise)
     assert.deepStrictEqual(
       [code, stderr],
-      [2, "toolscope: live may be in use by another process: stop that first, or add --force\n"]
+      [2, "toolscope: live may be in use by another process: stop that process, or add --force\n"]
     )
   })
 

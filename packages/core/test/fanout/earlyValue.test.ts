@@ -35,6 +35,6 @@ it.effect("waits for the outcome of a settled call that may still be undone", ()
   )
 })
 
-it.effect("comes at the decision if the outcomes are fixed", () =>
+it.effect("returns as soon as the plan succeeds if the outcomes are final", () =>
   Effect.map(valueOf(Plan.all([Plan.settled(ok(1)), race])), (time) => assert.strictEqual(time, 10))
 )

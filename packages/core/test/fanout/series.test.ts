@@ -1,5 +1,5 @@
 /**
- * Adjacent calls that differ only in their parameters share one compiled node. Nobody must be able to tell.
+ * Adjacent calls that differ only in their parameters share one compiled node. The sharing must not be observable.
  */
 import { assert, it } from "@effect/vitest"
 import { Fanout, Journal, Plan, Report, Tool } from "@toolscope/core"
@@ -16,7 +16,7 @@ const encoding = Tool.make("encoding", { parameters: Params, ...options })
 const oneWay = { "~standard": Schema.toStandardSchemaV1(Params)["~standard"] }
 const standard = Tool.make("standard", { parameters: oneWay, ...options })
 
-/** Options of its own keep each call out of a series. */
+/** A call with its own options object never joins a series. */
 const planOf = (seed: number, own: {} | undefined): Plan.Plan<unknown, string> => {
   const { int: below } = prng(seed)
   const make = (depth: number): Plan.Plan<unknown, string> => {

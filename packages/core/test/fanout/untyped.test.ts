@@ -1,5 +1,5 @@
 /**
- * Mistakes that only the types would have caught. Each gets a fault with its pointer, before any call starts.
+ * Mistakes that only the types would have caught. Most are reported as faults, with a pointer, before any call starts.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
@@ -131,6 +131,9 @@ describe("a schema that throws", () => {
   const standard = { "~standard": { version: 1, vendor: "own", validate: throwing(undefined) } }
   refuses({
     "the parameters, with the error": [() => callWith({ parameters: filtered }), /cannot be applied: a bug$/],
-    "the parameters, if it throws nothing": [() => callWith({ parameters: standard }), /cannot be applied: undefined$/]
+    "the parameters, even if it throws undefined": [
+      () => callWith({ parameters: standard }),
+      /cannot be applied: undefined$/
+    ]
   })
 })

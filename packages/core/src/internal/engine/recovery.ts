@@ -78,7 +78,7 @@ const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefine
   return undefined
 }
 
-/** Counts a stored attempt against `retryRatio`, or each restart would bring new retries. Repeating an orphan is free. */
+/** Counts a stored attempt against `retryRatio`, so that a restart grants no extra retries. Repeating an orphan is free. */
 const takeToken = (pace: Pace, { attempts, history, spec, tries }: CallFacts): void => {
   if (history.repeats === attempts) return
   if (tries === 1) pace.forCall(spec)

@@ -175,7 +175,7 @@ export const decodeOpening = (opened: Json): Opened => {
   return { plan, shown, contracts, names, opening }
 }
 
-/** Unlike `decodeOpening`, this takes no time for a run with many approvals. */
+/** Unlike `decodeOpening`, this stays fast when a run has many approvals. */
 export const topIn = (opened: Json): string => (opened as unknown as SavedOpening).settings.top!
 
 export const isSamePlan = (compiled: Compiled, plan: Json): boolean => isSame(encodeNode(compiled).json, plan)

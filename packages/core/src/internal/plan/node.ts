@@ -169,7 +169,7 @@ export class Compiled {
   readonly nodes: Array<CompiledNode>
   /** The first call of each series. */
   readonly typical: Array<CallSpec> = []
-  /** By index: what the check made of the parameters. */
+  /** Each call's decoded or encoded parameters, by index (see `decodes`). */
   readonly checked: Array<unknown>
   private list: ReadonlyArray<CallSpec> | undefined
 

@@ -452,7 +452,7 @@ export interface Compared {
   readonly agreeErrors?: ReadonlyArray<readonly [quorum: number, error: unknown]>
 }
 
-/** Compares results once (invariant I2). A replay may have another `agree` function, and has only the JSON of some values. */
+/** Compares results once (invariant I2). On replay, `agree` may have changed, and some values survive only as JSON. */
 export class Agreements {
   /** The first error that the `agree` of a quorum threw, by its node. */
   readonly errors = new Map<number, unknown>()

@@ -52,7 +52,7 @@ type Purpose =
   | { readonly _tag: "continue" | "stopped" }
   | { readonly _tag: "stop"; readonly interrupt: () => void; readonly runs: Array<LiveRun> }
 
-/** Whether the run has no stored result that its owner could have received before a stop. */
+/** Whether the run was unfinished or stopped by its parent, so its owner never got a result. */
 const isCutOff = ({ run, wasClosed }: LiveRun): boolean =>
   !wasClosed || (run.stopped?.source === "parent" && !run.isLeftByProgram)
 
@@ -193,7 +193,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     const status = statusIn(this.log.ticks)
     // a program with a result keeps it, unless it now asks for a new run
     if (status === "succeeded" || status === "failed") return
-    // the parent may need the defect to catch up, or the result of a program without runs, which stores no end
+    // to catch up, the parent may need this program's defect, or its result if it has no runs (and so no stored end)
     if (isForParent && (status === "died" || this.log.ticks.length === 0)) return
     const turns = this.turnsOf(undefined)
     turns.onCaughtUp = this.stopSoon

@@ -159,8 +159,8 @@ export interface Session extends Questions {
    * Replaces the running fan-out: checks the plan, stops what runs, waits until it has ended and was undone, and then
    * runs the plan.
    *
-   * A plan with a fault or a loop stops nothing, and neither does any plan once the session has no fan-outs or time
-   * left. Its costs are checked after the stop, because the stop may free some budget. If several callers wait, only
+   * Nothing is stopped if the new plan has a fault or a loop, or if the session has run out of fan-outs or time. The
+   * plan's costs are checked after the stop, because the stop may free some budget. If several callers wait, only
    * the last plan runs; the others fail as `Superseded`. Fails as `NotDrained` if a call was left behind that may
    * still change something. An interruption ends the wait, not the stop.
    */

@@ -7,7 +7,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
-import { ok, reading } from "../support.ts"
+import { hangs, ok, reading } from "../support.ts"
 
 const stopsAt = (millis: number) => Plan.effect(Effect.uninterruptible(Effect.sleep(millis)), reading)
 const race = Plan.firstSuccess([ok("won", 10), stopsAt(500)])
@@ -38,3 +38,8 @@ it.effect("waits for the outcome of a settled call that may still be undone", ()
 it.effect("returns as soon as the plan succeeds if the outcomes are final", () =>
   Effect.map(valueOf(Plan.all([Plan.settled(ok(1)), race])), (time) => assert.strictEqual(time, 10))
 )
+
+it.effect("does not wait for a settled call in a branch that lost", () => {
+  const loser = Plan.all([Plan.deadline(Plan.settled(stopsAt(500)), 10), hangs()])
+  return Effect.map(valueOf(Plan.firstSuccess([ok("won", 50), loser])), (time) => assert.strictEqual(time, 50))
+})

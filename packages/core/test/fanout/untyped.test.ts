@@ -67,6 +67,7 @@ describe("a contract", () => {
     "a missing contract": [() => callWith({ contract: undefined }), /contract must be .* got nothing/],
     "the name of a preset": [() => callWith({ contract: "readOnly" }), /contract must be .* got "readOnly"/],
     "repeat: false": [acting({ repeat: false }), /repeat must be "natural", "keyed" or "never", got false/],
+    "compensate as text": [acting({ compensate: "custom" }), /compensate must be/],
     "a missing commit": [acting({ commit: undefined }), /commit must be/],
     "a missing failure": [acting({ failure: undefined }), /failure must be/]
   })
@@ -75,6 +76,7 @@ describe("a contract", () => {
 describe("a setting", () => {
   refuses({
     "a duration with an unknown unit": [() => ok(1), /^\/timeout: invalid duration/, { timeout: { ms: 5_000 } }],
+    "a duration without a unit": [() => ok(1), /^\/timeout: invalid duration/, { timeout: {} }],
     "retry as an object": [() => callWith({ retry: { times: 2 } }), /^\/plan\/retry: retry must be/],
     "surplus: true": [() => Plan.quorum(1, [ok(1)], wrong({ surplus: true })), /^\/plan\/surplus: surplus must be/],
     "agree as text": [() => Plan.quorum(1, [ok(1)], wrong({ agree: "yes" })), /^\/plan\/agree: agree must be/],

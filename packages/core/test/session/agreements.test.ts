@@ -48,3 +48,15 @@ it.effect("a report that is read from the log has the error that agree threw", (
     assert.deepInclude(run?.report.nodes[0]?.error, { _tag: "TypeError", message: "a bug" })
   })
 )
+
+it.effect("a log without stored comparisons keeps its agreement", () =>
+  Effect.gen(function* () {
+    const [log, older] = [Log.memory(), Log.memory()]
+    yield* runOnce(votes([1, 1], true), log)
+    const copy = yield* older.open("s")
+    for (const tick of yield* log.read("s"))
+      copy.append(JSON.parse(JSON.stringify(tick, (key, value: unknown) => (key === "agreed" ? undefined : value))))
+    yield* copy.flush
+    assert.strictEqual(yield* runOnce(votes([1, 1], true), older), "agreed")
+  })
+)

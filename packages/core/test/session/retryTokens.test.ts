@@ -33,3 +33,24 @@ for (const [ratio, attempts] of [
       assert.deepStrictEqual(counts, [attempts, attempts])
     })
   )
+
+it.effect("a call that is planned again and refused still earns its share of a retry after a suspension", () =>
+  Effect.gen(function* () {
+    const attemptsWith = Effect.fn(function* (between: Plan.Plan<unknown, unknown>) {
+      let attempts = 0
+      const handler = () => Effect.suspend(() => Effect.fail(`attempt ${++attempts}`))
+      const down = Plan.settled(
+        Plan.call(Tool.make("down", { failure: Schema.String, contract: Contract.readOnly, handler }))
+      )
+      const program = Effect.flatMap(Session.make({ retryRatio: 0.25 }), (session) =>
+        Effect.replicateEffect(
+          Effect.andThen(Effect.replicateEffect(session.fanout(down), 3), session.fanout(between)),
+          9
+        )
+      )
+      assert.isArray(yield* finish(Effect.scoped(program)))
+      return attempts
+    })
+    assert.strictEqual(yield* attemptsWith(ask("more?")), yield* attemptsWith(read(Effect.void)))
+  })
+)

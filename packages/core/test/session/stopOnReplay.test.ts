@@ -143,15 +143,6 @@ describe("a session that replays only to stop", () => {
     })
   )
 
-  it.live("ends a program that died last time, and now waits outside a run", () =>
-    Effect.gen(function* () {
-      const log = Log.memory()
-      yield* Effect.exit(Session.run(Effect.andThen(step(0), Effect.die("a bug")), { id, log }))
-      yield* Effect.exit(Session.run(Effect.andThen(step(0), Effect.never), { id, log, stop: true }))
-      assert.strictEqual(yield* Session.status(log, id), "interrupted")
-    })
-  )
-
   it.live("undoes a booking that follows a nested program which died", () =>
     Effect.gen(function* () {
       const { booking, isBooked, ledger } = tripOf()
@@ -162,28 +153,32 @@ describe("a session that replays only to stop", () => {
     })
   )
 
-  for (const [name, end] of Object.entries({ died: Effect.die("a bug"), "was waiting": Effect.never }))
-    it.live(`does not interrupt a run that had ended before the program ${name}`, () =>
-      Effect.gen(function* () {
-        const [{ ledger, payment }, isPaid, done] = [tripOf(), Latch.makeUnsafe(), [] as Array<string>]
-        const paying = Effect.onInterrupt(payment, () => Effect.orDie(Fanout.run(act(done, "cancel"))))
-        const program = Effect.all([paying, isPaid.open, end])
-        const log = Log.memory()
-        const first = Session.run(program, { id, log, onInterrupt: "handOver" })
-        yield* Effect.raceFirst(Effect.exit(first), Effect.delay(isPaid.await, 20))
-        yield* Effect.exit(Session.run(program, { id, log, stop: true }))
-        assert.deepStrictEqual([ledger, done], [["pay"], []])
-      })
-    )
-
-  it.live("runs a finalizer that the program had added after its last run", () =>
+  it.live("does not interrupt a run that had ended before the program died", () =>
     Effect.gen(function* () {
-      const [isLocked, done] = [Latch.makeUnsafe(), [] as Array<string>]
-      const unlock = Effect.orDie(Fanout.run(act(done, "unlock")))
-      const holding = Effect.ensuring(Effect.andThen(isLocked.open, Effect.never), unlock)
-      const program = Effect.andThen(Fanout.run(act(done, "lock")), holding)
-      assert.strictEqual(yield* stopped(program, isLocked.await, Effect.void), "interrupted")
-      assert.deepStrictEqual(done, ["lock", "unlock"])
+      const [log, done] = [Log.memory(), [] as Array<string>]
+      const paying = Effect.onInterrupt(Fanout.run(act(done, "pay")), () =>
+        Effect.orDie(Fanout.run(act(done, "cancel")))
+      )
+      const program = Effect.andThen(paying, Effect.die("a bug"))
+      yield* Effect.exit(Session.run(program, { id, log }))
+      yield* Effect.exit(Session.run(program, { id, log, stop: true }))
+      assert.deepStrictEqual(done, ["pay"])
+    })
+  )
+
+  it.live("runs the finalizer around its last run, although that run had ended", () =>
+    Effect.gen(function* () {
+      const [hasWorked, done] = [Latch.makeUnsafe(), [] as Array<string>]
+      const [lock, work, unlock] = ["lock", "work", "unlock"].map((name) => Effect.orDie(Fanout.run(act(done, name))))
+      // only the first process gets no further than its work
+      const stalls = Effect.flatMap(hasWorked.open, (isFirst) => (isFirst ? Effect.never : Effect.void))
+      const program = Effect.acquireUseRelease(
+        lock!,
+        () => Effect.andThen(work!, stalls),
+        () => unlock!
+      )
+      assert.strictEqual(yield* stopped(program, hasWorked.await, Effect.void), "interrupted")
+      assert.deepStrictEqual(done, ["lock", "work", "unlock"])
     })
   )
 

@@ -65,14 +65,19 @@ const withdrawDropped = (live: LiveRun, { isRunning, spec, stop }: CallFacts): v
 
 /** Replays a run, and reports settled calls to its session. Returns the first divergence (invariant I6). */
 const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefined => {
+  const { pace } = live.context
   const pathsOf = (starts: ReadonlyArray<number>) =>
     starts.map((node) => live.run.compiled.callAt(node)?.id ?? `call ${node}`).join(", ") || "nothing"
   for (const part of past) {
     const { settled, starts } = replayPart(live.run, part)
     if (starts.join() !== part.starts.join())
       return `it now starts ${pathsOf(starts)} instead of ${pathsOf(part.starts)}`
-    if (live.context.pace !== undefined)
-      for (const node of starts) takeToken(live.context.pace, live.run.calls.get(node)!)
+    if (pace !== undefined) {
+      for (const node of starts) takeToken(pace, live.run.calls.get(node)!)
+      // a first attempt counts even if it was refused
+      for (const { attempts, history, spec } of settled)
+        if (attempts === 0 && history.shortage !== undefined) pace.forCall(spec)
+    }
     for (const call of settled) live.context.onSettled?.(live.run, call)
   }
   return undefined

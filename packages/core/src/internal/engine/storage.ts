@@ -151,7 +151,7 @@ const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "
 const isRequest = (place: string): boolean => /[#?]\d+$/.test(place)
 
 /** Limits the wait for a busy branch, or one that polls for a result would hang, and never time out (R4). */
-export const maxYields = 1_000
+const maxYields = 1_000
 
 /** Restarts the count of operations after which a fiber yields, as Effect does when it resumes a fiber (R6). */
 export const newTimeSlice = (fiber: Fiber.Fiber<unknown, unknown>): void => {
@@ -422,10 +422,6 @@ export class Turns {
     const { watch } = this
     this.watch = undefined
     watch?.interruptUnsafe()
-  }
-
-  get hasWaiters(): boolean {
-    return this.waiting.size > 0
   }
 
   get hasCaughtUp(): boolean {

@@ -242,7 +242,9 @@ const wrongContract = (contract: unknown): string | undefined => {
     const quoted = allowed.map(json.show)
     return mustBe(name, `${quoted.slice(0, -1).join(", ")} or ${quoted.at(-1)}`, contract[name])
   }
-  const { failure } = contract
+  const { compensate, failure } = contract
+  if (compensate !== undefined && compensate !== "atCommit" && typeof compensate !== "function")
+    return mustBe("compensate", 'a function or "atCommit"', compensate)
   return isMeaning(failure) ? undefined : mustBe("failure", '"nothing", "maybe", or one of these for each tag', failure)
 }
 

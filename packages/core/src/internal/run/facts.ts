@@ -456,21 +456,22 @@ export interface Compared {
 export class Agreements {
   /** The first error that the `agree` of a quorum threw, by its node. */
   readonly errors = new Map<number, unknown>()
-  private fresh: { agreed?: Array<[number, number]>; agreeErrors?: Array<[number, unknown]> } | undefined
+  private fresh: { agreed: Array<[number, number]>; agreeErrors?: Array<[number, unknown]> } | undefined
   /** The stored matches of the instant that is being replayed. */
   private stored: ReadonlyMap<number, number> | undefined
 
   /** If `compare` throws, the two results count as different. */
   judge(quorum: number, earlier: number, child: number, compare: () => boolean): boolean {
     if (this.stored !== undefined) return this.stored.get(child) === earlier
+    const fresh = (this.fresh ??= { agreed: [] })
     try {
       if (!compare()) return false
-      ;((this.fresh ??= {}).agreed ??= []).push([child, earlier])
+      fresh.agreed.push([child, earlier])
       return true
     } catch (error) {
       if (this.errors.has(quorum)) return false
       this.errors.set(quorum, error)
-      ;((this.fresh ??= {}).agreeErrors ??= []).push([quorum, sanitize(error)])
+      fresh.agreeErrors = [...(fresh.agreeErrors ?? []), [quorum, sanitize(error)]]
       return false
     }
   }
@@ -484,9 +485,10 @@ export class Agreements {
 
   replay<A>({ agreed, agreeErrors = [] }: Compared, apply: () => A): A {
     for (const [quorum, error] of agreeErrors) this.errors.set(quorum, error)
-    this.stored = new Map(agreed)
+    // earlier versions did not store every comparison, and a missing one is no disagreement
+    this.stored = agreed && new Map(agreed)
     const applied = apply()
-    this.stored = undefined
+    this.stored = this.fresh = undefined
     return applied
   }
 }

@@ -379,14 +379,16 @@ export const valueOf = ({ calls, compiled, core }: Run, root: number): unknown =
     none: Option.none()
   })
 
-/** The calls whose outcomes may be part of the value: those below a `settled` that has succeeded. */
+/** The calls whose outcomes are part of the value: those below a `settled` that every policy above has counted. */
 export const callsInValue = ({ compiled: { nodes }, core }: Run): Array<number> => {
   const calls: Array<number> = []
-  let end = 0
-  nodes.forEach(({ policy, size }, i) => {
-    if (policy === "call" && i < end) calls.push(i)
-    if (policy === "settled" && Decision.decision(core, i) === "succeeded") end = Math.max(end, i + size)
-  })
+  for (let i = 0, end = 0; i < nodes.length; i++) {
+    const { policy, size } = nodes[i]!
+    if (i < end) {
+      if (policy === "call") calls.push(i)
+    } else if (i > 0 && !Decision.isCounted(core, i)) i += size - 1
+    else if (policy === "settled") end = i + size
+  }
   return calls
 }
 

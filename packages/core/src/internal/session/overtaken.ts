@@ -25,7 +25,7 @@ export class Overtaken {
   private readonly unconfirmed = new Set<Acted<LiveRun>>()
   private readonly repeating: Array<Fiber.Fiber<unknown>> = []
   private isReplaced = false
-  private nextRead: Fiber.Fiber<ReadonlySet<string>, LogError> | undefined
+  private nextRead: Fiber.Fiber<ReadonlySet<string>, unknown> | undefined
   private readonly log: Log
   private readonly session: string
   private readonly inherited: ReadonlyArray<Late>
@@ -87,8 +87,10 @@ export class Overtaken {
 
   /** Reads which effects the log lists as undone (O1). Effects that end together share one read, because it replays the whole log. */
   private readonly readUndone = Effect.gen({ self: this }, function* () {
-    yield* Effect.yieldNow
-    this.nextRead = undefined
+    yield* Effect.ensuring(
+      Effect.yieldNow,
+      Effect.sync(() => (this.nextRead = undefined))
+    )
     const keys = new Set<string>()
     for (const event of journalIn(this.session, yield* this.log.read(this.session))) {
       if (event.type === "effect.compensating" || event.type === "effect.compensated") keys.add(event.key)
@@ -98,14 +100,15 @@ export class Overtaken {
   })
 
   private repeat({ key, live, spec, undo }: Acted<LiveRun>): void {
-    this.nextRead ??= Effect.runForkWith(live.context.services)(this.readUndone)
+    const { limits, services } = live.context
+    this.nextRead ??= Effect.runForkWith(services)(Effect.timeout(this.readUndone, limits.undo))
     const repeated = Effect.flatMap(Fiber.join(this.nextRead), (keys) =>
       keys.has(key) ? Effect.scoped(undo()) : Effect.void
     )
-    const checked = Effect.map(Effect.exit(bounded(repeated, live.context.limits.undo)), (exit) => {
+    const checked = Effect.map(Effect.exit(bounded(repeated, limits.undo)), (exit) => {
       if (exit._tag === "Failure" || exit.value._tag === "None")
         live.warn(spec, `may have acted after the new owner of its session undid it: check the change ${key}`)
     })
-    this.repeating.push(Effect.runForkWith(live.context.services)(checked))
+    this.repeating.push(Effect.runForkWith(services)(checked))
   }
 }

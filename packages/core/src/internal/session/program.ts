@@ -31,7 +31,7 @@ import {
 } from "../engine/live.ts"
 import { newId } from "../engine/open.ts"
 import { isPause, Places, type StoredProgram } from "../engine/program.ts"
-import { Flushing, maxYields, type Storage, Turns } from "../engine/storage.ts"
+import { Flushing, type Storage, Turns } from "../engine/storage.ts"
 import { leaveUndos } from "../engine/undo.ts"
 import { showLife } from "../engine/waiting.ts"
 import type * as Tool from "../../Tool.ts"
@@ -48,13 +48,7 @@ import type { Instant } from "../run/event.ts"
 export type End = Suspended | Diverged | LogError
 
 /** `stop`: the program replays only to be interrupted once it has caught up. `stopped`: that has happened. */
-type Purpose =
-  | { readonly _tag: "continue" | "stopped" }
-  | { readonly _tag: "stop"; readonly interrupt: () => void; readonly runs: Array<LiveRun> }
-
-/** Whether the run was unfinished or stopped by its parent, so its owner never got a result. */
-const isCutOff = ({ run, wasClosed }: LiveRun): boolean =>
-  !wasClosed || (run.stopped?.source === "parent" && !run.isLeftByProgram)
+type Purpose = { readonly _tag: "continue" | "stopped" } | { readonly _tag: "stop"; readonly interrupt: () => void }
 
 export class Program implements Storage<LiveRun>, StoredProgram {
   readonly flush: Opened["flush"]
@@ -189,30 +183,23 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   /** Interrupts the program once its replay has caught up. Before that, it could not undo its stored runs. */
   stopAfterReplay(interrupt: () => void, isForParent: boolean): void {
-    this.purpose = { _tag: "stop", interrupt, runs: [] }
-    const status = statusIn(this.log.ticks)
-    // a program with a result keeps it, unless it now asks for a new run
-    if (status === "succeeded" || status === "failed") return
-    // to catch up, the parent may need this program's defect, or its result if it has no runs (and so no stored end)
-    if (isForParent && (status === "died" || this.log.ticks.length === 0)) return
+    this.purpose = { _tag: "stop", interrupt }
+    // a program that ended by itself keeps its result, unless it now asks for a new run
+    if (!["open", "interrupted"].includes(statusIn(this.log.ticks))) return
+    // a program without runs stores no end, and its parent may need its result to catch up
+    if (isForParent && this.log.ticks.length === 0) return
     const turns = this.turnsOf(undefined)
     turns.onCaughtUp = this.stopSoon
     if (turns.hasCaughtUp) this.stopSoon()
   }
 
-  private readonly stopSoon = (): void => queueMicrotask(() => this.stopWhenWaiting(0))
-
-  /** If all stored runs had ended, the program first gets their results. Otherwise we would interrupt finished work. */
-  private stopWhenWaiting(yields: number): void {
-    const { purpose } = this
-    if (purpose._tag !== "stop" || this.isEnding) return
-    const isReplaying =
-      this.open.size + this.busy > 0 || this.turnsOf(undefined).hasWaiters || this.scheduler.hasTasks("")
-    if (isReplaying && yields < maxYields && purpose.runs.length > 0 && !purpose.runs.some(isCutOff))
-      return this.engine.later(() => this.stopWhenWaiting(yields + 1))
-    this.purpose = { _tag: "stopped" }
-    this.stop(purpose.interrupt)
-  }
+  private readonly stopSoon = (): void =>
+    queueMicrotask(() => {
+      const { purpose } = this
+      if (purpose._tag !== "stop" || this.isEnding) return
+      this.purpose = { _tag: "stopped" }
+      this.stop(purpose.interrupt)
+    })
 
   get isStopping(): boolean {
     return this.purpose._tag === "stop"
@@ -393,8 +380,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.announce()
     if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
     this.open.add(live)
-    if (this.purpose._tag !== "stop") return
-    this.purpose.runs.push(live)
+    if (!this.isStopping) return
     live.requestStop({ source: "parent", reason: "the session was stopped" })
     if (this.turnsOf(undefined).hasCaughtUp) this.stopSoon()
   }

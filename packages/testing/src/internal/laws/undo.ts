@@ -1,7 +1,8 @@
 /**
  * Laws about undo: which effects are undone, in which order, and how that is reported.
  */
-import { type EffectTrace, stateAfter } from "./fates.ts"
+import * as Arr from "effect/Array"
+import { type EffectTrace, stateAfter, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import { canUndo, type CallTrace, type Event, marks, overOf, type Run, wasLeftBehind } from "./run.ts"
 import { type Scope, scopesOf } from "./scopes.ts"
@@ -22,9 +23,26 @@ const undoneEffectsOf = (run: Run): ReadonlyArray<Effect> => [
       .filter(({ compensated, compensating }) =>
         [...compensating, ...compensated].some((event) => run.whole.idOf(event.run) === run.id)
       )
-      .map((effect) => ({ call, effect }))
+      .map((effect) => ({ call, effect: withoutUndoneRepetitions(run, effect) }))
   )
 ]
+
+/**
+ * Omits the child runs that repeated an effect and undid it themselves. Unless the tool is keyed, the earlier change
+ * remains, and this run must still undo it.
+ */
+const withoutUndoneRepetitions = ({ id, whole }: Run, effect: EffectTrace): EffectTrace => {
+  const byRun = Object.values(Arr.groupBy(effect.events, (event) => whole.idOf(event.run)))
+  const first = byRun.findIndex((events) => ["committed", "unknown"].includes(stateAfter(events)))
+  const repetitions = byRun.slice(first + 1).filter((events) => {
+    const [{ call, run, type }] = events
+    const contract = whole.runs.get(whole.idOf(run))?.index.call(call)?.contract
+    const isOwnChange = contract !== undefined && contract.effect !== "none" && type !== "effect.compensating"
+    return whole.idOf(run) !== id && isOwnChange && contract.repeat !== "keyed" && stateAfter(events) === "compensated"
+  })
+  const omitted = new Set(first === -1 ? [] : repetitions.flat())
+  return tracesOf(effect.events.filter((event) => !omitted.has(event)))[0]!
+}
 
 export const undone = law(
   "Z16",
@@ -233,17 +251,20 @@ const checkRecords = (run: Run, { effects, id, inner }: CallTrace, complain: Com
   for (const record of undoing) {
     const { compensated = [], compensating = [] } = [...effects, ...inner].find(({ key }) => key === record.key) ?? {}
     // the caller of a child run may undo its effects
-    const isAbove = run.whole.events.some(
-      (event) =>
-        event.type === "effect.compensating" && event.key === record.key && run.whole.idOf(event.run) !== run.id
-    )
+    const others = run.whole.events
+      .filter((event) => event.type === "effect.compensating" && event.key === record.key)
+      .map((event) => run.whole.idOf(event.run))
+      .filter((other) => other !== run.id)
+    const isAbove = others.length > 0
     if (compensating.length === 0 && !isAbove)
       complain(`${record.key} of ${id} was undone, but the journal does not say so`, [], [record])
     const over = records.find(({ key, what }) => key === record.key && (what === "undone" || what === "undoFailed"))
     if (over !== undefined && compensated.length === 0 && !isAbove && !run.incomplete)
       complain(`the undo of ${record.key} of ${id} has ended, but the journal does not say so`, compensating, [over])
     const same = undoing.filter(({ key }) => key === record.key)
-    if (same.length > 1 && same[0] === record) complain(`${record.key} of ${id} was undone twice`, [], same)
+    // the ledger attributes an undo to the last run with its key, so it may include a caller's undo of an earlier change
+    const allowed = compensating.length > 0 && others.some((other) => run.id.startsWith(other)) ? 2 : 1
+    if (same.length > allowed && same[0] === record) complain(`${record.key} of ${id} was undone twice`, [], same)
     const after = records
       .slice(records.indexOf(record))
       .filter(({ detached, key, what }) => key === record.key && detached === undefined && isForward.has(what))

@@ -23,24 +23,25 @@ const undoneEffectsOf = (run: Run): ReadonlyArray<Effect> => [
       .filter(({ compensated, compensating }) =>
         [...compensating, ...compensated].some((event) => run.whole.idOf(event.run) === run.id)
       )
-      .map((effect) => ({ call, effect: withoutUndoneRepetitions(run, effect) }))
+      .map((effect) => ({ call, effect: remainingOf(run, effect) }))
   )
 ]
 
 /**
- * Omits the child runs that repeated an effect and undid it themselves. Unless the tool is keyed, the earlier change
- * remains, and this run must still undo it.
+ * Omits the child runs that undid their own change, if another attempt's change under the same key remains. This run
+ * must still undo that one. For a keyed tool, an undo also covers all earlier changes.
  */
-const withoutUndoneRepetitions = ({ id, whole }: Run, effect: EffectTrace): EffectTrace => {
+const remainingOf = ({ id, whole }: Run, effect: EffectTrace): EffectTrace => {
   const byRun = Object.values(Arr.groupBy(effect.events, (event) => whole.idOf(event.run)))
-  const first = byRun.findIndex((events) => ["committed", "unknown"].includes(stateAfter(events)))
-  const repetitions = byRun.slice(first + 1).filter((events) => {
+  const remaining = byRun.findLastIndex((events) => ["committed", "unknown"].includes(stateAfter(events)))
+  const undone = byRun.filter((events, i) => {
     const [{ call, run, type }] = events
     const contract = whole.runs.get(whole.idOf(run))?.index.call(call)?.contract
     const isOwnChange = contract !== undefined && contract.effect !== "none" && type !== "effect.compensating"
-    return whole.idOf(run) !== id && isOwnChange && contract.repeat !== "keyed" && stateAfter(events) === "compensated"
+    const isSeparate = isOwnChange && (i < remaining || contract.repeat !== "keyed")
+    return whole.idOf(run) !== id && isSeparate && stateAfter(events) === "compensated"
   })
-  const omitted = new Set(first === -1 ? [] : repetitions.flat())
+  const omitted = new Set(remaining === -1 ? [] : undone.flat())
   return tracesOf(effect.events.filter((event) => !omitted.has(event)))[0]!
 }
 

@@ -46,7 +46,7 @@ const traceOf = (plan: Plan.Plan<unknown, string>) =>
     return { report: Report.toJson(yield* handle.report), events: JSON.stringify(journal.events) }
   }).pipe(Effect.scoped, Effect.provide(TestClock.layer()))
 
-it.live("similar calls have the same report and journal as calls that are compiled one by one", () =>
+it.effect("similar calls have the same report and journal as calls that are compiled one by one", () =>
   Effect.gen(function* () {
     for (let seed = 1; seed <= 100; seed++)
       assert.deepStrictEqual(yield* traceOf(planOf(seed, undefined)), yield* traceOf(planOf(seed, {})), `seed ${seed}`)

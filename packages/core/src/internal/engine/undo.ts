@@ -167,9 +167,9 @@ const tellLost = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void => {
 }
 
 export const undoScope = (live: LiveRun, scope: number): void => {
-  const { compiled, calls } = live.run
+  const { calls, core } = live.run
   const below: Array<CallFacts> = []
-  for (let i = scope; i < scope + compiled.nodes[scope]!.size; i++) {
+  for (let i = scope; i < Decision.endOf(core, scope); i++) {
     const call = calls.get(i)
     // a call that was left behind may still act, so `undoLate` waits for its end
     if (call !== undefined && !call.history.leftBehind) below.push(call)

@@ -446,7 +446,7 @@ export const asSeen = (effect: KnownEffect): KnownEffect =>
 
 // ---- agreements
 
-/** What the quorums with `agree` found in one instant. */
+/** The matches and errors that quorums with `agree` found in one instant. */
 export interface Compared {
   readonly agreed?: ReadonlyArray<readonly [child: number, earlier: number]>
   readonly agreeErrors?: ReadonlyArray<readonly [quorum: number, error: unknown]>

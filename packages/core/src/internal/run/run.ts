@@ -340,11 +340,11 @@ export class Run {
 
   /** Rechecks the provisional calls below the nodes that have changed. */
   private review(): void {
-    const { changed, compiled, over, provisional } = this
+    const { changed, over, provisional } = this
     if (Decision.isClosed(this.core)) changed.push(0)
     let i = 0
     for (const node of changed.splice(0).sort((a, b) => a - b))
-      for (i = Math.max(i, node); i < node + compiled.nodes[node]!.size; i++)
+      for (i = Math.max(i, node); i < Decision.endOf(this.core, node); i++)
         if (provisional.delete(i)) over.push(this.calls.get(i)!)
   }
 

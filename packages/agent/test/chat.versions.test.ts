@@ -163,6 +163,26 @@ describe("an answer that another version of the tools began", () => {
     })
   )
 
+  it.effect("gives no call the result of a sibling if the application has rewritten their parameters", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const { tools } = bank()
+      const confirm = Tool.make("confirm", {
+        contract: Contract.readOnly,
+        approval: "always",
+        handler: () => Effect.void
+      })
+      const turn = calls(["a", "pay", { to: 7 }], ["b", "pay", { to: "rent" }], ["c", "confirm", {}])
+      const model = ScriptedModel.make(({ content }) => (content.some(({ role }) => role === "tool") ? "Done." : turn))
+      const plan = ([pay, other]: ReadonlyArray<Agent.Call<never>>) =>
+        Plan.all([Plan.call(tools[0]!, { to: "RENT" }), other?.plan ?? pay!.plan])
+      suspendedBy(yield* Effect.flip(chatIn(log, { tools: [...tools, confirm], plan }, model).post("the rent")))
+      const { a, b } = resultsOf(yield* chatIn(log, { tools: [...renamed([]), confirm] }, model).run)
+      for (const { isFailure, result } of [a!, b!])
+        assert.deepStrictEqual([isFailure, result.outcome, result.calls.length], [true, "Unknown", 1])
+    })
+  )
+
   it.effect("tells the model what was done, and what may have been done, wherever its process ended", () =>
     Effect.gen(function* () {
       const memory = Log.memory()

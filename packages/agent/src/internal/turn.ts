@@ -244,6 +244,9 @@ export const resultsOfBegun = (
     const twins = asked.flatMap((one, k) => (one === asked[i] ? [k] : []))
     return same.length === twins.length ? [same[twins.indexOf(i)]!] : same
   }
+  const unmatched = calls.filter((_, i) => !stored.includes(asked[i]!))
+  const hasRival = (call: ModelCall) =>
+    unmatched.includes(call) && unmatched.some((other) => other !== call && other.name === call.name)
   return calls.map((call, i): Result => {
     const own = all.filter(({ call: { id } }) => isUnder(paths[i]!, id))
     const runs = own.length > 0 || usesIds ? own : runsLike(i)
@@ -252,6 +255,11 @@ export const resultsOfBegun = (
     if (first === undefined)
       return { id, name, isFailure: true, result: notRun("an earlier process has refused this call") }
     const readable = (text: string) => text
+    if (runs !== own && hasRival(call)) {
+      const message = `Outcome unknown: you called ${name} several times, and the results below may belong to any of those calls. Check before you repeat it.`
+      const { calls } = resultOfPlan("", runs, json, readable, outputs).result as { readonly calls: unknown }
+      return { id, name, isFailure: true, result: { outcome: "Unknown", message, calls } }
+    }
     if (runs.length > 1 || name === fanoutName) return { id, name, ...resultOfPlan("", runs, json, readable, outputs) }
     if (!isSuccess(first.call))
       return { id, name, isFailure: true, result: explain(first.call, first.outcome, readable) }

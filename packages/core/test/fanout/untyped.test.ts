@@ -85,6 +85,10 @@ describe("a setting", () => {
     "a controller as the signal": [() => ok(1), /^\/signal: signal must be/, { signal: new AbortController() }]
   })
 
+  it.effect("a duration may have getters for its units, as a Temporal.Duration has", () =>
+    Effect.map(Fanout.run(ok(1), { timeout: Object.create({ seconds: 2 }) }), (value) => assert.strictEqual(value, 1))
+  )
+
   it.effect("agree: false lets results differ, as in a plan document", () =>
     Effect.map(Fanout.run(Plan.quorum(2, [ok(1), ok(2)], wrong({ agree: false }))), (values) =>
       assert.deepStrictEqual(values, [1, 2])

@@ -60,3 +60,12 @@ it.effect("a log without stored comparisons keeps its agreement", () =>
     assert.strictEqual(yield* runOnce(votes([1, 1], true), older), "agreed")
   })
 )
+
+it.effect("the cause of a failed quorum is still an Error on replay", () =>
+  Effect.gen(function* () {
+    const plan = Plan.quorum(2, [read(Effect.succeed(1)), read(Effect.succeed(2))], { agree: broken })
+    const [log, program] = [Log.memory(), Effect.map(Effect.flip(Fanout.run(plan)), ({ cause }) => String(cause))]
+    assert.strictEqual(yield* runOnce(program, log), "TypeError: a bug")
+    assert.strictEqual(yield* runOnce(program, log), "TypeError: a bug")
+  })
+)

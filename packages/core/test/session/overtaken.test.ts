@@ -6,6 +6,7 @@ import { Commit, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
+import { TestClock } from "effect/testing"
 import { untilQuiet } from "../support.ts"
 
 const ledgerOf = (commit: "marked" | "atStart", repeat: "never" | "keyed", isHandedOver: boolean) =>
@@ -63,5 +64,27 @@ it.effect("a replaced process reads the log once for all effects that end togeth
     yield* woken.open
     yield* Fiber.await(first)
     assert.deepStrictEqual({ reads, undos }, { reads: 1, undos: 16 })
+  })
+)
+
+it.effect("a short undo limit does not cut off the repeated undo of another run", () =>
+  Effect.gen(function* () {
+    const [memory, woken] = [Log.memory(), Latch.makeUnsafe()]
+    const log: Log.Log = { ...memory, read: (id) => Effect.delay(memory.read(id), 200) }
+    const undone: Array<number> = []
+    const book = (undo: number) => {
+      const contract = Contract.compensable({ compensate: () => Effect.sync(() => undone.push(undo)) })
+      return Effect.exit(Fanout.run(Plan.effect(Effect.uninterruptible(woken.await), contract), { undo }))
+    }
+    const run = Effect.exit(Session.run(Effect.forEach([100, 5_000], book, { concurrency: 2 }), { id: "trip", log }))
+    const first = yield* Effect.forkChild(run)
+    yield* untilQuiet
+    yield* run
+    undone.length = 0
+    yield* woken.open
+    yield* untilQuiet
+    yield* TestClock.adjust(1_000)
+    yield* Fiber.await(first)
+    assert.deepStrictEqual(undone, [5_000])
   })
 )

@@ -5,6 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Fanout, Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
+import { TestClock } from "effect/testing"
+import { untilQuiet } from "../support.ts"
 import { act, inSession, step } from "./replays.ts"
 import { tripOf } from "./trip.ts"
 
@@ -140,6 +142,17 @@ describe("a session that replays only to stop", () => {
       yield* Effect.exit(Session.run(program(Effect.die("a bug")), { id, log }))
       yield* Effect.exit(Session.run(program(Effect.void), { id, log, stop: true }))
       assert.deepStrictEqual([ledger, yield* Session.status(log, id)], [[], "interrupted"])
+    })
+  )
+
+  it.effect("ends a program that died last time, and now waits outside a run", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      yield* Effect.exit(Session.run(Effect.andThen(step(0), Effect.die("a bug")), { id, log }))
+      yield* Effect.forkChild(Session.run(Effect.andThen(step(0), Effect.never), { id, log, stop: true }))
+      yield* untilQuiet
+      yield* TestClock.adjust("2 seconds")
+      assert.strictEqual(yield* Session.status(log, id), "interrupted")
     })
   )
 

@@ -62,3 +62,18 @@ it.effect("a caller may undo a later change that is in doubt, although the first
     }
   })
 )
+
+it.effect("Z16 finds a first attempt's change that was undone twice, although the caller undoes a later one", () =>
+  Effect.gen(function* () {
+    const scenario = yield* Simulation.scenarioOf(381, { questions: true })
+    const { events, ledger, violations } = yield* Simulation.run({
+      ...scenario,
+      plan: { ...(scenario.plan as object), undo: 5_000 }
+    })
+    assert.deepStrictEqual(violations, [])
+    const records = [...ledger.records]
+    const at = records.findIndex(({ key, what }) => what === "undone" && key?.endsWith("/b/a/b/b#0"))
+    records.splice(at + 1, 0, { ...records[at]!, what: "undoing" }, { ...records[at]! })
+    assert.match(Laws.check(events, { ledger: records }).map(Laws.show).join(), /Z16.*was undone twice/s)
+  })
+)

@@ -83,6 +83,12 @@ export const error = (
   return { _tag: tag, message, details: sanitize(encode(e)) }
 }
 
+/** Rebuilds an `Error` from the JSON that {@link sanitize} made of it. */
+export const thrown = (value: Json): unknown => {
+  const [name, message] = [text(value, "name"), text(value, "message")]
+  return name === undefined || message === undefined ? value : Object.assign(new Error(message), value)
+}
+
 /** The tag and the message of an error. */
 export const describeError = (e: unknown): string => {
   const { _tag, message } = error(e, () => undefined)

@@ -8,7 +8,7 @@ import * as CallErrors from "../../CallError.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
-import { defined, isPlain, isSame, sanitize, sanitizeWhole, text } from "../data/json.ts"
+import { defined, isPlain, isSame, sanitize, sanitizeWhole, text, thrown } from "../data/json.ts"
 import { type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
@@ -319,12 +319,6 @@ const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
       return Object.assign(new Error(saved.message), defined({ _tag: saved.tag }), Object.fromEntries(fields))
     }
   }
-}
-
-/** Rebuilds a thrown `Error` with its name and message. */
-const thrown = (value: Json): unknown => {
-  const [name, message] = [text(value, "name"), text(value, "message")]
-  return name === undefined || message === undefined ? value : Object.assign(new Error(message), value)
 }
 
 const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {

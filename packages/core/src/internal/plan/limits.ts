@@ -285,7 +285,7 @@ export const toMillis = (input: unknown): number | undefined => {
   if (typeof input === "number") return input >= 0 ? input : undefined
   if (input === lastRead.text) return lastRead.millis
   // Effect would read `{ ms: 5 }` as zero
-  if (isRecord(input) && !Duration.isDuration(input) && !hasUnits(Object.keys(input))) return undefined
+  if (isRecord(input) && !Duration.isDuration(input) && !hasUnits(input)) return undefined
   const duration = Duration.fromInput(input as Duration.Input)
   if (Option.isNone(duration) || Duration.isNegative(duration.value)) return undefined
   const millis = Duration.toMillis(duration.value)
@@ -293,8 +293,11 @@ export const toMillis = (input: unknown): number | undefined => {
   return millis
 }
 
-const hasUnits = (keys: ReadonlyArray<string>): boolean =>
-  keys.length > 0 && keys.every((key) => /^(week|day|hour|minute|(milli|micro|nano)?second)s$/.test(key))
+const units = ["weeks", "days", "hours", "minutes", "seconds", "milliseconds", "microseconds", "nanoseconds"]
+
+/** The units of a `Temporal.Duration` are getters, so it has no keys of its own. */
+const hasUnits = (input: object): boolean =>
+  units.some((unit) => unit in input) && Object.keys(input).every((key) => units.includes(key))
 
 /** Plans repeat their durations, and parsing one is slow. */
 let lastRead = { text: "0 millis", millis: 0 }

@@ -4,11 +4,12 @@
  * - **F1 Settled is final.** The outcome and the reported effects are fixed when the call settles.
  * - **F2 Committed stays committed.** A repetition that fails or ends in doubt does not weaken a committed effect.
  */
+import type { Json } from "effect/Schema"
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
 import type { Question, StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
-import { defined, sanitize } from "../data/json.ts"
+import { defined, sanitize, thrown } from "../data/json.ts"
 import { type CallSpec, type Compiled, isAtOrInside } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { CallNote, CommitFailure, EffectFact, EffectState, Event, Instant, Over, Reply } from "./event.ts"
@@ -449,14 +450,14 @@ export const asSeen = (effect: KnownEffect): KnownEffect =>
 /** The matches and errors that quorums with `agree` found in one instant. */
 export interface Compared {
   readonly agreed?: ReadonlyArray<readonly [child: number, earlier: number]>
-  readonly agreeErrors?: ReadonlyArray<readonly [quorum: number, error: unknown]>
+  readonly agreeErrors?: ReadonlyArray<readonly [quorum: number, error: Json]>
 }
 
 /** Compares results once (invariant I2). On replay, `agree` may have changed, and some values survive only as JSON. */
 export class Agreements {
   /** The first error that the `agree` of a quorum threw, by its node. */
   readonly errors = new Map<number, unknown>()
-  private fresh: { agreed: Array<[number, number]>; agreeErrors?: Array<[number, unknown]> } | undefined
+  private fresh: { agreed: Array<[number, number]>; agreeErrors?: Array<[number, Json]> } | undefined
   /** The stored matches of the instant that is being replayed. */
   private stored: ReadonlyMap<number, number> | undefined
 
@@ -484,7 +485,7 @@ export class Agreements {
   }
 
   replay<A>({ agreed, agreeErrors = [] }: Compared, apply: () => A): A {
-    for (const [quorum, error] of agreeErrors) this.errors.set(quorum, error)
+    for (const [quorum, error] of agreeErrors) this.errors.set(quorum, thrown(error))
     // earlier versions did not store every comparison, and a missing one is no disagreement
     this.stored = agreed && new Map(agreed)
     const applied = apply()

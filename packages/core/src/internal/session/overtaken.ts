@@ -25,7 +25,8 @@ export class Overtaken {
   private readonly unconfirmed = new Set<Acted<LiveRun>>()
   private readonly repeating: Array<Fiber.Fiber<unknown>> = []
   private isReplaced = false
-  private nextRead: Fiber.Fiber<ReadonlySet<string>, unknown> | undefined
+  /** The reads that are about to begin, by their time limit. */
+  private readonly nextReads = new Map<number, Fiber.Fiber<ReadonlySet<string>, unknown>>()
   private readonly log: Log
   private readonly session: string
   private readonly inherited: ReadonlyArray<Late>
@@ -89,7 +90,7 @@ export class Overtaken {
   private readonly readUndone = Effect.gen({ self: this }, function* () {
     yield* Effect.ensuring(
       Effect.yieldNow,
-      Effect.sync(() => (this.nextRead = undefined))
+      Effect.sync(() => this.nextReads.clear())
     )
     const keys = new Set<string>()
     for (const event of journalIn(this.session, yield* this.log.read(this.session))) {
@@ -101,10 +102,10 @@ export class Overtaken {
 
   private repeat({ key, live, spec, undo }: Acted<LiveRun>): void {
     const { limits, services } = live.context
-    this.nextRead ??= Effect.runForkWith(services)(Effect.timeout(this.readUndone, limits.undo))
-    const repeated = Effect.flatMap(Fiber.join(this.nextRead), (keys) =>
-      keys.has(key) ? Effect.scoped(undo()) : Effect.void
-    )
+    const read =
+      this.nextReads.get(limits.undo) ?? Effect.runForkWith(services)(Effect.timeout(this.readUndone, limits.undo))
+    this.nextReads.set(limits.undo, read)
+    const repeated = Effect.flatMap(Fiber.join(read), (keys) => (keys.has(key) ? Effect.scoped(undo()) : Effect.void))
     const checked = Effect.map(Effect.exit(bounded(repeated, limits.undo)), (exit) => {
       if (exit._tag === "Failure" || exit.value._tag === "None")
         live.warn(spec, `may have acted after the new owner of its session undid it: check the change ${key}`)

@@ -77,6 +77,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   /** How many requests to the log, results and nested stored programs are pending (X2). */
   private busy = 0
   private later: Fiber.Fiber<void> | undefined
+  private lastChance: Fiber.Fiber<void> | undefined
   /** `halted`: ended, and nothing more may be appended (X1). */
   private phase: "running" | "ended" | "halted" = "running"
   isHandingOver = false
@@ -155,6 +156,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   /** Called when the program ends in this process. A pure replay stores nothing. */
   finished(status: Status): void {
     this.later?.interruptUnsafe()
+    this.lastChance?.interruptUnsafe()
     if (this.hasEnded) return
     const now = this.engine.instant()
     if (this.hasAppended)
@@ -184,13 +186,19 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   /** Interrupts the program once its replay has caught up. Before that, it could not undo its stored runs. */
   stopAfterReplay(interrupt: () => void, isForParent: boolean): void {
     this.purpose = { _tag: "stop", interrupt }
-    // a program that ended by itself keeps its result, unless it now asks for a new run
-    if (!["open", "interrupted"].includes(statusIn(this.log.ticks))) return
-    // a program without runs stores no end, and its parent may need its result to catch up
-    if (isForParent && this.log.ticks.length === 0) return
+    const status = statusIn(this.log.ticks)
+    // a program with a result keeps it, unless it now asks for a new run
+    if (status === "succeeded" || status === "failed") return
+    // to catch up, the parent may need this program's defect, or its result if it has no runs (and so no stored end)
+    if (isForParent && (status === "died" || this.log.ticks.length === 0)) return
     const turns = this.turnsOf(undefined)
-    turns.onCaughtUp = this.stopSoon
-    if (turns.hasCaughtUp) this.stopSoon()
+    turns.onCaughtUp = status === "died" ? this.stopUnlessItDies : this.stopSoon
+    if (turns.hasCaughtUp) turns.onCaughtUp()
+  }
+
+  /** Gives the program a second to die again, because an earlier interruption could trigger its `onInterrupt`. */
+  private readonly stopUnlessItDies = (): void => {
+    this.lastChance ??= Effect.runFork(Effect.map(sleep(this.engine, 1_000), this.stopSoon))
   }
 
   private readonly stopSoon = (): void =>

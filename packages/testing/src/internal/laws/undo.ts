@@ -264,7 +264,10 @@ const checkRecords = (run: Run, { effects, id, inner }: CallTrace, complain: Com
       complain(`the undo of ${record.key} of ${id} has ended, but the journal does not say so`, compensating, [over])
     const same = undoing.filter(({ key }) => key === record.key)
     // the ledger attributes an undo to the last run with its key, so it may include a caller's undo of an earlier change
-    const allowed = compensating.length > 0 && others.some((other) => run.id.startsWith(other)) ? 2 : 1
+    const last = run.whole.events.findLast((event) => event.type === "attempt.started" && event.key === record.key)
+    const isLast = last === undefined || run.whole.idOf(last.run) === run.id
+    const allowed =
+      isLast && compensating.length > 0 && others.some((other) => run.whole.isWithin(run.id, other)) ? 2 : 1
     if (same.length > allowed && same[0] === record) complain(`${record.key} of ${id} was undone twice`, [], same)
     const after = records
       .slice(records.indexOf(record))

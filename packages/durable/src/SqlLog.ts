@@ -110,7 +110,8 @@ const plain: RowCodec = { encode: (text) => text, decode: (stored) => stored }
 /** Names a row, and nothing else. */
 const tickAt = (session: string, seq: number): string => JSON.stringify(["tick", session, seq])
 const mailAt = (session: string, question: string, asked: number): string =>
-  JSON.stringify(["mail", session, question, asked])
+  // the database stores UTF-8, so a lone surrogate comes back as U+FFFD
+  JSON.stringify(["mail", session, Buffer.from(question).toString(), asked])
 
 const isJson = (text: () => string): boolean => Result.isSuccess(Result.try((): unknown => JSON.parse(text())))
 

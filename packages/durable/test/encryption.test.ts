@@ -34,6 +34,15 @@ describe("an encrypted log", () => {
     }).pipe(database)
   )
 
+  it.effect("reads the answer to a question whose id has half an emoji", () =>
+    Effect.gen(function* () {
+      const { log } = yield* stored
+      const mail = { question: "Party 🎉".slice(0, 7), askedAt: 1, reply: { answer: true } }
+      yield* log.post("party", mail)
+      assert.deepStrictEqual(yield* log.mail("party"), [mail])
+    }).pipe(database)
+  )
+
   it.effect("refuses rows that somebody has changed, moved or written without the key", () =>
     Effect.gen(function* () {
       const { log, sql, whyUnreadable } = yield* stored

@@ -8,7 +8,7 @@ import * as AST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as Parser from "effect/SchemaParser"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
-import { fromPath } from "./json.ts"
+import { fromPath, isSame, sanitizeWhole } from "./json.ts"
 
 /**
  * An Effect schema, or a Standard Schema from zod or another library.
@@ -194,6 +194,19 @@ export const of = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): 
   }
   last = { schema, codec }
   return codec
+}
+
+/**
+ * Turns the stored JSON of a result into its value. A Standard Schema has been applied already, so we apply it again
+ * only if that changes nothing but types, as when text becomes a `Date`.
+ */
+export const restore = (schema: AnySchema, json: unknown): Checked<unknown> => {
+  const { decode, isOneWay } = of(schema)
+  const decoded = decode(json)
+  if (!isOneWay) return decoded
+  const isKept =
+    Result.isSuccess(decoded) && json !== undefined && isSame(sanitizeWhole(decoded.success), json as Schema.Json)
+  return isKept ? decoded : Result.succeed(json)
 }
 
 // ---- secrets

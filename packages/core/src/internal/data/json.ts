@@ -85,8 +85,8 @@ export const error = (
 
 /** Rebuilds an `Error` from the JSON that {@link sanitize} made of it. */
 export const thrown = (value: Json): unknown => {
-  const [name, message] = [text(value, "name"), text(value, "message")]
-  return name === undefined || message === undefined ? value : Object.assign(new Error(message), value)
+  if (!isRecord(value) || text(value, "name") === undefined || typeof value["message"] !== "string") return value
+  return Object.assign(new Error(value["message"]), value)
 }
 
 /** The tag and the message of an error. */

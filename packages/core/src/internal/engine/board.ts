@@ -89,6 +89,8 @@ export class Board implements Answers {
   onReady: ((question: Question) => boolean) | undefined
   /** Routes a reply through the mailbox, where other processes reply too. Returns whether it was the first. */
   onReply: ((question: Question, reply: Mail["reply"]) => Effect.Effect<boolean, QuestionError>) | undefined
+  /** Whether a reply waits in the mailbox. If so, its question does not expire (M6). */
+  hasReply: ((id: string) => boolean) | undefined
   /** By the place of an outermost run. A stored program may have several, each with its own callback. */
   readonly listeners = new Map<string, Listener>()
 
@@ -153,7 +155,7 @@ export class Board implements Answers {
 
   /** Expires a question whose time is up. Returns whether it is overdue and accepts no reply. */
   expire(id: string, now: number): boolean {
-    if ((this.entries.get(id)?.question().expiresAt ?? Infinity) > now) return false
+    if ((this.entries.get(id)?.question().expiresAt ?? Infinity) > now || this.hasReply?.(id) === true) return false
     if (this.isOpen(id)) this.close(id, { _tag: "denied", reason: "nobody answered in time", expired: true })
     return !this.isOpen(id)
   }

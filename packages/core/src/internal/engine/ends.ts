@@ -13,7 +13,7 @@ import * as Decision from "../../Decision.ts"
 import { ceiling, counted } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
-import { type AttemptEnd, mayHaveActed, timedOut } from "../run/ending.ts"
+import { asReplayed, type AttemptEnd, mayHaveActed, timedOut } from "../run/ending.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
 import { actedOf, asSeen, type CallFacts, withImplicit } from "../run/facts.ts"
 import * as Retry from "../run/retry.ts"
@@ -24,8 +24,9 @@ import { bounded } from "./timers.ts"
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
 /** Judges the end of an attempt, and tells the policies. */
-export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: AttemptEnd): void => {
+export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], seen: AttemptEnd): void => {
   const { number, spec } = attempt
+  const end = live.engine.storage === undefined ? seen : asReplayed(spec.tool, seen)
   const { index: node } = spec
   const call = live.callOf(attempt)
   // an answer after a timeout counts as a failure for the policies

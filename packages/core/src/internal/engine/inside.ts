@@ -39,9 +39,13 @@ export const restoreUndos = (
   // a child run undoes what it left behind after it has reported to its caller
   const newest = history.leftBehind ? runs.flatMap(({ calls }) => calls.values().flatMap((call) => call.effects)) : []
   const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
+  // only the run that made an effect has stored its value in encoded form
+  const own = runs.flatMap(({ calls }) => calls.values().flatMap(({ history }) => history.own))
+  const values = new Map(own.flatMap(({ hasValue, order, value }) => (hasValue ? [[order, Option.some(value)]] : [])))
   for (const { key, order } of inside) {
     const undo = undos.get(key)
-    if (undo !== undefined && !undone.has(order)) engine.undos.set(order, undo)
+    if (undo !== undefined && !undone.has(order))
+      engine.undos.set(order, () => undo(values.get(order) ?? Option.none()))
   }
 }
 
@@ -56,7 +60,8 @@ const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<r
     const params = codec.of(tool.parameters).decode(spec.paramsJson)
     if (Result.isFailure(params)) return missing
     // the gate stores the raw value of an effect, but the end of an attempt stores the encoded result
-    const read = Contract.actsAtStart(tool.contract) ? codec.of(tool.success).decode : Result.succeed
+    const read = (value: unknown) =>
+      Contract.actsAtStart(tool.contract) ? codec.restore(tool.success, value) : Result.succeed(value)
     return keys.map((key) => [
       key,
       (value) =>

@@ -220,9 +220,14 @@ export const restoreQuestion = (
 }
 
 const expireAt = ({ context: { board }, engine }: LiveRun, id: string, at: number): void => {
-  engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), () => {
+  const expire = () => {
     // the question may have been asked again with another expiry
     if (board.sourceOf(id)?.question().expiresAt === at) board.expire(id, at)
+  }
+  engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), () => {
+    // another process may have replied since we last read the mailbox (M6)
+    if (engine.storage !== undefined && board.isOpen(id)) engine.storage.lookForReplies(expire)
+    else expire()
   })
 }
 

@@ -82,6 +82,8 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   readonly isAway: (since: number) => boolean
   /** The messages that people have sent to the program. */
   readonly mailbox: Mailbox
+  /** Delivers the replies in the mailbox, and then calls `then`. Does neither if the program is ending. */
+  readonly lookForReplies: (then: () => void) => void
   /** The program has ended because it cannot store anything more. Its effects are left to the next process, which may rely on them. */
   readonly isHalted: boolean
   /** The program has ended in this process. */

@@ -243,7 +243,13 @@ export const decodeEvent = (json: Json, compiled: Compiled): Event | Note => {
 // ---- the ends of attempts
 
 type SavedError =
-  | { readonly of: "toolscope"; readonly tag: string; readonly fields: { readonly [key: string]: Json } }
+  | {
+      readonly of: "toolscope"
+      readonly tag: string
+      readonly fields: { readonly [key: string]: Json }
+      /** The `cause` of the handler's own error, which `fields` omits because it is not enumerable. */
+      readonly cause?: SavedError
+    }
   | { readonly of: "tool" | "json"; readonly error: Json; readonly shown?: Json }
   | {
       readonly of: "other"
@@ -263,11 +269,14 @@ interface SavedEnd {
 const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   if (CallErrors.isCallError(error)) {
     const { _tag, ...fields } = error.reason
-    return { of: "toolscope", tag: _tag, fields: sanitize(fields) as { readonly [key: string]: Json } }
+    const cause = Result.getOrUndefined(Result.try((): unknown => Object(error.cause).cause))
+    const saved = { of: "toolscope", tag: _tag, fields: sanitize(fields) as { readonly [key: string]: Json } } as const
+    return cause === undefined ? saved : { ...saved, cause: saveUndeclared(cause, 2) }
   }
   const { encode, mask } = codec.of(tool.failure)
   const encoded = encode(error)
-  if (Result.isSuccess(encoded)) {
+  // a schema that accepts anything cannot rebuild an `Error`
+  if (Result.isSuccess(encoded) && !(encoded.success instanceof Error && codec.isEffectSchema(tool.failure))) {
     const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
@@ -290,10 +299,11 @@ const saveUndeclared = (error: unknown, depth: number): SavedError => {
       ([key, value]) => (isKept(value) ? [[key, saveUndeclared(value, depth - 1)] as const] : [])
     )
   )
+  const isError = Result.isSuccess(fields) && error instanceof Error
   return {
     of: "other",
     ...defined({ tag: text(error, "_tag") }),
-    message: text(error, "message") ?? CallErrors.describe(error),
+    message: text(error, "message") ?? (isError ? "" : CallErrors.describe(error)),
     fields: Object.fromEntries(Result.getOrElse(fields, () => []))
   }
 }
@@ -306,7 +316,10 @@ const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
         (new (fields: never) => CallErrors.Reason) | undefined
       if (Reason === undefined) return { _tag: saved.tag, message: saved.tag }
       const fields = Object.entries(saved.fields).map(([name, value]) => [name, thrown(value)])
-      return new CallErrors.CallError({ reason: new Reason(Object.fromEntries(fields) as never) })
+      const error = new CallErrors.CallError({ reason: new Reason(Object.fromEntries(fields) as never) })
+      if (saved.cause !== undefined && error.cause instanceof Error)
+        CallErrors.setCause(error.cause, restoreError(saved.cause, tool))
+      return error
     }
     case "tool": {
       const decoded = codec.of(tool.failure).decode(saved.error)
@@ -334,7 +347,6 @@ const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
 const restoreEnd = (saved: SavedEnd, tool: Tool.Any): AttemptEnd => {
   const { end, error, json, shown } = saved
   if (end !== "success") return { _tag: end, ...defined({ error: error && restoreError(error, tool) }) } as AttemptEnd
-  // a one-way schema was already applied, so the JSON is the value
-  const decoded = codec.isEffectSchema(tool.success) ? codec.of(tool.success).decode(json) : Result.succeed(json)
-  return { _tag: end, value: Result.getOrElse(decoded, () => json), json, ...defined({ shown }) }
+  const value = Result.getOrElse(codec.restore(tool.success, json), () => json)
+  return { _tag: end, value, json, ...defined({ shown }) }
 }

@@ -70,6 +70,12 @@ const answered = (tool: Tool.Any, answer: unknown): AttemptEnd => {
   }
 }
 
+/** Gives a success the value that a replay will decode, because the handler's own may have other keys or another order. */
+export const asReplayed = (tool: Tool.Any, end: AttemptEnd): AttemptEnd => {
+  if (end._tag !== "success" || !codec.isEffectSchema(tool.success)) return end
+  return { ...end, value: Result.getOrElse(codec.restore(tool.success, end.json), () => end.value) }
+}
+
 const malformed = (issues: MalformedResult["issues"]): AttemptEnd => ({
   _tag: "malformed",
   error: new CallError({ reason: new MalformedResult({ issues }) })

@@ -22,9 +22,12 @@ export const withReply = (question: Question, reply: Reply): Question => {
 
 export const withdrawn = (question: Question, reason: string): Question => ({ ...question, state: "withdrawn", reason })
 
-/** Why a question accepts no reply, or `undefined` if it is open. */
-export const whyClosed = ({ by, id, reason, state }: Question): Reason | undefined => {
-  switch (state) {
+/** Why a question accepts no reply, or `undefined` if it is open. With `now`, an overdue question counts as expired. */
+export const whyClosed = (
+  { by, expiresAt = Infinity, id, reason, state }: Question,
+  now = -Infinity
+): Reason | undefined => {
+  switch (state === "open" && expiresAt <= now ? "expired" : state) {
     case "open":
       return undefined
     case "answered":

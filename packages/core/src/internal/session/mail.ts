@@ -5,7 +5,9 @@
  * - **M3 The first reply wins.** The mailbox accepts one reply per question, so we post local replies there too.
  * - **M4 No stale replies.** A reply must match both the id of its question and the time at which it was asked.
  * - **M5 Stored before removed.** A reply leaves the mailbox only after the log is flushed.
+ * - **M6 Judged when posted.** The mailbox accepts no reply to an overdue question. A reply that it holds came in time.
  */
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
@@ -49,12 +51,12 @@ export const post = (
   id: string,
   mail: Omit<Mail, "askedAt">
 ): Effect.Effect<void, QuestionError | LogError> =>
-  Effect.flatMap(log.read(id), (ticks) => {
+  Effect.flatMap(Effect.zip(log.read(id), Clock.currentTimeMillis), ([ticks, now]) => {
     const { question } = mail
     const all = questionsIn(ticks)
     const asked = all.find(({ id }) => id === question)
     if (asked === undefined) return refuse(unknownAmong(all, question))
-    const why = whyClosed(asked)
+    const why = whyClosed(asked, now)
     if (why !== undefined) return refuse(why)
     return Effect.flatMap(log.post(id, { ...mail, askedAt: asked.askedAt }), (isFirst) =>
       isFirst ? Effect.sync(() => runningIn(log, id)?.onReply?.()) : refuse(new AlreadyAnswered({ id: question }))
@@ -96,6 +98,8 @@ export class Replies {
 
   /** Posts and delivers a local reply. Returns `false` if another reply came first (M3). */
   reply(question: Question, reply: Mail["reply"], isOver: () => boolean): Effect.Effect<boolean, QuestionError> {
+    const why = whyClosed(question, this.now())
+    if (why !== undefined) return refuse(why)
     const mail = { question: question.id, askedAt: question.askedAt, reply }
     return Effect.map(
       Effect.mapError(
@@ -136,12 +140,13 @@ export class Replies {
     const { board } = this
     const mail = this.mail.get(question)
     if (mail === undefined || !board.isOpen(question)) return false
-    const isOver = board.expire(question, this.now())
     const wake = board.askerOf(question)?.wake
     if (wake !== undefined) return wake()
     this.mail.delete(question)
     // the question may have been asked again since (M4)
-    if (!isOver && mail.askedAt === askedAt) Effect.runSync(Effect.ignore(board.reply(question, mail.reply)))
+    if (mail.askedAt === askedAt) Effect.runSync(Effect.ignore(board.reply(question, mail.reply)))
+    // the reply has delayed the expiry, but may have been unusable (M6)
+    board.expire(question, this.now())
     const isUsed = !board.isOpen(question)
     // flush first, so that a crash cannot lose the reply (M5)
     const dropping = Effect.runFork(Effect.andThen(this.flush, this.log.drop(mail, isUsed)))

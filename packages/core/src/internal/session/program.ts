@@ -142,6 +142,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.replies = new Replies(log, mail, (mail) => guarded(stored.post(id, mail)), board, now, this.flush)
     for (const { question, run } of questionsOf(log.ticks)) board.remember(question, this.past.topOf(run), run)
     board.onReply = (question, reply) => this.replies.reply(question, reply, () => this.hasEnded)
+    board.hasReply = (question) => this.replies.has(question)
     board.onReady = (question) => {
       const isReady = this.replies.deliver(question) || this.replies.has(question.id)
       if (!isReady) this.lookLater()
@@ -410,8 +411,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 
   /** Checks the mailbox now, so that a reply need not wait until all other calls are idle. */
-  readonly lookForReplies = (): void => {
-    if (!this.isEnding) Effect.runFork(this.replies.look)
+  readonly lookForReplies = (then = () => {}): void => {
+    if (!this.isEnding) Effect.runFork(this.replies.look).addObserver(then)
   }
 
   /** If all runs are idle, checks the mailbox. Without a reply, keeps polling or suspends the session (X2). */

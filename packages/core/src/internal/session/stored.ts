@@ -107,7 +107,7 @@ const replayAll = (
   const open = (place: string, opened: Schema.Json, age: number): Replayed => {
     const decoded = decodeOpening(opened)
     const { opening, shown: plan } = decoded
-    const run = restore(decoded)
+    const run = restore(decoded, plan)
     const caller = callerOf(opening, runs)
     const own = opening.session
     const of = own ?? caller?.of ?? { id: session, epoch: isPause(opening) ? epoch : ++epoch }
@@ -243,18 +243,20 @@ export class StoredPast implements Past {
   }
 }
 
+/** The run keeps its secrets, because its undos need them. */
 const replayed = (parts: ReadonlyArray<PastPart>): Run => {
-  const run = restore(decodeOpening(parts[0]!.opened!))
+  const opened = decodeOpening(parts[0]!.opened!)
+  const run = restore(opened, opened.plan)
   for (const part of parts) replayPart(run, part)
   return run
 }
 
 /** Rebuilds a stored run before its first event. */
-const restore = ({ contracts, names, opening, shown }: Opened): Run => {
+const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json): Run => {
   const caller = callerIn(opening)
   // the paths of a child run begin with that of its caller
   const around = caller === undefined || caller.isSession || caller.call === "/" ? "" : caller.call
-  return new Run(compile(readStored(shown, around, toolsOf(contracts, names)), new Faults(), around)!, opening)
+  return new Run(compile(readStored(plan, around, toolsOf(contracts, names)), new Faults(), around)!, opening)
 }
 
 /** Rebuilds the plan of a stored fan-out with stub tools. Returns `undefined` if `plan` is the same. */

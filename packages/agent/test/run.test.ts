@@ -291,6 +291,18 @@ describe("a run", () => {
     })
   )
 
+  it.effect("starts no call of the application's plan if one keeps failing, because the others may depend on it", () =>
+    Effect.gen(function* () {
+      const both = calls(["1", "buy"], ["2", "echo", { text: "x", loud: null }])
+      const end = yield* runScript([both, both, both, "done"], {
+        tools: [Buy, Echo],
+        session: { loop: 2 },
+        plan: (calls) => Plan.all(calls.map(({ plan }) => plan))
+      })
+      assert.strictEqual(resultsOf(end, 3)["2_3"]?.result.outcome, "Refused")
+    })
+  )
+
   it.effect("ends when the model fails, after further attempts if its error is temporary", () =>
     Effect.gen(function* () {
       const fail = (reason: AiError.AiErrorReason) => ({ fail: AiError.make({ module: "t", method: "t", reason }) })

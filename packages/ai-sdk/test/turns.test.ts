@@ -254,6 +254,62 @@ for (const [name, run] of both) {
       assert.strictEqual(told["4"], 'text: "A"')
     })
 
+    it("starts no call of the application's plan if one keeps failing, because the others may depend on it", async () => {
+      await using ts = await toolscope(
+        { a: answers("A"), bad: fails("no") },
+        {
+          contracts: { a: "readOnly", bad: "readOnly" },
+          loop: 1,
+          plan: (calls) => atomic(all(calls.map(({ plan }) => plan)))
+        }
+      )
+      const { model, shown } = modelOf([said("1", "bad")], [said("2", "bad"), said("3", "a")])
+      await run({ model, tools: ts.tools })
+      const told = Object.fromEntries(toldIn(shown[2]!))
+      assert.match(told["2"]!, /not started: failed .*try something else/)
+      assert.match(told["3"]!, /not started: another call of its turn keeps failing/)
+    })
+
+    it("undoes an atomic plan if a call asks and nobody can answer", async () => {
+      const rooms = new Set<string>()
+      const book = tool({
+        inputSchema: nothing,
+        execute: async (_, options) => {
+          const { ask, commit } = contextOf(options)!
+          await commit((key) => rooms.add(key).size)
+          return ask({ prompt: "Keep it?", schema: z.boolean() })
+        }
+      })
+      await using ts = await toolscope(
+        { book },
+        {
+          contracts: { book: { effect: "additive", commit: "marked", compensate: ({ key }) => rooms.delete(key) } },
+          plan: (calls) => atomic(all(calls.map(({ plan }) => plan)))
+        }
+      )
+      const { model, shown } = modelOf([said("1", "book")])
+      await run({ model, tools: ts.tools })
+      assert.match(Object.fromEntries(toldIn(shown[1]!))["1"]!, /nobody can answer here; its effects were undone/)
+      assert.isEmpty(rooms)
+    })
+
+    it("calls the methods of a tool on the tool", async () => {
+      class Weather {
+        readonly inputSchema = nothing
+        readonly unit = "C"
+        needsApproval() {
+          return this.unit !== "C"
+        }
+        execute() {
+          return `20 ${this.unit}`
+        }
+      }
+      await using ts = await toolscope({ weather: new Weather() })
+      const { model, shown } = modelOf([said("1", "weather")])
+      await run({ model, tools: ts.tools })
+      assert.strictEqual(Object.fromEntries(toldIn(shown[1]!))["1"], 'text: "20 C"')
+    })
+
     it("leaves tools alone that run in the client or at the provider", async () => {
       const tools = {
         a: answers("A"),

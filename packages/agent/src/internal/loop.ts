@@ -333,8 +333,9 @@ const refusedBySession = (
         return call === undefined ? [] : [[call.id, notRun(why)] as const]
       })
     )
-    // The other calls of the turn can still run.
-    if (looped.size > 0 && looped.size < turn.planned.length) return runTurn(run, state, without(turn, looped))
+    // the other calls can still run, unless the application's plan may tie them to these, as `atomic` does
+    if (run.options.plan === undefined && looped.size > 0 && looped.size < turn.planned.length)
+      return runTurn(run, state, without(turn, looped))
     return Effect.map(addResults(run, state, refuseAll(without(turn, looped), reason.message)), () =>
       ++state.refusals < maxRefusals
         ? undefined

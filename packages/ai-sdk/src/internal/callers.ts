@@ -39,7 +39,7 @@ const binding =
         if (inside === undefined || typeof execute !== "function") return [name, tool]
         return [
           name,
-          { ...tool, execute: (...given: Parameters<typeof execute>) => run(inside, () => execute(...given)) }
+          { ...tool, execute: (...given: Parameters<typeof execute>) => run(inside, () => execute.apply(tool, given)) }
         ]
       })
       return bind(Object.fromEntries(known) as ToolSet).execute(input, options)

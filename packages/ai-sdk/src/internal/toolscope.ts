@@ -15,6 +15,7 @@ import { makeAround } from "./scope.ts"
 import { streamed } from "./stream.ts"
 import { Turns } from "./turns.ts"
 import type { Options, Settings, Toolscope } from "./types.ts"
+import { nobody } from "./wording.ts"
 
 const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent", "onQuestion"] as const
 
@@ -71,7 +72,12 @@ export const toolscope = async <TOOLS extends ToolSet>(
   const given = Object.fromEntries(
     ofSession.flatMap((key) => (options[key] === undefined ? [] : [[key, options[key]]]))
   )
-  const session = await openSession({ tools: [...bridged.values()], ...given })
+  const session = await openSession({
+    tools: [...bridged.values()],
+    // a suspended turn could never continue, and would keep the effects of an unfinished `atomic`
+    onQuestion: ({ id }, { deny }) => deny(id, { reason: nobody }),
+    ...given
+  })
   const turns = new Turns(session, bridged, byKey, options)
   const gather = new Gather(options.gather ?? 100, (gathered) => {
     turns.run(gathered)
@@ -176,10 +182,15 @@ const wrap = (
     (settings.streams ?? isStreaming(definition.execute))
       ? (input: unknown, given: ToolExecutionOptions<any>) =>
           streamed((onPreliminary) =>
-            arrive({ tool: name, input, options: given, execute: definition.execute, onPreliminary })
+            arrive({ tool: name, input, options: given, execute: definition.execute.bind(definition), onPreliminary })
           )
       : async (input: unknown, given: ToolExecutionOptions<any>) => {
-          const result = await arrive({ tool: name, input, options: given, execute: definition.execute }).result
+          const result = await arrive({
+            tool: name,
+            input,
+            options: given,
+            execute: definition.execute.bind(definition)
+          }).result
           if (result._tag === "Error") throw result.error
           return result.value
         }
@@ -188,5 +199,7 @@ const wrap = (
 /** True if the tool itself requires an approval. */
 const needs = async (definition: unknown, input: unknown, given: object): Promise<boolean> => {
   const { needsApproval } = (definition ?? {}) as { readonly needsApproval?: unknown }
-  return typeof needsApproval === "function" ? Boolean(await needsApproval(input, given)) : needsApproval === true
+  return typeof needsApproval === "function"
+    ? Boolean(await needsApproval.call(definition, input, given))
+    : needsApproval === true
 }

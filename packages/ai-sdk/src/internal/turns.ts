@@ -216,11 +216,14 @@ export class Turns {
       const failed = error instanceof SessionError && error.reason._tag === "LoopDetected" ? error.reason.calls : []
       const rest = arrivals.filter((arrival) => !failed.some(({ id }) => id === state.paths.get(arrival)))
       if (rest.length === arrivals.length || rest.length === 0) throw error
-      // Leave out the calls that keep failing, and run the others.
       for (const { error: last, id, times } of failed) {
         byPath.get(id)?.refuse(`failed ${times} times with the same error (${last}): try something else`)
       }
-      await this.fanout(rest, state, running)
+      // the application's plan may tie the other calls to those that keep failing, as `atomic` does
+      if (this.options.plan !== undefined)
+        for (const arrival of rest)
+          arrival.refuse("another call of its turn keeps failing, and this one may depend on it")
+      else await this.fanout(rest, state, running)
       return
     }
     if (state.report.status === "refused") {

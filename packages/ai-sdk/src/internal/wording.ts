@@ -32,11 +32,18 @@ const ending = (call: CallReport): string => {
     case "Skipped":
       return `not started: ${why}`
     case "Denied":
-      return `not allowed: a person refused${call.error === undefined ? "" : ` (${call.error.message})`}`
     case "Suspended":
-      return "not finished: it asks a person, but nobody can answer here"
+      return `${refusalOf(call)}${remains(call)}`
   }
 }
+
+/** The reason with which we deny every question if the application has no `onQuestion`. */
+export const nobody = "it asks a person, but nobody can answer here"
+
+const refusalOf = ({ error }: CallReport): string =>
+  error === undefined || error.message.endsWith(nobody)
+    ? `not finished: ${nobody}`
+    : `not allowed: a person refused (${error.message})`
 
 const reasonOf = ({ budget, stoppedBy }: CallReport): string =>
   budget !== undefined

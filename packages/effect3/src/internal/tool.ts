@@ -5,7 +5,10 @@ import * as Promised from "@toolscope/promise"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as FiberRef from "effect/FiberRef"
 import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 import * as Runtime from "effect/Runtime"
 import { spanOf } from "./run.ts"
 
@@ -46,6 +49,7 @@ export interface HandlerOptions<
  *
  * A stop interrupts the handler as its contract allows; by default, not once it has passed the gate. We then wait for its finalizers until
  * the bound (`drain`). A typed error fails the call, and `failure` in the contract can name its `_tag`. Defects fail the call as well.
+ * `compensate` may return an Effect.
  *
  * @since 0.1.0
  */
@@ -66,8 +70,9 @@ export const tool = <
     const { handler, ...rest } = options
     return Promised.tool({
       ...(rest as Promised.ToolOptions<Name, P> & { readonly result: Promised.AnySchema }),
+      contract: withEffects(runtime, options.contract),
       execute: async (params, context) => {
-        const { commit: _, signal, ...others } = context
+        const { ask, askResult, commit: _, fanout, signal, ...others } = context
         const stopped = new AbortController()
         const gate = { isPassed: false }
         const onStop = () => {
@@ -75,9 +80,16 @@ export const tool = <
         }
         if (signal.aborted) onStop()
         signal.addEventListener("abort", onStop, { once: true })
-        const given: HandlerContext = { ...others, commit: commitOf(context, gate) }
+        const given: HandlerContext = {
+          ...others,
+          ask: asFiber(ask),
+          askResult: asFiber(askResult),
+          commit: commitOf(context, gate),
+          fanout: asFiber(fanout)
+        }
         const span = spanOf(context.runId)
-        const handled = Effect.suspend(() => handler(params, given))
+        // the runtime may come from an uninterruptible region, such as the first step of `acquireRelease`
+        const handled = Effect.interruptible(fromHere(Effect.suspend(() => handler(params, given))))
         const traced = span === undefined ? handled : Effect.withParentSpan(handled, span)
         const exit = await Runtime.runPromiseExit(runtime)(traced, { signal: stopped.signal })
         signal.removeEventListener("abort", onStop)
@@ -99,28 +111,81 @@ const valueOf = <A>(exit: Exit.Exit<A, unknown>, signal: AbortSignal): A => {
   throw Option.getOrElse(Cause.failureOption(exit.cause), () => Cause.squash(exit.cause))
 }
 
+/** Runs the Effects that `compensate` and `probe` return. Toolscope would otherwise report an undo that never ran. */
+const withEffects = <T extends object, R>(runtime: Runtime.Runtime<R>, options: T): T => {
+  const running = (callback: (done: unknown) => unknown) => async (done: unknown) => {
+    const result = callback(done)
+    if (!Effect.isEffect(result)) return result
+    return valueOf(await Runtime.runPromiseExit(runtime)(fromHere(result as Effect.Effect<unknown, unknown, R>)), never)
+  }
+  const callbacks = Object.entries({ ...options }).filter(
+    ([name, value]) => ["compensate", "probe"].includes(name) && typeof value === "function"
+  )
+  return callbacks.reduce((all, [name, value]) => ({ ...all, [name]: running(value as never) }), options)
+}
+
 const commitOf =
   ({ commit, signal }: Promised.ExecuteContext, gate: { isPassed: boolean }): HandlerContext["commit"] =>
-  <A, E, R>(effect: (key: string) => Effect.Effect<A, E, R>, options?: Promised.CommitOptions<A>) =>
+  <A, E, R>(effect: (key: string) => Effect.Effect<A, E, R>, options: Promised.CommitOptions<A> = {}) =>
     Effect.flatMap(Effect.runtime<R>(), (runtime) =>
       Effect.uninterruptible(
         Effect.async<A, E>((resume) => {
-          // A failure must reject, so that the gate knows about it.
+          let failure: Exit.Exit<A, E> | undefined
+          // a failure must reject, so that the gate knows about it
           const begin = async (key: string) => {
             gate.isPassed = true
-            return valueOf(await Runtime.runPromiseExit(runtime)(effect(key)), never)
+            const exit = await Runtime.runPromiseExit(runtime)(fromHere(Effect.suspend(() => effect(key))))
+            if (Exit.isSuccess(exit)) return exit.value
+            failure = exit
+            throw Option.getOrElse(Cause.failureOption(exit.cause), () => new Died(exit.cause))
           }
-          commit(begin, options).then(
+          asFiber(commit)(begin, withEffects(runtime, options)).then(
             (value) => {
               resume(Effect.succeed(value))
             },
             (rejection: unknown) => {
-              const isStopped = signal.aborted && rejection === signal.reason
-              resume(isStopped ? Effect.interrupt : Effect.fail(rejection as E))
+              if (failure !== undefined) resume(failure)
+              else if (signal.aborted && rejection === signal.reason) resume(Effect.interrupt)
+              else resume(isDefect(rejection) ? Effect.die(rejection) : Effect.fail(rejection as E))
             }
           )
         })
       )
     )
 
+/** Marks a defect of a commit in the log, so that a replay does not turn it into an error that the handler retries. */
+class Died extends Error {
+  readonly _tag = "CommitDied"
+
+  constructor(cause: Cause.Cause<unknown>) {
+    super(Cause.prettyErrors(cause)[0]?.message)
+  }
+}
+
+/** Whether the gate has refused a commit, or has replayed one that died. */
+const isDefect = (rejection: unknown): boolean =>
+  rejection instanceof TypeError || ["CallError", "CommitDied"].some((tag) => Predicate.isTagged(rejection, tag))
+
 const never = new AbortController().signal
+
+// ---- asynchronous contexts
+
+// `@toolscope/promise` recognises nested commits by their asynchronous context. Effect's scheduler resumes a fiber in the
+// context of whichever fiber woke it, so each fiber carries the context in which its handler or commit began.
+
+type Enter = <A>(call: () => A) => A
+
+const CurrentContext = FiberRef.unsafeMake<Enter | undefined>(undefined)
+
+const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
+const hooks = process?.getBuiltinModule?.("node:async_hooks")
+
+const fromHere = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.locally(effect, CurrentContext, hooks?.AsyncLocalStorage.snapshot())
+
+/** Calls a function in the asynchronous context of the current fiber. */
+const asFiber = <F extends (...given: ReadonlyArray<any>) => unknown>(call: F): F =>
+  ((...given) => {
+    const enter = Option.getOrUndefined(Fiber.getCurrentFiber())?.getFiberRef(CurrentContext)
+    return enter === undefined ? call(...given) : enter(() => call(...given))
+  }) as F

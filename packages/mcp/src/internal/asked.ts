@@ -18,7 +18,7 @@ export const askerOf =
   ({ name, secrets }: Resolved, context: Tool.PromiseContext): Ask =>
   async ({ message, requestedSchema }) => {
     const prompt = `${cleaned(secrets.redactAnswer(message), maxPrompt)} (asked by MCP server ${JSON.stringify(name)})`
-    const shown = cleanedSchema(requestedSchema, maxPrompt) as object
+    const shown = cleanedSchema(secrets.redactJson(requestedSchema), maxPrompt) as object
     const schema = fromJsonSchema(requestedSchema, "expected an answer", shown)
     try {
       const answer = await context.askResult({ prompt, schema, mayHaveActed: true })

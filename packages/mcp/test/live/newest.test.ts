@@ -64,6 +64,20 @@ for (const [where, start] of [
   })
 }
 
+it.live("the schema of a question shows no secret of its server", () =>
+  Effect.gen(function* () {
+    const server = { ...serverOf("newest.ts")("stdio", newFile(), contracts), env: { HOTEL: "hunter2secret" } }
+    const tools = yield* McpTools.connect(config({ s: server }))
+    const { questions } = yield* reportOf(tools, { call: "s__asks" }).pipe(
+      Effect.provideService(Questions.Current, {
+        whenOnlyQuestionsRemain: "wait",
+        asked: ({ id }, { deny }) => deny(id)
+      })
+    )
+    assert.include(JSON.stringify(questions[0]?.schema), "in [redacted env.HOTEL]")
+  })
+)
+
 describe("a server that starts slowly", () => {
   for (const [mode, revision] of [
     ["late", "newest"],

@@ -138,6 +138,16 @@ describe("a status", () => {
     })
   )
 
+  it.live("that is no error stays in doubt, although the contract says that errors change nothing", () =>
+    Effect.gen(function* () {
+      const contract = Contract.make({ effect: "additive", repeat: "keyed", failure: "nothing" })
+      for (const status of [303, 409]) {
+        const server = yield* answers(status, "", { location: "/orders/1" })
+        assert.include(said(yield* callOf(call(post(server.url, { contract })))), "HttpMaybeDone", String(status))
+      }
+    })
+  )
+
   it.live("keeps the body of a failure, and cuts it off if it is long", () =>
     Effect.gen(function* () {
       const server = yield* answers(400, `no such item ${"x".repeat(5_000)}`)

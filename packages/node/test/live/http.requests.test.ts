@@ -330,6 +330,19 @@ describe("many requests", () => {
     })
   )
 
+  it.live("leave no listener on a kept connection", () =>
+    Effect.gen(function* () {
+      const agent = new Agent({ keepAlive: true, maxSockets: 1 })
+      const server = yield* raw((socket) => {
+        socket.on("data", () => socket.write(`HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\n1`))
+      })
+      yield* Effect.replicateEffect(callOf(call(post(server.url, { agent }))), 3)
+      const [socket] = Object.values({ ...agent.sockets, ...agent.freeSockets }).flat()
+      assert.strictEqual(socket?.listenerCount("connect"), 0)
+      agent.destroy()
+    })
+  )
+
   it.live("over an agent that keeps connections recognize a kept connection as established", () =>
     Effect.gen(function* () {
       const agent = new Agent({ keepAlive: true, maxSockets: 1 })

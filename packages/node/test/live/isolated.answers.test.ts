@@ -73,6 +73,15 @@ describe.each(places)("an isolated function in a %s", (place) => {
     })
   )
 
+  it.live("shows no value of its environment in the message, stack or fields of an error", () =>
+    Effect.gen(function* () {
+      const env = { DATABASE_URL: "postgres://app:hunter2@db" }
+      const { error } = errorOf(yield* callOf(call("blabs", {}, { env }))).reason
+      assert.deepStrictEqual([error.message, error.tried], ["cannot connect to [redacted]", [{ url: "[redacted]" }]])
+      assert.notInclude(error.stack, "hunter2")
+    })
+  )
+
   it.live("returns an error with its name, message, tag, and all fields that are JSON", () =>
     Effect.gen(function* () {
       const error = errorOf(yield* callOf(call("soldOut", { item: "teapot" })))

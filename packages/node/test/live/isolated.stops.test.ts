@@ -153,6 +153,16 @@ describe.each(places)("a stop of a function in a %s", (place) => {
     })
   )
 
+  it.live("kills what the function has started, even if the function itself obeys", () =>
+    Effect.gen(function* () {
+      const { pids } = yield* stopped("family", place, { when: "family complete", params: { then: "obey" } })
+      assert.deepStrictEqual(
+        pids.filter((pid) => pid !== process.pid && isAlive(pid)),
+        []
+      )
+    })
+  )
+
   it.live("before the function was called ends it at once, and nothing has happened", () =>
     Effect.gen(function* () {
       const file = newFile()

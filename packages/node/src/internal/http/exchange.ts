@@ -77,6 +77,7 @@ export const exchange = ({ body, headers, method, url }: Prepared, options: Opti
     request.on("socket", (socket: Socket & { readonly secureConnecting?: boolean }) => {
       // an agent may supply an open connection; if it has already been closed, nothing was sent
       connected = !socket.destroyed && !socket.connecting && socket.secureConnecting !== true
+      if (connected) return
       socket.once(secure ? "secureConnect" : "connect", () => {
         connected = true
       })

@@ -54,7 +54,9 @@ export const ofStatus = (
   { answered, keyed, statuses }: Knowledge
 ): NotDone | MaybeDone => {
   const [meaning, reason] = read(request, { status, headers, body }, keyed)
-  return fail(statuses[status] ?? answered ?? meaning, request, reason)
+  // a 303 often follows a POST that has succeeded, and a request that is still running may yet succeed
+  const isError = status >= 400 && reason._tag !== "StillRunning"
+  return fail(statuses[status] ?? (isError || answered === "maybe" ? answered : undefined) ?? meaning, request, reason)
 }
 
 const read = (

@@ -27,6 +27,7 @@ import type { Answer, RemoteError, ToParent } from "./messages.ts"
 import { processHost } from "./processHost.ts"
 import * as Remote from "./remoteError.ts"
 import { NoJson } from "./strictJson.ts"
+import { redact } from "./tail.ts"
 import { workerHost } from "./workerHost.ts"
 
 /** Milliseconds that the process or worker has to exit after its answer. */
@@ -75,7 +76,8 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
     }
 
     const listener: Listener = {
-      onMessage: (message) => {
+      onMessage: (given) => {
+        const message = given.type === "value" ? given : withoutSecrets(given, Object.values(spec.env))
         if (phase === "starting") onStarting(message)
         else if (phase === "running" && isAnswer(message)) {
           answer = message
@@ -155,6 +157,14 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
     signal.addEventListener("abort", onAbort, { once: true })
     onBound(kill)
   })
+
+/** These fields say what kind of message or error it is, so they must stay as they are. */
+const kinds = new Set(["type", "why", "_tag", "name"])
+
+const withoutSecrets = (message: ToParent, secrets: ReadonlyArray<string>): ToParent =>
+  JSON.parse(JSON.stringify(message), (key, value: unknown) =>
+    typeof value === "string" && !kinds.has(key) ? redact(value, secrets) : value
+  ) as ToParent
 
 const isAnswer = (message: ToParent): message is Answer => message.type !== "ready" && message.type !== "unusable"
 

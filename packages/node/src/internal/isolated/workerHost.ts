@@ -1,5 +1,5 @@
 /**
- * A worker thread of our own process. It can be ended even during an endless loop. Its output never mixes with ours. If it is killed or crashes,
+ * A worker thread of our own process. It can be ended even during an endless loop. Its output never mixes with ours. If it is stopped or crashes,
  * we also kill the processes that it started, which we find by their mark (Linux only).
  */
 import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads"
@@ -37,7 +37,7 @@ export const workerHost = (setup: Setup, listener: Listener): Host => {
   let error: string | undefined
   let outOfMemory = false
   let hasExited = false
-  let isKilled = false
+  let isStopped = false
 
   const receive = (line: string): void => {
     if (line.length > maxAnswerBytes) return listener.onTooLong()
@@ -64,7 +64,7 @@ export const workerHost = (setup: Setup, listener: Listener): Host => {
       ...(outOfMemory ? { outOfMemory } : {})
     }
     const killing =
-      isKilled || exitCode !== 0 ? Tree.kill({ pid: undefined, hasExited: () => true, mark }) : Promise.resolve(0)
+      isStopped || exitCode !== 0 ? Tree.kill({ pid: undefined, hasExited: () => true, mark }) : Promise.resolve(0)
     // the last output is read in this turn of the loop
     setImmediate(() => {
       void killing.then((others) => {
@@ -77,11 +77,12 @@ export const workerHost = (setup: Setup, listener: Listener): Host => {
     stdout: stdout.lines,
     stderr: stderr.lines,
     send: (message) => {
+      isStopped ||= message.type === "stop"
       if (!hasExited) ours.postMessage(JSON.stringify(message))
     },
     kill: () => {
       if (hasExited) return false
-      isKilled = true
+      isStopped = true
       void worker.terminate()
       return true
     }

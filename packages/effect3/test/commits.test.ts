@@ -1,0 +1,98 @@
+/**
+ * Commits and undos of handlers on Effect 3.
+ */
+import { all, answer, atomic, call, contract, deadline, openLog, run, tool } from "@toolscope/effect3"
+import type { HandlerContext, Tool } from "@toolscope/effect3"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { assert, it } from "vitest"
+
+const marked = (handler: (context: HandlerContext) => Effect.Effect<unknown, unknown>) =>
+  Effect.runSync(
+    tool({ name: "t", contract: { effect: "additive", commit: "marked" }, handler: (_, context) => handler(context) })
+  )
+
+/** Runs one call in a stored session, and says yes to its question. */
+const stored = async (one: Tool<string, {}>) => {
+  const log = await openLog()
+  const running = run(call(one), { tools: [one], session: { id: "s", log } })
+  const first = await Effect.runPromise(running)
+  if (first.status !== "suspended") return first
+  await answer(log, "s", first.questions[0]!.id, true)
+  return Effect.runPromise(running)
+}
+
+const confirm = ({ ask }: HandlerContext) =>
+  Effect.promise(() => ask({ prompt: "Continue?", schema: Schema.standardSchemaV1(Schema.Boolean) }))
+
+it("runs an undo that returns an Effect", async () => {
+  const rooms = new Set<string>()
+  const book = (key: string) => Effect.sync(() => void rooms.add(key))
+  const compensate = ({ key }: { readonly key: string }) => Effect.sync(() => rooms.delete(key))
+  const program = Effect.gen(function* () {
+    const a = yield* tool({
+      name: "a",
+      contract: { effect: "additive", compensate },
+      handler: (_, { idempotencyKey }) => book(idempotencyKey)
+    })
+    const b = yield* tool({
+      name: "b",
+      contract: { effect: "additive", commit: "marked", compensate: "atCommit" },
+      handler: (_, { commit }) => commit(book, { compensate })
+    })
+    const isBooked = Effect.repeat(Effect.sleep(1), { until: () => rooms.size === 2 })
+    const no = yield* tool({ name: "no", contract: contract.readOnly, handler: () => Effect.flip(isBooked) })
+    return yield* run(atomic(all([call(a), call(b), call(no)])), { tools: [a, b, no] })
+  })
+  assert.strictEqual((await Effect.runPromise(program)).status, "failed")
+  assert.isEmpty(rooms)
+})
+
+it("does not retry a commit that died, at first or on replay", async () => {
+  let payments = 0
+  const pay = Effect.suspend(() => Effect.dieMessage(`unreadable receipt ${++payments}`))
+  const paying = marked((context) =>
+    context
+      .commit(() => pay)
+      .pipe(
+        Effect.retry({ times: 2 }),
+        Effect.catchAllDefect(() => confirm(context))
+      )
+  )
+  assert.strictEqual((await stored(paying)).status, "succeeded")
+  assert.strictEqual(payments, 1)
+})
+
+it("does not take the commits of parallel branches for nested ones", async () => {
+  const [isWaiting, isInside, hasCommitted] = [1, 2, 3].map(() => Effect.unsafeMakeLatch())
+  const writing = marked(({ commit }) => {
+    // the first commit wakes the second branch, and still runs when that branch commits
+    const first = commit(() => Effect.as(Effect.andThen(isInside!.open, hasCommitted!.await), 1))
+    const second = commit(() => Effect.succeed(2))
+    return Effect.all(
+      [
+        Effect.andThen(Effect.delay(isWaiting!.await, 1), first),
+        isWaiting!.open.pipe(
+          Effect.andThen(isInside!.await),
+          Effect.andThen(second),
+          Effect.ensuring(hasCommitted!.open)
+        )
+      ],
+      { concurrency: 2 }
+    )
+  })
+  assert.deepStrictEqual((await stored(writing)).value, [1, 2])
+})
+
+it("refuses a commit or a question inside a commit", async () => {
+  for (const inner of [confirm, ({ commit }: HandlerContext) => commit(() => Effect.void)]) {
+    const { calls } = await stored(marked((context) => context.commit(() => Effect.delay(inner(context), 1))))
+    assert.include(calls[0]!.error?.message, "cannot be called inside a commit")
+  }
+})
+
+it("interrupts a handler whose tool was made in an uninterruptible region", async () => {
+  const waits = Effect.uninterruptible(tool({ name: "w", contract: contract.readOnly, handler: () => Effect.never }))
+  const report = Effect.flatMap(waits, (one) => run(deadline(call(one), "20 millis"), { tools: [one] }))
+  assert.isTrue((await Effect.runPromise(report)).drained)
+})

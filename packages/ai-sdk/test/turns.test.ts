@@ -296,7 +296,7 @@ for (const [name, run] of both) {
     it("calls the methods of a tool on the tool", async () => {
       class Weather {
         readonly inputSchema = nothing
-        readonly unit = "C"
+        unit = "C"
         needsApproval() {
           return this.unit !== "C"
         }

@@ -181,13 +181,15 @@ describe("a restart", () => {
     })
   )
 
-  it.effect("ignores an answer to a question that has expired", () =>
+  it.effect("refuses an answer to a question that has expired", () =>
     Effect.gen(function* () {
       const brief = Question.askResult({ prompt: "Now?", schema: Schema.Number, expires: "1 minute" })
       const plan = Plan.all({ a: reads(Effect.map(brief, ({ _tag }) => _tag)) })
       const paused = yield* within(500, suspend(plan))
       yield* TestClock.adjust("2 minutes")
-      assert.deepStrictEqual(yield* within(100, resume(plan, paused, { answers: { "r/a?0": 1 } })), { a: "Failure" })
+      const refusal = yield* Effect.flip(resume(plan, paused, { answers: { "r/a?0": 1 } }))
+      assert.include(refusal.message, "it expired")
+      assert.deepStrictEqual(yield* within(100, resume(plan, paused, {})), { a: "Failure" })
     })
   )
 

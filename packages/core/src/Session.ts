@@ -149,7 +149,8 @@ export const step = <A, E, R>(
 /**
  * Answers a question through the log, whether the session is suspended or running in any process. Fails if the question
  * is unknown or no longer open. If the answer does not match the question's schema, the question stays open and the
- * session is suspended again.
+ * session is suspended again. An overdue question refuses every reply, although {@link questions} lists it as open until
+ * the program runs again.
  *
  * @since 0.1.0
  */

@@ -4,6 +4,7 @@
 import { all, answer, atomic, call, contract, deadline, openLog, run, tool } from "@toolscope/effect3"
 import type { HandlerContext, Tool } from "@toolscope/effect3"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { assert, it } from "vitest"
 
@@ -25,10 +26,16 @@ const stored = async (one: Tool<string, {}>) => {
 const confirm = ({ ask }: HandlerContext) =>
   Effect.promise(() => ask({ prompt: "Continue?", schema: Schema.standardSchemaV1(Schema.Boolean) }))
 
-it("runs an undo that returns an Effect", async () => {
+const undos: Record<string, (undo: () => void) => unknown> = {
+  "an Effect": (undo) => Effect.sync(undo),
+  "a promise of an Effect": (undo) => Promise.resolve(Effect.sync(undo)),
+  "an empty Option": (undo) => (undo(), Option.none())
+}
+
+it.each(Object.entries(undos))("completes an undo that returns %s", async (_, undo) => {
   const rooms = new Set<string>()
   const book = (key: string) => Effect.sync(() => void rooms.add(key))
-  const compensate = ({ key }: { readonly key: string }) => Effect.sync(() => rooms.delete(key))
+  const compensate = ({ key }: { readonly key: string }) => undo(() => rooms.delete(key))
   const program = Effect.gen(function* () {
     const a = yield* tool({
       name: "a",
@@ -44,7 +51,11 @@ it("runs an undo that returns an Effect", async () => {
     const no = yield* tool({ name: "no", contract: contract.readOnly, handler: () => Effect.flip(isBooked) })
     return yield* run(atomic(all([call(a), call(b), call(no)])), { tools: [a, b, no] })
   })
-  assert.strictEqual((await Effect.runPromise(program)).status, "failed")
+  const { calls } = await Effect.runPromise(program)
+  assert.deepStrictEqual(
+    calls.flatMap(({ effects }) => effects.map(({ state }) => state)),
+    ["compensated", "compensated"]
+  )
   assert.isEmpty(rooms)
 })
 

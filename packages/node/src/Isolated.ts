@@ -145,7 +145,9 @@ export const tool = <
     if (rejection instanceof Answered) {
       const typed = typedOf(rejection.error.json)
       if (Result.isSuccess(typed)) return typed.success
-      return new CallError.CallError({ reason: new CallError.Rejected({ error: Remote.decode(rejection.error) }) })
+      return new CallError.CallError({
+        reason: new CallError.Rejected({ error: Remote.decode(rejection.error, Object.values(env)) })
+      })
     }
     if (rejection instanceof NoJson) {
       const issues = [{ pointer: "", message: rejection.message }]

@@ -84,3 +84,20 @@ it.effect("a waiting handler gets an answer that another process gave just befor
     assert.strictEqual(yield* Fiber.join(fiber), "204")
   })
 )
+
+it.effect("a question expires although the mailbox does not answer", () =>
+  Effect.gen(function* () {
+    const memory = Log.memory()
+    let reads = 0
+    const open: Log.Log["open"] = (id) =>
+      Effect.map(memory.open(id), (opened) => ({
+        ...opened,
+        mail: Effect.suspend(() => (reads++ === 0 ? opened.mail : Effect.never))
+      }))
+    const program = Effect.provide(
+      Fanout.run(read(asking)),
+      Questions.answering(() => Effect.never)
+    )
+    assert.strictEqual(yield* runOnce(program, { ...memory, open }), expired)
+  })
+)

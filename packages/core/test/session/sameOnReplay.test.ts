@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { inspect } from "node:util"
 import * as z from "zod"
@@ -29,6 +30,12 @@ describe("a result is the same on replay", () => {
   }
   for (const [name, user] of Object.entries(users))
     it.effect(`with ${name}`, () => isSameOnReplay(Session.step("user", Effect.succeed(user), { success: User })))
+
+  it.effect("with its keys in another order than its Standard Schema has", () => {
+    const success = z.object({ id: z.number(), name: z.string() }) as unknown as typeof User
+    const handler = () => Effect.succeed({ name: "Ada", id: 1 })
+    return isSameOnReplay(Fanout.run(Plan.call(Tool.make("user", { success, contract: Contract.readOnly, handler }))))
+  })
 
   const transformed = {
     "makes a date": [z.object({ at: z.coerce.date() }), { at: "2020-01-01" }],
@@ -69,3 +76,37 @@ for (const [name, error] of Object.entries(errors))
     for (const [way, program] of Object.entries<Effect.Effect<unknown, unknown>>(ways))
       it.effect(way, () => isSameOnReplay(Effect.map(Effect.flip(program), partsOf)))
   })
+
+it.effect("an error under a schema that accepts anything keeps the fields that are not JSON", () =>
+  Effect.gen(function* () {
+    const error = Object.assign(new Error("no"), { amount: 5n })
+    const step = Session.step("s", Effect.fail(error), { success: Schema.Void, failure: Schema.Unknown })
+    const run = Session.run(Effect.flip(step), { id: "s", log: Log.memory() })
+    for (const time of ["first", "second"]) assert.strictEqual(String(Object(yield* run).amount), "5", time)
+  })
+)
+
+it.effect("the log omits the objects in the cause of a rejection, which may hold credentials", () =>
+  Effect.gen(function* () {
+    const cause = Object.assign(new Error("401"), { config: { headers: { authorization: "sk-live" } } })
+    const [log, program] = [Log.memory(), promised(() => Promise.reject(new Error("payment failed", { cause })))]
+    yield* Session.run(Effect.flip(program), { id: "s", log })
+    assert.notInclude(JSON.stringify(yield* log.read("s")), "sk-live")
+  })
+)
+
+it.effect("an undo in the same process gets the handler's own answer", () =>
+  Effect.gen(function* () {
+    const [answer, undone] = [{ id: 1, token: "t" }, [] as Array<unknown>]
+    const Book = Tool.make("book", {
+      success: Schema.Struct({ id: Schema.Int }),
+      contract: Contract.compensable({
+        compensate: ({ value }) => Effect.sync(() => undone.push(...Option.toArray(value)))
+      }),
+      handler: () => Effect.succeed(answer)
+    })
+    const plan = Plan.atomic(Plan.all([Plan.call(Book), read(Effect.fail("no"))]))
+    yield* Session.run(Effect.flip(Fanout.run(plan)), { id: "s" })
+    assert.deepStrictEqual(undone, [answer])
+  })
+)

@@ -114,8 +114,9 @@ const valueOf = <A>(exit: Exit.Exit<A, unknown>, signal: AbortSignal): A => {
 /** Runs the Effects that `compensate` and `probe` return. Toolscope would otherwise report an undo that never ran. */
 const withEffects = <T extends object, R>(runtime: Runtime.Runtime<R>, options: T): T => {
   const running = (callback: (done: unknown) => unknown) => async (done: unknown) => {
-    const result = callback(done)
-    if (!Effect.isEffect(result)) return result
+    const result = await callback(done)
+    // an `Option` is an Effect too, but `None` does not mean that the callback has failed
+    if (!Effect.isEffect(result) || Option.isOption(result)) return result
     return valueOf(await Runtime.runPromiseExit(runtime)(fromHere(result as Effect.Effect<unknown, unknown, R>)), never)
   }
   const callbacks = Object.entries({ ...options }).filter(

@@ -77,8 +77,19 @@ describe.each(places)("an isolated function in a %s", (place) => {
     Effect.gen(function* () {
       const env = { DATABASE_URL: "postgres://app:hunter2@db" }
       const { error } = errorOf(yield* callOf(call("blabs", {}, { env }))).reason
-      assert.deepStrictEqual([error.message, error.tried], ["cannot connect to [redacted]", [{ url: "[redacted]" }]])
+      assert.deepStrictEqual(
+        [error.message, error.tried],
+        ["cannot connect to [redacted]", [{ name: "[redacted]", "[redacted]": 1 }]]
+      )
       assert.notInclude(error.stack, "hunter2")
+    })
+  )
+
+  it.live("returns a declared error unchanged, even if it contains a value of its environment", () =>
+    Effect.gen(function* () {
+      const failure = Schema.TaggedStruct("SoldOut", { item: Schema.Literal("teapot") })
+      const there = yield* callOf(call("soldOut", { item: "teapot" }, { env: { ITEM: "teapot" }, failure }))
+      assert.deepStrictEqual(errorOf(there), { _tag: "SoldOut", item: "teapot" })
     })
   )
 

@@ -8,7 +8,7 @@ import * as AST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as Parser from "effect/SchemaParser"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
-import { fromPath, isSame, sanitizeWhole } from "./json.ts"
+import { fromPath, sanitizeWhole } from "./json.ts"
 
 /**
  * An Effect schema, or a Standard Schema from zod or another library.
@@ -204,8 +204,7 @@ export const restore = (schema: AnySchema, json: unknown): Checked<unknown> => {
   const { decode, isOneWay } = of(schema)
   const decoded = decode(json)
   if (!isOneWay) return decoded
-  const isKept =
-    Result.isSuccess(decoded) && json !== undefined && isSame(sanitizeWhole(decoded.success), json as Schema.Json)
+  const isKept = Result.isSuccess(decoded) && JSON.stringify(sanitizeWhole(decoded.success)) === JSON.stringify(json)
   return isKept ? decoded : Result.succeed(json)
 }
 

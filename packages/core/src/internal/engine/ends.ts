@@ -24,9 +24,8 @@ import { bounded } from "./timers.ts"
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
 /** Judges the end of an attempt, and tells the policies. */
-export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], seen: AttemptEnd): void => {
+export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: AttemptEnd): void => {
   const { number, spec } = attempt
-  const end = live.engine.storage === undefined ? seen : asReplayed(spec.tool, seen)
   const { index: node } = spec
   const call = live.callOf(attempt)
   // an answer after a timeout counts as a failure for the policies
@@ -34,6 +33,8 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], seen:
   const event: Draft = { type, node, attempt: number, end, acted: "no", result }
   if (spec.contract.effect !== "none" || type === "leftBehind" || call.effects.length > 0)
     addEffects(live, attempt, call, event)
+  // after `addEffects`, so that an undo still gets the handler's own answer
+  if (live.engine.storage !== undefined) event.end = asReplayed(spec.tool, end)
   const cleanup = attempt.answer?.cleanup
   if (cleanup !== undefined) event.cleanup = cleanup
   const charged = charge(live, attempt, end)

@@ -219,15 +219,16 @@ export const restoreQuestion = (
   if (question.expiresAt !== undefined) expireAt(live, question.id, question.expiresAt)
 }
 
-const expireAt = ({ context: { board }, engine }: LiveRun, id: string, at: number): void => {
+const expireAt = ({ context: { board, limits }, engine }: LiveRun, id: string, at: number): void => {
   const expire = () => {
     // the question may have been asked again with another expiry
     if (board.sourceOf(id)?.question().expiresAt === at) board.expire(id, at)
   }
   engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), () => {
-    // another process may have replied since we last read the mailbox (M6)
-    if (engine.storage !== undefined && board.isOpen(id)) engine.storage.lookForReplies(expire)
-    else expire()
+    if (engine.storage === undefined || !board.isOpen(id)) return expire()
+    // another process may have replied since we last read the mailbox (M6), but a stalled read must not block the expiry
+    engine.after(limits.drain, expire)
+    engine.storage.lookForReplies(expire)
   })
 }
 

@@ -8,7 +8,7 @@ import * as CallErrors from "../../CallError.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
-import { defined, isPlain, isSame, sanitize, sanitizeWhole, text, thrown } from "../data/json.ts"
+import { defined, isPlain, isRecord, isSame, sanitize, sanitizeWhole, text, thrown } from "../data/json.ts"
 import { type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
@@ -242,15 +242,16 @@ export const decodeEvent = (json: Json, compiled: Compiled): Event | Note => {
 
 // ---- the ends of attempts
 
+/** `cause` belongs to the handler's own error. It is stored apart, because it is not enumerable. */
 type SavedError =
   | {
       readonly of: "toolscope"
       readonly tag: string
       readonly fields: { readonly [key: string]: Json }
-      /** The `cause` of the handler's own error, which `fields` omits because it is not enumerable. */
-      readonly cause?: SavedError
+      readonly cause?: Json
     }
   | { readonly of: "tool" | "json"; readonly error: Json; readonly shown?: Json }
+  | { readonly of: "thrown"; readonly error: Json; readonly cause?: Json }
   | {
       readonly of: "other"
       readonly tag?: string
@@ -269,25 +270,46 @@ interface SavedEnd {
 const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   if (CallErrors.isCallError(error)) {
     const { _tag, ...fields } = error.reason
-    const cause = Result.getOrUndefined(Result.try((): unknown => Object(error.cause).cause))
-    const saved = { of: "toolscope", tag: _tag, fields: sanitize(fields) as { readonly [key: string]: Json } } as const
-    return cause === undefined ? saved : { ...saved, cause: saveUndeclared(cause, 2) }
+    const saved = sanitize(fields) as { readonly [key: string]: Json }
+    return { of: "toolscope", tag: _tag, fields: saved, ...saveCause(error.cause) }
   }
   const { encode, mask } = codec.of(tool.failure)
   const encoded = encode(error)
-  // a schema that accepts anything cannot rebuild an `Error`
-  if (Result.isSuccess(encoded) && !(encoded.success instanceof Error && codec.isEffectSchema(tool.failure))) {
+  if (Result.isSuccess(encoded)) {
+    // a schema that accepts anything cannot rebuild an `Error`
+    if (encoded.success instanceof Error && codec.isEffectSchema(tool.failure))
+      return { of: "thrown", error: sanitizeWhole(error), ...saveCause(error) }
     const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
   return saveUndeclared(error, 3)
 }
 
+/** Keeps three levels of causes, without the objects in their fields, such as a request with its credentials. */
+const saveCause = (error: unknown, depth = 3): { readonly cause?: Json } => {
+  const cause = Result.getOrUndefined(Result.try((): unknown => Object(error).cause))
+  if (cause === undefined || depth === 0) return {}
+  const json = sanitize(cause)
+  if (!isRecord(json)) return Array.isArray(json) ? {} : { cause: json }
+  const flat = Object.entries(json).filter(([, value]) => Object(value) !== value)
+  return {
+    cause: { ...(Object.fromEntries(flat) as { readonly [key: string]: Json }), ...saveCause(cause, depth - 1) }
+  }
+}
+
+const restoreCause = (error: unknown, cause: Json | undefined): void => {
+  if (cause === undefined || !(error instanceof Error)) return
+  CallErrors.setCause(error, thrown(cause))
+  restoreCause(error.cause, Object(cause).cause)
+}
+
 /** The error of a commit may match the tool's schema by accident, which would drop its tag and its other fields. */
 const saveCommitError = (error: unknown, tool: Tool.Any): SavedError => {
   const saved = saveError(error, tool)
   const isRestored = error instanceof Error && Object(restoreError(saved, tool)).constructor === error.constructor
-  return saved.of === "tool" && (!isRestored || error.constructor === Error) ? saveUndeclared(error, 3) : saved
+  return (saved.of === "tool" || saved.of === "thrown") && (!isRestored || error.constructor === Error)
+    ? saveUndeclared(error, 3)
+    : saved
 }
 
 /** Keeps the fields that are JSON or errors. Omits instances of other classes, which may contain credentials. */
@@ -317,13 +339,17 @@ const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
       if (Reason === undefined) return { _tag: saved.tag, message: saved.tag }
       const fields = Object.entries(saved.fields).map(([name, value]) => [name, thrown(value)])
       const error = new CallErrors.CallError({ reason: new Reason(Object.fromEntries(fields) as never) })
-      if (saved.cause !== undefined && error.cause instanceof Error)
-        CallErrors.setCause(error.cause, restoreError(saved.cause, tool))
+      restoreCause(error.cause, saved.cause)
       return error
     }
     case "tool": {
       const decoded = codec.of(tool.failure).decode(saved.error)
       return Result.isSuccess(decoded) ? decoded.success : (saved.shown ?? saved.error)
+    }
+    case "thrown": {
+      const error = thrown(saved.error)
+      restoreCause(error, saved.cause)
+      return error
     }
     case "json":
       return saved.error

@@ -62,6 +62,7 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
     let killed = false
     let linger: NodeJS.Timeout | undefined
 
+    const secrets = Object.values(spec.env)
     const kill = (): void => {
       // killing it after its answer does not change the result
       if (host.kill()) killed = true
@@ -76,8 +77,7 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
     }
 
     const listener: Listener = {
-      onMessage: (given) => {
-        const message = given.type === "value" ? given : withoutSecrets(given, Object.values(spec.env))
+      onMessage: (message) => {
         if (phase === "starting") onStarting(message)
         else if (phase === "running" && isAnswer(message)) {
           answer = message
@@ -106,10 +106,11 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
         host.send({ type: "call", params, identity: { runId, epoch, call, attempt, idempotencyKey } })
       } else if (message.type === "unusable") {
         const { module, name } = spec
+        const detail = redact(message.message, secrets)
         unusable =
           message.why === "load"
-            ? { _tag: "CannotLoad", module, detail: message.message }
-            : { _tag: "NoSuchExport", module, export: name, detail: message.message }
+            ? { _tag: "CannotLoad", module, detail }
+            : { _tag: "NoSuchExport", module, export: name, detail }
         answered()
       }
     }
@@ -135,11 +136,11 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
         case "value":
           return resolve(answer.value)
         case "notJson":
-          return reject(new NoJson(answer.message))
+          return reject(new NoJson(redact(answer.message, secrets)))
         case "error":
           return reject(new Answered(answer.error))
         case "died":
-          return noAnswer(new EffectDied({ ...output(), defect: Remote.decode(answer.error) }))
+          return noAnswer(new EffectDied({ ...output(), defect: Remote.decode(answer.error, secrets) }))
         case "stopped":
           return reject(signal.reason)
         case undefined:
@@ -157,14 +158,6 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
     signal.addEventListener("abort", onAbort, { once: true })
     onBound(kill)
   })
-
-/** These fields say what kind of message or error it is, so they must stay as they are. */
-const kinds = new Set(["type", "why", "_tag", "name"])
-
-const withoutSecrets = (message: ToParent, secrets: ReadonlyArray<string>): ToParent =>
-  JSON.parse(JSON.stringify(message), (key, value: unknown) =>
-    typeof value === "string" && !kinds.has(key) ? redact(value, secrets) : value
-  ) as ToParent
 
 const isAnswer = (message: ToParent): message is Answer => message.type !== "ready" && message.type !== "unusable"
 

@@ -4,6 +4,7 @@
 import type { Json } from "effect/Schema"
 import type { RemoteError } from "./messages.ts"
 import { stringify } from "./strictJson.ts"
+import { redact } from "./tail.ts"
 
 /** Encodes anything that can be thrown. Never throws. */
 export const encode = (thrown: unknown): RemoteError => {
@@ -29,8 +30,9 @@ export const encode = (thrown: unknown): RemoteError => {
   }
 }
 
-/** Decodes an error with its fields, including `_tag`, and its original stack. */
-export const decode = ({ json, message, name, stack }: RemoteError): Error => {
+/** Decodes an error with its fields, including `_tag`, and its original stack. Redacts the secrets. */
+export const decode = (remote: RemoteError, secrets: ReadonlyArray<string>): Error => {
+  const { json, message, name, stack } = redacted(remote, secrets)
   const error = new Error(message)
   Object.defineProperty(error, "stack", { value: stack ?? `${name}: ${message}`, configurable: true, writable: true })
   const fields = typeof json === "object" && json !== null && !Array.isArray(json) ? json : { value: json }
@@ -40,6 +42,19 @@ export const decode = ({ json, message, name, stack }: RemoteError): Error => {
   }
   if (!Object.hasOwn(error, "name")) Object.defineProperty(error, "name", { value: name, configurable: true })
   return error
+}
+
+/** Keeps the name and the tag, because the contract matches them. */
+const redacted = ({ json, message, name, stack }: RemoteError, secrets: ReadonlyArray<string>): RemoteError => {
+  const clean = (u: Json, kept: ReadonlyArray<string> = []): Json => {
+    if (typeof u === "string") return redact(u, secrets)
+    if (typeof u !== "object" || u === null) return u
+    if (Array.isArray(u)) return u.map((item: Json) => clean(item))
+    const fields = Object.entries(u).map(([key, one]) => (kept.includes(key) ? [key, one] : [clean(key), clean(one)]))
+    return Object.fromEntries(fields) as Json
+  }
+  const shown = { name, message: redact(message, secrets), json: clean(json, ["_tag", "name"]) }
+  return stack === undefined ? shown : { ...shown, stack: redact(stack, secrets) }
 }
 
 /** The own fields that are JSON. */

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { Session } from "@toolscope/core"
+import { CallError, Session, Tool } from "@toolscope/core"
 import { RateLimit } from "@toolscope/node"
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -121,3 +121,16 @@ describe("a provider that says how long to wait", () => {
     })
   )
 })
+
+it.effect("an agent gives up if a guard keeps refusing its model without naming a time", () =>
+  Effect.gen(function* () {
+    let refusals = 0
+    const refuse = Effect.suspend(() => Effect.fail(new CallError.NotReached({ why: `no store (${++refusals})` })))
+    const limit = Tool.guarded(() => Effect.delay(refuse, 100))
+    const agent = Agent.run({ prompt: "Hello?", tools: [], model: { limit } })
+    const fiber = yield* Effect.forkChild(Effect.provide(agent, ScriptedModel.layer(["Hello."])))
+    yield* TestClock.adjust("1 minute")
+    assert.isBelow(refusals, 10)
+    assert.strictEqual((yield* Fiber.join(fiber))._tag, "ModelFailed")
+  })
+)

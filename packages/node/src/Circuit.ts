@@ -149,5 +149,5 @@ const counted = <A, E, R>(
 const errorOf = (exit: Exit.Exit<unknown, unknown>): { readonly error: unknown } | undefined => {
   if (exit._tag === "Success" || Cause.hasInterruptsOnly(exit.cause)) return undefined
   const error = Cause.squash(exit.cause)
-  return CallError.isCallError(error) && error.reason._tag === "NotReached" ? undefined : { error }
+  return CallError.isCallError(error) && ["NotReached", "Denied"].includes(error.reason._tag) ? undefined : { error }
 }

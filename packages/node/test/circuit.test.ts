@@ -2,13 +2,14 @@
  * An open circuit lets no attempt through. A refused attempt has not acted. Only failures of the service itself count against it.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { CallError, Contract, Fanout, Plan, Tool } from "@toolscope/core"
+import { CallError, Contract, Fanout, Plan, Question, Questions, Tool } from "@toolscope/core"
 import { Circuit, Http, RateLimit } from "@toolscope/node"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as CircuitBreaker from "effect/persistence/CircuitBreaker"
 import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { acts, callOf, lawful, messageOf, promiseOf, type Reached, reasonOf, toolOf } from "./guards.ts"
 
@@ -319,3 +320,22 @@ it.effect("on 150 random plans, no handler runs while its circuit is open, and r
     }
   }).pipe(Effect.scoped)
 )
+
+describe("a circuit stays closed", () => {
+  it.effect("if a circuit with the same key but other options opens", () =>
+    Effect.gen(function* () {
+      yield* endOf(toolOf("strict", { at: [] }, fails).pipe(Circuit.tool({ ...open, key: "shop" })))
+      const Patient = toolOf("patient", { at: [] }).pipe(Circuit.tool({ failures: 50, key: "shop" }))
+      assert.deepStrictEqual(yield* tagsOf(Patient, 1), ["Succeeded"])
+    })
+  )
+
+  it.effect("if people deny the questions of its tool", () =>
+    Effect.gen(function* () {
+      const asks = () => Question.ask({ prompt: "Go?", schema: Schema.Boolean })
+      const Asking = toolOf("asking", { at: [] }, asks, { contract: Contract.readOnly }).pipe(Circuit.tool(open))
+      const denying = Questions.answering(({ id }, { deny }) => deny(id))
+      assert.deepStrictEqual(yield* Effect.provide(tagsOf(Asking, 2), denying), ["Denied", "Denied"])
+    })
+  )
+})

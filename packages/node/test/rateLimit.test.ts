@@ -158,6 +158,18 @@ describe("a rate limit", () => {
     })
   )
 
+  it.effect("is not shared with another limit that has the same key", () =>
+    Effect.gen(function* () {
+      const reached: { at: Array<number> } = { at: [] }
+      const Tooled = toolOf("twice", reached).pipe(
+        RateLimit.tool({ limit: 2, window: "1 second" }),
+        RateLimit.tool({ limit: 5, window: "10 seconds" })
+      )
+      yield* lawful(Plan.all(many(7, Plan.call(Tooled, {}))), wide)
+      assert.deepStrictEqual(reached.at, [0, 0, 1_000, 1_000, 2_000, 10_000, 10_000])
+    })
+  )
+
   it.effect("is shared by calls with the same store, if the context has one", () =>
     Effect.gen(function* () {
       const Tooled = toolOf("t", { at: [] }).pipe(RateLimit.tool({ limit: 1, window: "1 hour", onExceeded: "fail" }))

@@ -36,18 +36,19 @@ export const respectingPause = <A, E, R>(provider: object, ask: Effect.Effect<A,
 
 /**
  * Allows further attempts after temporary errors: after 0.5 s, 1 s, 2 s … or when the provider allows it. Each pause is up
- * to a quarter longer, at random. An attempt that a pause held back does not count.
+ * to a quarter longer, at random. An attempt that was held back until a given time does not count.
  */
 export const retryModel = (times: number, mayRetry: () => boolean): Schedule.Schedule<unknown> => {
   let failures = 0
   return Schedule.fromStep(
     Effect.succeed((now: number, error: unknown) => {
       const isHeldBack = CallError.isCallError(error) && error.reason._tag === "NotReached"
-      if (!isHeldBack) failures++
       const asked = isHeldBack ? (error.reason.retryAfterMillis ?? 0) : Ai.retryAfter(error, now)
+      const isPause = isHeldBack && asked > 0
+      if (!isPause) failures++
       if (!mayRetry() || !(isHeldBack || Ai.isRetryable(error)) || failures > times || asked > longest)
         return Cause.done(undefined)
-      const pause = Math.max(asked, isHeldBack ? 0 : first * 2 ** (failures - 1))
+      const pause = Math.max(asked, isPause ? 0 : first * 2 ** (failures - 1))
       return Effect.map(Random.next, (random): [unknown, Duration.Duration] => [
         undefined,
         Duration.millis(Math.ceil(pause * (1 + random / 4)))

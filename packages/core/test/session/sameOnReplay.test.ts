@@ -37,6 +37,15 @@ describe("a result is the same on replay", () => {
     return isSameOnReplay(Fanout.run(Plan.call(Tool.make("user", { success, contract: Contract.readOnly, handler }))))
   })
 
+  const binary = {
+    "a Buffer": { pdf: Buffer.from("%PDF"), note: "\u0000bytes 1" },
+    "a part of a buffer": [new Uint8Array([1, 2, 3]).subarray(1), new Uint8Array()],
+    "an array of floats": new Float32Array([0.5, -1]),
+    "an ArrayBuffer": new Uint8Array([1, 2]).buffer
+  }
+  for (const [name, value] of Object.entries(binary))
+    it.effect(`with ${name} and no schema`, () => isSameOnReplay(promised(() => Promise.resolve(value))))
+
   const transformed = {
     "makes a date": [z.object({ at: z.coerce.date() }), { at: "2020-01-01" }],
     "makes a bigint": [z.coerce.bigint(), "12"],

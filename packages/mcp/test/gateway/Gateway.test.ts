@@ -337,7 +337,7 @@ describe("a host that", () => {
       yield* until(() => log.includes("began"))
       yield* gateway.stop("SIGTERM")
       const result = (yield* Effect.promise(() => running)) as never
-      assert.match(textOf(result), /^slow: succeeded, but its value was not used; stopped: "SIGTERM"$/)
+      assert.match(textOf(result), /^slow: succeeded, but its value was not used; stopped: "SIGTERM"; value: "late"$/)
       const after = yield* Effect.promise(() =>
         host.callTool({ name: "double", arguments: { n: 1 } }).catch((error: unknown) => error as Error)
       )
@@ -502,6 +502,24 @@ describe("text of tools and servers", () => {
           .filter((line) => line.startsWith("/b")).length,
         1
       )
+    })
+  )
+})
+
+describe("the result of a call that did not succeed", () => {
+  it.live("names an error that has no message by its tag and its fields", () =>
+    Effect.gen(function* () {
+      class NotFound extends Schema.TaggedError<NotFound>()("NotFound", { id: Schema.String }) {}
+      const handler = () => Effect.fail(new NotFound({ id: "7" }))
+      const { call } = yield* connect([Tool.make("find", { contract: Contract.readOnly, failure: NotFound, handler })])
+      assert.match(textOf(yield* call("find")), /NotFound.*id.*7/)
+    })
+  )
+
+  it.live("has the value that came after the timeout", () =>
+    Effect.gen(function* () {
+      const { call } = yield* connect([{ ...slow(0).tool, timeout: 10 }])
+      assert.include(textOf(yield* call("slow")), 'value: "late"')
     })
   )
 })

@@ -12,9 +12,16 @@ import { describe, isCallError } from "../../CallError.ts"
 export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000 })
 
 /** Like {@link sanitize}, but truncates nothing, because a replay needs the whole value. */
-export const sanitizeWhole = (u: unknown): Json => visit(u, [], { left: Infinity })
+export const sanitizeWhole = (u: unknown, onBytes?: Walk["onBytes"]): Json => visit(u, [], { left: Infinity, onBytes })
 
-const visit = (u: unknown, above: Array<object>, nodes: { left: number }): Json => {
+interface Walk {
+  /** How many more values may be visited. */
+  left: number
+  /** Returns the JSON for binary data. Default: a note about its size. */
+  readonly onBytes?: ((bytes: ArrayBuffer | ArrayBufferView) => Json) | undefined
+}
+
+const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
   if (nodes.left-- <= 0) return "[truncated]"
   switch (typeof u) {
     case "string":
@@ -45,7 +52,8 @@ const visit = (u: unknown, above: Array<object>, nodes: { left: number }): Json 
       return { name: object.name, message: object.message, ...own(object, above, nodes) }
     }
     if (object instanceof Map || object instanceof Set) return [...object].map((item) => visit(item, above, nodes))
-    if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer) return `[${object.byteLength} bytes]`
+    if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
+      return nodes.onBytes?.(object) ?? `[${object.byteLength} bytes]`
     return own(object, above, nodes)
   } catch (defect) {
     return `[unreadable: ${String(defect)}]`
@@ -54,7 +62,7 @@ const visit = (u: unknown, above: Array<object>, nodes: { left: number }): Json 
   }
 }
 
-const own = (object: object, above: Array<object>, nodes: { left: number }): { [key: string]: Json } => {
+const own = (object: object, above: Array<object>, nodes: Walk): { [key: string]: Json } => {
   const out: { [key: string]: Json } = {}
   for (const key of Object.keys(object)) {
     const value = (object as Record<string, unknown>)[key]

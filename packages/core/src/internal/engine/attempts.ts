@@ -294,12 +294,12 @@ export const suspend = (live: LiveRun, all = false): void => {
 /** Whether this run or a descendant has events that no tick has applied. */
 export const hasNews = ({ children, inbox }: LiveRun): boolean => inbox.length > 0 || children.some(hasNews)
 
-/** Whether any work can still end without a reply from a person. */
+/** Whether any work can still end without a reply from a person, and without passing a guard. */
 export const isBusy = (live: LiveRun): boolean =>
   hasNews(live) ||
   live.undoings.size > 0 ||
   live.attempts.some((attempt, index) => {
-    if (attempt?.isOver !== false || isWaiting(live, index)) return false
+    if (attempt?.isOver !== false || attempt.guards > 0 || isWaiting(live, index)) return false
     const children = [...live.childrenOf(attempt)]
     return attempt.passing > 0 || children.length === 0 || children.some(isBusy)
   })
@@ -406,7 +406,9 @@ const endedForSuspension = (live: LiveRun, attempt: Attempt, hasBegun: boolean, 
   const { answer, number, spec } = attempt
   const { id, index: node } = spec
   live.asleep.add(node)
-  if (!hasBegun) live.note({ type: "notBegun", node })
+  // recovery must still examine the effects of a handler that ran in an earlier process
+  if (!hasBegun || (end._tag === "notReached" && live.callOf(attempt).effects.length === 0))
+    live.note({ type: "notBegun", node })
   if (answer?.cleanup !== undefined) live.note({ type: "cleanupFailed", node, cleanup: answer.cleanup })
   live.member?.end(node, hasBegun ? charge(live, attempt, end) : {})
   live.recorder.writeNow(attemptEnded(id, number, end, { reason: suspension }))
@@ -535,7 +537,7 @@ class InHandler implements Caller {
   }
 
   mayPass(): boolean {
-    return this.live.mayPass(this.own)
+    return !this.live.isPutOff(this.own) && this.live.mayPass(this.own)
   }
 
   commit(...[forward, options]: Parameters<Caller["commit"]>): ReturnType<Caller["commit"]> {

@@ -14,6 +14,7 @@ import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
 import type { Compared } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
+import { restoreBytes, saveBytes, type WithBytes } from "./bytes.ts"
 
 /** The results that were delivered before a run began. Stored with the opening of that run. */
 export interface Turn {
@@ -259,9 +260,8 @@ type SavedError =
       readonly fields?: { readonly [key: string]: SavedError }
     }
 
-interface SavedEnd {
+interface SavedEnd extends WithBytes {
   readonly end: AttemptEnd["_tag"]
-  readonly json?: Json
   /** The value with its secrets masked, if it has any. */
   readonly shown?: Json
   readonly error?: SavedError
@@ -364,14 +364,15 @@ const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
   if (end._tag === "success")
     return {
       end: "success",
-      ...(end.json === undefined ? {} : { json: sanitizeWhole(end.json) }),
+      ...(end.json === undefined ? {} : saveBytes(end.json)),
       ...(end.shown === undefined ? {} : { shown: sanitize(end.shown) })
     }
   return { end: end._tag, ...("error" in end && end.error !== undefined ? { error: saveError(end.error, tool) } : {}) }
 }
 
 const restoreEnd = (saved: SavedEnd, tool: Tool.Any): AttemptEnd => {
-  const { end, error, json, shown } = saved
+  const { end, error, shown } = saved
+  const json = restoreBytes(saved)
   if (end !== "success") return { _tag: end, ...defined({ error: error && restoreError(error, tool) }) } as AttemptEnd
   const value = Result.getOrElse(codec.restore(tool.success, json), () => json)
   return { _tag: end, value, json, ...defined({ shown }) }

@@ -33,8 +33,11 @@ export const ofCall = (report: Report.Json, raw: CallToolResult | undefined): Ca
     call.outcome === "Failed" &&
     !call.leftBehind &&
     call.effects.every(({ state }) => state === "compensated")
+  // a call may succeed after its timeout, and its caller may need the value to find the effect
+  const late = value === undefined ? "" : `; value: ${JSON.stringify(withoutMedia(value, raw?.content ?? []))}`
+  const media = value === undefined ? [] : (raw?.content.filter(isMedia) ?? [])
   return {
-    content: isPlain ? own : [...own, text(`${call.tool}: ${said}`)],
+    content: isPlain ? own : [...own, text(`${call.tool}: ${said}${late}`), ...media],
     isError: true,
     _meta: { [metaKey]: { ...details, runId: report.runId, drained: report.drained } }
   }

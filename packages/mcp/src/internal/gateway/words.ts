@@ -27,8 +27,12 @@ export const callText = (call: Call, report: Pick<Report.Json, "questions">): st
   return parts.join("; ")
 }
 
+/** A tagged error often has fields instead of a message. */
+const errorText = ({ _tag, details, message }: NonNullable<Call["error"]>): string =>
+  message !== "" ? message : `${_tag}${details === undefined ? "" : ` ${JSON.stringify(details)}`}`
+
 const outcomeText = (call: Call, { questions }: Pick<Report.Json, "questions">): string => {
-  const error = call.error === undefined ? "" : `: ${quote(call.error.message)}`
+  const error = call.error === undefined ? "" : `: ${quote(errorText(call.error))}`
   switch (call.outcome) {
     case "Succeeded":
       return call.used ? "succeeded" : "succeeded, but its value was not used"

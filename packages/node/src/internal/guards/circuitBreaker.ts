@@ -10,7 +10,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as CircuitBreaker from "effect/persistence/CircuitBreaker"
 import * as Fiber from "effect/Fiber"
-import type * as Schedule from "effect/Schedule"
+import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import { perStore, storeOr } from "./own.ts"
 
@@ -47,6 +47,11 @@ export const breaker = (policy: Policy): ((store: Store) => Pass) => {
     "failures" in trip
       ? CircuitBreaker.consecutive(trip.failures)
       : CircuitBreaker.rate({ threshold: trip.threshold, size: trip.of, minimumCalls: trip.minimum })
+  // circuits that share a key must not share their state unless their options are equal
+  const counts = "failures" in trip ? [trip.failures] : [trip.threshold, trip.of, trip.minimum]
+  const options = [...counts, Schedule.isSchedule(openDuration) ? "schedule" : Duration.toMillis(openDuration)].join(
+    ":"
+  )
   return perStore((store: Store) => {
     const made = Effect.runSync(
       CircuitBreaker.make({ tripPolicy, openDuration, onStoreError }).pipe(
@@ -55,7 +60,7 @@ export const breaker = (policy: Policy): ((store: Store) => Pass) => {
         Effect.provideService(Scope.Scope, Scope.makeUnsafe())
       )
     )
-    return (key, restore) => passOf(made, key, restore)
+    return (key, restore) => passOf(made, key, options, restore)
   })
 }
 
@@ -68,6 +73,7 @@ const outcomes: { readonly [T in Told]: CircuitBreaker.Outcome } = {
 const passOf = (
   made: CircuitBreaker.CircuitBreaker,
   key: string,
+  options: string,
   restore: Restore
 ): Effect.Effect<Passage, CallError.NotReached> =>
   Effect.suspend(() => {
@@ -80,7 +86,7 @@ const passOf = (
     })
     const run = made
       .execute(standIn, {
-        key,
+        key: `${key}:${options}`,
         classify: (exit) => (exit._tag === "Success" ? outcomes[exit.value] : CircuitBreaker.ignored)
       })
       .pipe(

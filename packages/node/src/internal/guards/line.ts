@@ -1,5 +1,5 @@
 /**
- * Attempts that wait for a token. Each store and key has one queue, served in order of arrival. Only the first attempt in the queue asks the
+ * Attempts that wait for a token. Each store and limit has one queue, served in order of arrival. Only the first attempt in the queue asks the
  * store, so an attempt that leaves the queue uses up no token.
  */
 import { CallError } from "@toolscope/core"
@@ -8,7 +8,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import { perStore } from "./own.ts"
-import { type Limit, type Store, take } from "./rateLimiter.ts"
+import { counterOf, type Limit, type Store, take } from "./rateLimiter.ts"
 
 interface Line {
   readonly first: Semaphore.Semaphore
@@ -34,7 +34,7 @@ const refuse = (why: string, retryAfterMillis?: number): Waiting =>
 /** Takes a token. Waits for it if `onExceeded` is `"delay"`. */
 export const token = (store: Store, limit: Limit, patience: Patience): Waiting => {
   const { maxWait, onExceeded, onStoreError } = patience
-  const name = nameOf(limit)
+  const [name, counter] = [nameOf(limit), counterOf(limit)]
 
   const askUntil = (until: number): Waiting =>
     Effect.flatMap(take(store, limit), (answer) => {
@@ -53,15 +53,15 @@ export const token = (store: Store, limit: Limit, patience: Patience): Waiting =
   if (onExceeded === "fail") return askUntil(-Infinity)
   const inTurn = Effect.suspend((): Waiting => {
     const lines = linesOf(store)
-    const line = lines.get(limit.key) ?? { first: Semaphore.makeUnsafe(1), length: 0 }
+    const line = lines.get(counter) ?? { first: Semaphore.makeUnsafe(1), length: 0 }
     if (line.length >= patience.waiting) return refuse(`${line.length} attempts already wait for ${name}`)
-    lines.set(limit.key, line)
+    lines.set(counter, line)
     line.length++
     const turn = Effect.flatMap(Clock.currentTimeMillis, (now) => line.first.withPermits(1)(askUntil(now + maxWait)))
     return Effect.ensuring(
       turn,
       Effect.sync(() => {
-        if (--line.length === 0) lines.delete(limit.key)
+        if (--line.length === 0) lines.delete(counter)
       })
     )
   })

@@ -30,10 +30,14 @@ const limiterOf = perStore((store: Store) =>
   Effect.runSync(Effect.provideService(RateLimiter.make, RateLimiter.RateLimiterStore, store))
 )
 
+/** Names the counter of a limit. Limits that share a key must not share a counter unless they are equal. */
+export const counterOf = ({ algorithm, key, limit, window }: Limit): string =>
+  `${key}:${algorithm}:${limit}:${Duration.toMillis(window)}`
+
 /** Takes a token if one is available. */
 export const take = (store: Store, limit: Limit): Effect.Effect<Answer> =>
   limiterOf(store)
-    .consume({ ...limit, onExceeded: "fail" })
+    .consume({ ...limit, key: counterOf(limit), onExceeded: "fail" })
     .pipe(
       Effect.match({
         onSuccess: () => taken,

@@ -27,3 +27,34 @@ for (const [name, millis] of Object.entries({ "at once": 0, "although its turn c
       assert.strictEqual(yield* runOnce(program, log), 1)
     })
   )
+
+/** Hands a program over after 100 ms, and lets the next owner finish it. */
+const handedOver = Effect.fn(function* (program: Effect.Effect<unknown, unknown>) {
+  const log = Log.memory()
+  const first = yield* Effect.forkChild(Session.run(program, { id: "s", log, onInterrupt: "handOver" }))
+  yield* TestClock.adjust(100)
+  yield* Effect.forkChild(Fiber.interrupt(first))
+  yield* TestClock.adjust("1 minute")
+  return yield* runOnce(program, log)
+})
+
+it.effect("a handler that has acted is not repeated, although it then waits in the guard of another tool", () =>
+  Effect.gen(function* () {
+    let charges = 0
+    const Mail = Tool.make("mail", { contract: Contract.irreversible, handler: () => Effect.void })
+    const { handler } = Tool.guarded(Mail, (reach) => Effect.delay(reach, 10_000))
+    const mail = Effect.flatMap(handler, (handle) => handle({} as never))
+    const charge = Effect.sync(() => charges++)
+    yield* handedOver(Fanout.run(Plan.effect(Effect.andThen(charge, mail), Contract.irreversible)))
+    assert.strictEqual(charges, 1)
+  })
+)
+
+it.effect("the next owner runs a call whose guard ignored the handover", () =>
+  Effect.gen(function* () {
+    let mails = 0
+    const Mail = Tool.make("mail", { contract: Contract.irreversible, handler: () => Effect.sync(() => ++mails) })
+    const slow = Tool.guarded(Mail, (reach) => Effect.andThen(Effect.uninterruptible(Effect.sleep(10_000)), reach))
+    assert.strictEqual(yield* handedOver(Fanout.run(Plan.call(slow))), 1)
+  })
+)

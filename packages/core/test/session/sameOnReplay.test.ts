@@ -38,7 +38,7 @@ describe("a result is the same on replay", () => {
   })
 
   const binary = {
-    "a Buffer": { pdf: Buffer.from("%PDF"), note: "\u0000bytes 1" },
+    "a Buffer": { pdf: Buffer.from("%PDF"), notes: ["\u0000bytes 0", "bytes:0"] },
     "a part of a buffer": [new Uint8Array([1, 2, 3]).subarray(1), new Uint8Array()],
     "an array of floats": new Float32Array([0.5, -1]),
     "an ArrayBuffer": new Uint8Array([1, 2]).buffer
@@ -48,6 +48,7 @@ describe("a result is the same on replay", () => {
 
   const transformed = {
     "makes a date": [z.object({ at: z.coerce.date() }), { at: "2020-01-01" }],
+    "makes a date beside bytes": [z.object({ at: z.coerce.date(), pdf: z.any() }), { at: 0, pdf: Buffer.from("%") }],
     "makes a bigint": [z.coerce.bigint(), "12"],
     "would change its own output again": [z.number().transform((cents) => cents / 100), 5_000],
     "refuses its own output": [z.string().transform((text) => text.length), "abc"]
@@ -61,14 +62,14 @@ class NotFound extends Data.TaggedError("NotFound")<{ readonly id: number }> {}
 /** The parts of an error that a program is likely to read. */
 const partsOf = (error: unknown): unknown => {
   if (!(error instanceof Error)) return error
-  const { _tag, cause, code, message, name } = error as Error & { readonly _tag?: string; readonly code?: string }
-  return { _tag, code, message, name, cause: partsOf(cause) }
+  const { _tag, cause, code, message, name, reason } = error as Error & Record<string, unknown>
+  return { _tag, code, message, name, reason: Object(reason)._tag, cause: partsOf(cause) }
 }
 
 const errors = {
   "a tagged error without a message": new NotFound({ id: 1 }),
   "an error with a cause": new TypeError("fetch failed", {
-    cause: Object.assign(new Error("refused"), { code: "ECONNREFUSED" })
+    cause: Object.assign(new Error("refused"), { code: "ECONNREFUSED", reason: { _tag: "Transport" } })
   })
 }
 for (const [name, error] of Object.entries(errors))
@@ -85,15 +86,6 @@ for (const [name, error] of Object.entries(errors))
     for (const [way, program] of Object.entries<Effect.Effect<unknown, unknown>>(ways))
       it.effect(way, () => isSameOnReplay(Effect.map(Effect.flip(program), partsOf)))
   })
-
-it.effect("an error under a schema that accepts anything keeps the fields that are not JSON", () =>
-  Effect.gen(function* () {
-    const error = Object.assign(new Error("no"), { amount: 5n })
-    const step = Session.step("s", Effect.fail(error), { success: Schema.Void, failure: Schema.Unknown })
-    const run = Session.run(Effect.flip(step), { id: "s", log: Log.memory() })
-    for (const time of ["first", "second"]) assert.strictEqual(String(Object(yield* run).amount), "5", time)
-  })
-)
 
 it.effect("the log omits the objects in the cause of a rejection, which may hold credentials", () =>
   Effect.gen(function* () {

@@ -204,9 +204,11 @@ export const restore = (schema: AnySchema, json: unknown): Checked<unknown> => {
   const { decode, isOneWay } = of(schema)
   const decoded = decode(json)
   if (!isOneWay) return decoded
-  const isKept = Result.isSuccess(decoded) && JSON.stringify(sanitizeWhole(decoded.success)) === JSON.stringify(json)
+  const isKept = Result.isSuccess(decoded) && textOfJson(decoded.success) === textOfJson(json)
   return isKept ? decoded : Result.succeed(json)
 }
+
+const textOfJson = (value: unknown): string => JSON.stringify(sanitizeWhole(value))
 
 // ---- secrets
 

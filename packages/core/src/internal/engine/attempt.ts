@@ -128,6 +128,8 @@ export class Attempt {
   kept: Exit.Exit<unknown> | undefined
   /** How many guards are holding the attempt back. While any is, the tool has done nothing. */
   guards = 0
+  /** Whether the tool's own code has begun. It may later wait in the guard of another tool that it calls directly. */
+  hasReached = false
   /** When a stopped or answered attempt must have ended, and how to kill it. */
   bound: { at: number; kill: (() => void) | undefined } | undefined
   /** Absent until the handler first waits, and after a timeout has elapsed. */

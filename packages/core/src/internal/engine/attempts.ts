@@ -23,6 +23,7 @@ import { keyOf } from "../plan/node.ts"
 import { attemptEnded } from "../report/recorder.ts"
 import { type AttemptEnd, mayHaveActed, ofExit } from "../run/ending.ts"
 import type { EffectRefusal } from "../run/event.ts"
+import type { Handle } from "../tool/running.ts"
 import { Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { charge, endsOf, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks, commit } from "./gate.ts"
@@ -102,10 +103,11 @@ const closeWhenQuiet = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): E
   return Effect.flatMap(quiet(caller.live, caller.own), () => closeScope(caller, exit) ?? Effect.void)
 }
 
-type Handler = (params: unknown) => Effect.Effect<unknown, unknown>
+type Handler = ((params: unknown) => Effect.Effect<unknown, unknown>) & Pick<Handle, "isGuard">
 
 const call = (attempt: Attempt, handler: Handler): Effect.Effect<unknown, unknown> => {
   try {
+    attempt.hasReached = handler.isGuard !== true
     return handler(attempt.spec.params)
   } catch (defect) {
     const exit = Exit.fail(new CallError({ reason: new Threw({ defect }) }))
@@ -299,7 +301,7 @@ export const isBusy = (live: LiveRun): boolean =>
   hasNews(live) ||
   live.undoings.size > 0 ||
   live.attempts.some((attempt, index) => {
-    if (attempt?.isOver !== false || attempt.guards > 0 || isWaiting(live, index)) return false
+    if (attempt?.isOver !== false || (attempt.guards > 0 && !attempt.hasReached) || isWaiting(live, index)) return false
     const children = [...live.childrenOf(attempt)]
     return attempt.passing > 0 || children.length === 0 || children.some(isBusy)
   })
@@ -385,6 +387,7 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
     // the fence keeps the attempt from the gate; its call stays open, and runs again when the run resumes
     live.member?.end(spec.index, charge(live, attempt, { _tag: "noAnswer" }))
     live.asleep.add(spec.index)
+    if (hasDoneNothing(live, attempt)) live.note({ type: "notBegun", node: spec.index })
     live.recorder.writeNow({ type: "attempt.leftBehind", call: spec.id, attempt: number })
     if (engine.storage?.isHandingOver !== true) live.note({ type: "strayed", node: spec.index })
     return engine.hasChanged(live)
@@ -401,14 +404,16 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   stopChildren(live, attempt)
 }
 
+/** Whether a guard still holds the attempt back. If an earlier attempt has effects, recovery must examine those. */
+const hasDoneNothing = (live: LiveRun, attempt: Attempt): boolean =>
+  !attempt.hasReached && live.callOf(attempt).effects.length === 0
+
 /** Stores no end for the attempt: its call stays open, and runs again when the run resumes. */
 const endedForSuspension = (live: LiveRun, attempt: Attempt, hasBegun: boolean, end: AttemptEnd): void => {
   const { answer, number, spec } = attempt
   const { id, index: node } = spec
   live.asleep.add(node)
-  // recovery must still examine the effects of a handler that ran in an earlier process
-  if (!hasBegun || (end._tag === "notReached" && live.callOf(attempt).effects.length === 0))
-    live.note({ type: "notBegun", node })
+  if (!hasBegun || hasDoneNothing(live, attempt)) live.note({ type: "notBegun", node })
   if (answer?.cleanup !== undefined) live.note({ type: "cleanupFailed", node, cleanup: answer.cleanup })
   live.member?.end(node, hasBegun ? charge(live, attempt, end) : {})
   live.recorder.writeNow(attemptEnded(id, number, end, { reason: suspension }))
@@ -534,6 +539,10 @@ class InHandler implements Caller {
       }
       if (bound.at !== Infinity) armKill(live, own)
     }
+  }
+
+  reach(): void {
+    this.own.hasReached = true
   }
 
   mayPass(): boolean {

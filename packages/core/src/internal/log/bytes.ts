@@ -7,27 +7,30 @@ import type { Json } from "effect/Schema"
 import { sanitizeWhole } from "../data/json.ts"
 
 export interface WithBytes {
-  /** Holds a marker in place of each entry of `bytes`. */
+  /** Holds the marker of each entry of `bytes` in its place. */
   readonly json?: Json
-  readonly bytes?: ReadonlyArray<readonly [kind: string, base64: string]>
+  readonly bytes?: ReadonlyArray<readonly [marker: string, kind: string, base64: string]>
 }
 
-const markerOf = (index: number): string => `\u0000bytes ${index}`
-
-export const saveBytes = (value: unknown): WithBytes => {
-  const bytes: Array<readonly [string, string]> = []
+export const saveBytes = (value: unknown, prefix = "bytes:"): WithBytes => {
+  const bytes: Array<readonly [string, string, string]> = []
   const json = sanitizeWhole(value, (data) => {
     const view = ArrayBuffer.isView(data)
       ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
       : new Uint8Array(data)
-    return markerOf(bytes.push([data.constructor.name, Base64.encode(view)]) - 1)
+    const marker = `${prefix}${bytes.length}`
+    bytes.push([marker, data.constructor.name, Base64.encode(view)])
+    return marker
   })
-  return bytes.length === 0 ? { json } : { json, bytes }
+  if (bytes.length === 0) return { json }
+  // the value's own text must not look like a marker
+  const isAmbiguous = JSON.stringify(json).split(`"${prefix}`).length > bytes.length + 1
+  return isAmbiguous ? saveBytes(value, prefix + prefix) : { json, bytes }
 }
 
 export const restoreBytes = ({ bytes, json }: WithBytes): unknown => {
   if (bytes === undefined) return json
-  const byMarker = new Map(bytes.map(([kind, base64], i) => [markerOf(i), as(kind, base64)]))
+  const byMarker = new Map(bytes.map(([marker, kind, base64]) => [marker, as(kind, base64)]))
   return JSON.parse(JSON.stringify(json), (_, value: string) => byMarker.get(value) ?? value)
 }
 

@@ -252,7 +252,6 @@ type SavedError =
       readonly cause?: Json
     }
   | { readonly of: "tool" | "json"; readonly error: Json; readonly shown?: Json }
-  | { readonly of: "thrown"; readonly error: Json; readonly cause?: Json }
   | {
       readonly of: "other"
       readonly tag?: string
@@ -275,27 +274,31 @@ const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   }
   const { encode, mask } = codec.of(tool.failure)
   const encoded = encode(error)
-  if (Result.isSuccess(encoded)) {
-    // a schema that accepts anything cannot rebuild an `Error`
-    if (encoded.success instanceof Error && codec.isEffectSchema(tool.failure))
-      return { of: "thrown", error: sanitizeWhole(error), ...saveCause(error) }
+  // a schema that accepts anything cannot rebuild an `Error`
+  if (Result.isSuccess(encoded) && !(encoded.success instanceof Error && codec.isEffectSchema(tool.failure))) {
     const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
   return saveUndeclared(error, 3)
 }
 
-/** Keeps three levels of causes, without the objects in their fields, such as a request with its credentials. */
+/** Keeps three levels of causes. */
 const saveCause = (error: unknown, depth = 3): { readonly cause?: Json } => {
   const cause = Result.getOrUndefined(Result.try((): unknown => Object(error).cause))
   if (cause === undefined || depth === 0) return {}
   const json = sanitize(cause)
   if (!isRecord(json)) return Array.isArray(json) ? {} : { cause: json }
-  const flat = Object.entries(json).filter(([, value]) => Object(value) !== value)
-  return {
-    cause: { ...(Object.fromEntries(flat) as { readonly [key: string]: Json }), ...saveCause(cause, depth - 1) }
-  }
+  return { cause: { ...withoutObjects(json), ...saveCause(cause, depth - 1) } }
 }
+
+/** Omits untagged objects, such as a request with its credentials. */
+const withoutObjects = (json: object): { readonly [key: string]: Json } =>
+  Object.fromEntries(
+    Object.entries(json).flatMap(([key, value]: [string, Json]): Array<[string, Json]> => {
+      if (typeof value !== "object" || value === null) return [[key, value]]
+      return "_tag" in value ? [[key, withoutObjects(value)]] : []
+    })
+  )
 
 const restoreCause = (error: unknown, cause: Json | undefined): void => {
   if (cause === undefined || !(error instanceof Error)) return
@@ -307,9 +310,7 @@ const restoreCause = (error: unknown, cause: Json | undefined): void => {
 const saveCommitError = (error: unknown, tool: Tool.Any): SavedError => {
   const saved = saveError(error, tool)
   const isRestored = error instanceof Error && Object(restoreError(saved, tool)).constructor === error.constructor
-  return (saved.of === "tool" || saved.of === "thrown") && (!isRestored || error.constructor === Error)
-    ? saveUndeclared(error, 3)
-    : saved
+  return saved.of === "tool" && (!isRestored || error.constructor === Error) ? saveUndeclared(error, 3) : saved
 }
 
 /** Keeps the fields that are JSON or errors. Omits instances of other classes, which may contain credentials. */
@@ -345,11 +346,6 @@ const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
     case "tool": {
       const decoded = codec.of(tool.failure).decode(saved.error)
       return Result.isSuccess(decoded) ? decoded.success : (saved.shown ?? saved.error)
-    }
-    case "thrown": {
-      const error = thrown(saved.error)
-      restoreCause(error, saved.cause)
-      return error
     }
     case "json":
       return saved.error

@@ -68,6 +68,8 @@ export interface Running extends Attempt {
   readonly signal: { readonly reason: StopReason | undefined; readonly abort: AbortSignal }
   /** How many guards are holding the attempt back. While any is, the tool has done nothing. */
   guards: number
+  /** Records that the tool's own code begins, behind all its guards. */
+  readonly reach: () => void
   /** Whether a log stores this attempt. */
   readonly isStored: boolean
   /** Whether the fence is still open. */
@@ -96,8 +98,16 @@ export const running: Effect.Effect<Running> = Effect.withFiber((fiber) => {
 
 type AnyEffect = Effect.Effect<unknown, unknown, unknown>
 
-export const guarded =
-  (handle: (params: never) => AnyEffect, guard: (reach: AnyEffect, params: unknown) => AnyEffect) =>
+/** A function that runs a tool. `isGuard`: it first runs a guard. */
+export type Handle = ((params: never) => AnyEffect) & { readonly isGuard?: true }
+
+type Guard = (reach: AnyEffect, params: unknown) => AnyEffect
+
+export const guarded = (handle: Handle, guard: Guard): Handle =>
+  Object.assign(behind(handle, guard), { isGuard: true } as const)
+
+const behind =
+  (handle: Handle, guard: Guard) =>
   (params: never): AnyEffect =>
     Effect.uninterruptibleMask((restore) =>
       Effect.withFiber((fiber) => {
@@ -117,6 +127,7 @@ export const guarded =
           if (attempt !== undefined && !attempt.mayPass()) return Effect.interrupt
           leave()
           isReached = true
+          if (handle.isGuard !== true) attempt?.reach()
           try {
             return restore(asHandler(handle(params)))
           } catch (defect) {

@@ -34,10 +34,10 @@ export const ofCall = (report: Report.Json, raw: CallToolResult | undefined): Ca
     !call.leftBehind &&
     call.effects.every(({ state }) => state === "compensated")
   // a call may succeed after its timeout, and its caller may need the value to find the effect
-  const late = value === undefined ? "" : `; value: ${JSON.stringify(withoutMedia(value, raw?.content ?? []))}`
-  const media = value === undefined ? [] : (raw?.content.filter(isMedia) ?? [])
+  const json = value === undefined ? undefined : JSON.stringify(value)
+  const late = json === undefined ? "" : `; value: ${json.slice(0, maxTwice)}${json.length > maxTwice ? "…" : ""}`
   return {
-    content: isPlain ? own : [...own, text(`${call.tool}: ${said}${late}`), ...media],
+    content: isPlain ? own : [...own, text(`${call.tool}: ${said}${late}`)],
     isError: true,
     _meta: { [metaKey]: { ...details, runId: report.runId, drained: report.drained } }
   }
@@ -60,7 +60,7 @@ const ofValue = (value: unknown): CallToolResult => {
   return typeof value === "object" && !Array.isArray(value) ? { content, structuredContent: value } : { content }
 }
 
-/** A larger report is not repeated as structured content. */
+/** A larger report is not repeated as structured content, and a longer late value is cut. */
 const maxTwice = 16_384
 
 /** The result of a plan. `raws`: the answers of the servers, by call. */

@@ -126,7 +126,7 @@ describe("toolscope mcp", () => {
     // the calls do not wait for this server
     await until(() => read(files.path("s")).includes("\n"))
     process.kill(host.pid, "SIGTERM")
-    assert.match(textOf(await answer), /^write: succeeded, but its value was not used; stopped: "SIGTERM"$/)
+    assert.match(textOf(await answer), /^write: succeeded, but its value was not used; stopped: "SIGTERM"; value: .+$/)
     const report = reportOf(await plan)
     assert.strictEqual(report.status, "interrupted")
     assert.deepStrictEqual(

@@ -57,13 +57,18 @@ const freePort = async (): Promise<number> => {
   return port
 }
 
-/** Lets the database itself look who adds to a session. */
+/** Lets the database record ticks from anybody but the last opener. `pid` cannot say who that is, because a release clears it. */
 const watchOwners = Effect.gen(function* () {
   const sql = yield* SqlClient
+  yield* sql`ALTER TABLE toolscope_sessions ADD COLUMN opener text NOT NULL DEFAULT ''`
+  yield* sql.unsafe(`CREATE FUNCTION opened() RETURNS trigger AS $$ BEGIN
+    NEW.opener := current_setting('application_name');
+    RETURN NEW; END $$ LANGUAGE plpgsql`)
+  yield* sql`CREATE TRIGGER opened BEFORE INSERT OR UPDATE OF owner ON toolscope_sessions FOR EACH ROW EXECUTE FUNCTION opened()`
   yield* sql`CREATE TABLE stale (session text, seq integer, writer text)`
   yield* sql.unsafe(`CREATE FUNCTION watch() RETURNS trigger AS $$ BEGIN
     INSERT INTO stale SELECT NEW.session, NEW.seq, current_setting('application_name') FROM toolscope_sessions
-      WHERE id = NEW.session AND pid::text <> current_setting('application_name');
+      WHERE id = NEW.session AND opener <> current_setting('application_name');
     RETURN NULL; END $$ LANGUAGE plpgsql`)
   yield* sql`CREATE TRIGGER watch AFTER INSERT ON toolscope_ticks FOR EACH ROW EXECUTE FUNCTION watch()`
 })

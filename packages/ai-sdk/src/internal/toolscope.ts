@@ -178,23 +178,20 @@ const wrap = (
           return asks
         }
       }),
-  execute:
-    (settings.streams ?? isStreaming(definition.execute))
-      ? (input: unknown, given: ToolExecutionOptions<any>) =>
-          streamed((onPreliminary) =>
-            arrive({ tool: name, input, options: given, execute: definition.execute.bind(definition), onPreliminary })
-          )
-      : async (input: unknown, given: ToolExecutionOptions<any>) => {
-          const result = await arrive({
-            tool: name,
-            input,
-            options: given,
-            execute: definition.execute.bind(definition)
-          }).result
-          if (result._tag === "Error") throw result.error
-          return result.value
-        }
+  execute: executeOf(settings.streams ?? isStreaming(definition.execute), (requested) =>
+    arrive({ ...requested, tool: name, execute: definition.execute.bind(definition) })
+  )
 })
+
+const executeOf = (streams: boolean, arrive: (requested: Omit<Requested, "execute" | "tool">) => Arrival) =>
+  streams
+    ? (input: unknown, options: ToolExecutionOptions<any>) =>
+        streamed((onPreliminary) => arrive({ input, options, onPreliminary }))
+    : async (input: unknown, options: ToolExecutionOptions<any>) => {
+        const result = await arrive({ input, options }).result
+        if (result._tag === "Error") throw result.error
+        return result.value
+      }
 
 /** True if the tool itself requires an approval. */
 const needs = async (definition: unknown, input: unknown, given: object): Promise<boolean> => {

@@ -30,12 +30,12 @@ export const saveBytes = (value: unknown, prefix = "bytes:"): WithBytes => {
 
 export const restoreBytes = ({ bytes, json }: WithBytes): unknown => {
   if (bytes === undefined) return json
-  const byMarker = new Map(bytes.map(([marker, kind, base64]) => [marker, as(kind, base64)]))
+  const byMarker = new Map(bytes.map(([marker, kind, base64]) => [marker, fromBase64(kind, base64)]))
   return JSON.parse(JSON.stringify(json), (_, value: string) => byMarker.get(value) ?? value)
 }
 
 /** Falls back to a `Uint8Array` for a class that this platform lacks. */
-const as = (kind: string, base64: string): unknown => {
+const fromBase64 = (kind: string, base64: string): unknown => {
   const data = Result.getOrThrow(Base64.decode(base64)).slice()
   const Class = (globalThis as unknown as Record<string, Uint8ArrayConstructor | undefined>)[kind]
   if (kind === "ArrayBuffer") return data.buffer

@@ -49,9 +49,8 @@ export const breaker = (policy: Policy): ((store: Store) => Pass) => {
       : CircuitBreaker.rate({ threshold: trip.threshold, size: trip.of, minimumCalls: trip.minimum })
   // circuits that share a key must not share their state unless their options are equal
   const counts = "failures" in trip ? [trip.failures] : [trip.threshold, trip.of, trip.minimum]
-  const options = [...counts, Schedule.isSchedule(openDuration) ? "schedule" : Duration.toMillis(openDuration)].join(
-    ":"
-  )
+  const open = Schedule.isSchedule(openDuration) ? "schedule" : Duration.toMillis(openDuration)
+  const options = [...counts, open].join(":")
   return perStore((store: Store) => {
     const made = Effect.runSync(
       CircuitBreaker.make({ tripPolicy, openDuration, onStoreError }).pipe(

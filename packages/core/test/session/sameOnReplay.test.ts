@@ -87,6 +87,21 @@ for (const [name, error] of Object.entries(errors))
       it.effect(way, () => isSameOnReplay(Effect.map(Effect.flip(program), partsOf)))
   })
 
+it.effect("an undeclared error keeps its bigints and its lists of errors", () => {
+  const causes = [new NotFound({ id: 1 }), "timeout"]
+  const errors = [
+    Object.assign(new Error("overdrawn"), { cents: -(2n ** 70n), causes }),
+    new AggregateError(causes, "every mirror failed")
+  ]
+  return Effect.forEach(errors, (error) =>
+    Session.step("s", Effect.fail(error), { success: Schema.Void, failure: Schema.Unknown }).pipe(
+      Effect.flip,
+      Effect.map((e: any) => [e.cents, (e.causes ?? e.errors)?.map(partsOf)]),
+      isSameOnReplay
+    )
+  )
+})
+
 it.effect("the log omits the objects in the cause of a rejection, which may hold credentials", () =>
   Effect.gen(function* () {
     const cause = Object.assign(new Error("401"), { config: { headers: { authorization: "sk-live" } } })

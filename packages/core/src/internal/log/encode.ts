@@ -252,6 +252,8 @@ type SavedError =
       readonly cause?: Json
     }
   | { readonly of: "tool" | "json"; readonly error: Json; readonly shown?: Json }
+  | { readonly of: "bigint"; readonly digits: string }
+  | { readonly of: "list"; readonly items: ReadonlyArray<SavedError> }
   | {
       readonly of: "other"
       readonly tag?: string
@@ -313,15 +315,25 @@ const saveCommitError = (error: unknown, tool: Tool.Any): SavedError => {
   return saved.of === "tool" && (!isRestored || error.constructor === Error) ? saveUndeclared(error, 3) : saved
 }
 
-/** Keeps the fields that are JSON or errors. Omits instances of other classes, which may contain credentials. */
+/** Accepts JSON, bigints, errors and lists of these. Instances of other classes may contain credentials. */
+const isKept = (u: unknown, depth: number): boolean => {
+  if (isPlain(u) || typeof u === "bigint") return true
+  if (depth <= 0) return false
+  return Array.isArray(u)
+    ? u.every((item) => isKept(item, depth - 1))
+    : u instanceof Error || text(u, "_tag") !== undefined
+}
+
 const saveUndeclared = (error: unknown, depth: number): SavedError => {
   if (isPlain(error)) return { of: "json", error: sanitizeWhole(error) }
-  const isKept = (u: unknown) => isPlain(u) || (depth > 0 && (u instanceof Error || text(u, "_tag") !== undefined))
-  const fields = Result.try(() =>
-    Object.entries({ name: text(error, "name"), cause: Object(error).cause, ...(error as object) }).flatMap(
-      ([key, value]) => (isKept(value) ? [[key, saveUndeclared(value, depth - 1)] as const] : [])
+  if (typeof error === "bigint") return { of: "bigint", digits: String(error) }
+  const fields = Result.try(() => {
+    // spreading skips these, because they are not enumerable
+    const { cause, errors } = Object(error)
+    return Object.entries({ name: text(error, "name"), cause, errors, ...(error as object) }).flatMap(([key, value]) =>
+      isKept(value, depth) ? [[key, saveField(value, depth - 1)] as const] : []
     )
-  )
+  })
   const isError = Result.isSuccess(fields) && error instanceof Error
   return {
     of: "other",
@@ -330,6 +342,11 @@ const saveUndeclared = (error: unknown, depth: number): SavedError => {
     fields: Object.fromEntries(Result.getOrElse(fields, () => []))
   }
 }
+
+const saveField = (value: unknown, depth: number): SavedError =>
+  Array.isArray(value) && !isPlain(value)
+    ? { of: "list", items: value.map((item) => saveField(item, depth - 1)) }
+    : saveUndeclared(value, depth)
 
 const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
   switch (saved.of) {
@@ -349,6 +366,10 @@ const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
     }
     case "json":
       return saved.error
+    case "bigint":
+      return BigInt(saved.digits)
+    case "list":
+      return saved.items.map((item) => restoreError(item, tool))
     case "other": {
       const fields = Object.entries(saved.fields ?? {}).map(([key, value]) => [key, restoreError(value, tool)])
       return Object.assign(new Error(saved.message), defined({ _tag: saved.tag }), Object.fromEntries(fields))

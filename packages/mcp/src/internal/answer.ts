@@ -15,6 +15,9 @@ export const readResult = (result: unknown): CallToolResult | string => {
   // since 2026-07-28 structured content may be any value
   const structured = structuredContent === undefined ? {} : { structuredContent }
   const read = CallToolResultSchema.safeParse(typeof result === "object" && result !== null ? rest : result)
+  // the SDK's schema fills in a missing `content`, and so accepts any object
+  const isOther = !["content", "isError"].some((key) => key in rest) && Object.keys(rest).some((key) => key !== "_meta")
+  if (read.success && isOther && structuredContent === undefined) return "it has no content"
   if (read.success) return { ...read.data, ...structured }
   if (!Array.isArray(rest.content)) return issueOf(read.error)
   const parts = rest.content.map((part) => ContentBlockSchema.safeParse(part))

@@ -1,6 +1,7 @@
 /**
  * The pause that a server over HTTP asks for (`Retry-After`). All calls of the server respect it, and so does its restart.
  */
+import { setTimeout as sleep } from "node:timers/promises"
 
 /** A call waits at most this many milliseconds. Beyond that it has not been sent, and its error says when to try again. */
 export const longestWait = 10_000
@@ -22,3 +23,7 @@ export class Busy {
     this.until = Math.max(this.until, performance.now() + millis)
   }
 }
+
+/** Waits so long, or until the signal aborts. */
+export const pause = (millis: number, signal: AbortSignal): Promise<void> =>
+  sleep(millis, undefined, { signal }).catch(() => {})

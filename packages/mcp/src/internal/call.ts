@@ -30,14 +30,14 @@ import {
 import { unauthorized } from "../McpError.ts"
 import { answerOf, readResult } from "./answer.ts"
 import { answerQuestions, askerOf } from "./asked.ts"
-import { longestWait } from "./busy.ts"
+import { longestWait, pause } from "./busy.ts"
 import { type EndOf, Lost, NotSent, Refused, TooLarge } from "./connection.ts"
 import { isAboutTheAnswer, refusesRequest } from "./errors.ts"
 import { withDefaults } from "./jsonSchema.ts"
 import type { Listener, Live } from "./live.ts"
 import { answered, metaFor } from "./origins.ts"
 import { paramHeaders } from "./paramHeaders.ts"
-import { Down, pause, type Supervisor } from "./supervisor.ts"
+import { Down, type Supervisor } from "./supervisor.ts"
 import { isTooDeep } from "./text.ts"
 
 export interface Called {
@@ -75,7 +75,7 @@ export const call = async (called: Called, params: unknown, context: Tool.Promis
       if (!supervisor.kills) {
         throw gone(called, `server ${shown(called)} no longer reads its input`, live.connection.end())
       }
-      live.connection.kill()
+      live.kill()
     }
   }
 }
@@ -113,13 +113,17 @@ const exchange = (called: Called, live: Live, params: unknown, context: Tool.Pro
       id = sent.id
       return sent.answer
     }
-    // the tool may have acted before its question, so a refusal no longer proves that nothing happened
-    const resume = (more: object) =>
-      send(more).catch((error: unknown) => {
+    const isStoppable = contract.effect === "none" || contract.interruption !== "never"
+    const resume = async (more: object) => {
+      // nothing would cancel a request that we send after the stop
+      if (isStoppable) signal.throwIfAborted()
+      return send(more).catch((error: unknown) => {
+        // the tool may have acted before its question, so a refusal no longer proves that nothing happened
         if (!(error instanceof NotSent || error instanceof Refused || error instanceof ProtocolError)) throw error
         const why = supervisor.resolved.secrets.redactAnswer(error.message) || "the connection was closed"
         throw new Lost(`the call could not continue after its question: ${why}`)
       })
+    }
     send({})
       // since 2026-07-28 a question ends the request, and its answer comes with another
       .then((result) => answerQuestions(result, listener.ask!, resume))
@@ -141,7 +145,7 @@ const exchange = (called: Called, live: Live, params: unknown, context: Tool.Pro
         live.kill(context)
       })
     }
-    if (contract.effect !== "none" && contract.interruption === "never") return
+    if (!isStoppable) return
     const onStop = () => {
       const { reason } = signal.reason as Report.StopReason
       const told = live.cancel(id, reason)

@@ -6,7 +6,8 @@
 import type { Notification } from "@modelcontextprotocol/client"
 import type { ServerReason } from "../McpError.ts"
 import { Catalog } from "./catalog.ts"
-import { pause, type ShowLogin, Supervisor } from "./supervisor.ts"
+import { pause } from "./busy.ts"
+import { type ShowLogin, Supervisor } from "./supervisor.ts"
 import type { Resolved } from "./variables.ts"
 
 const firstPause = 1_000

@@ -16,7 +16,9 @@ const options = {
   validateFormats: false,
   logger: false,
   ownProperties: true,
-  addUsedSchema: false
+  addUsedSchema: false,
+  // otherwise 19.99 is no multiple of 0.01
+  multipleOfPrecision: 9
 } as const
 
 /** Tried in this order: many patterns are not valid Unicode patterns, and drafts before 2020-12 write tuples differently. */
@@ -34,10 +36,30 @@ const maxMillis = 2_000
 const tooLong = `checking takes more than ${maxMillis} ms`
 
 /** Keywords whose check can take forever. For all others the time grows with the size of the value. */
-const mayTakeLong = /"(?:pattern|patternProperties|\$ref|\$dynamicRef|\$recursiveRef)":/
+const mayTakeLong = /"(?:pattern|patternProperties|uniqueItems|\$ref|\$dynamicRef|\$recursiveRef)":/
 
 const compile = (schema: object): ValidateFunction | string => {
-  const { $schema, $id: _, ...bare } = schema as { readonly $schema?: unknown; readonly $id?: unknown }
+  const compiled = compileAsItIs(schema)
+  if (typeof compiled !== "string" || !/^(?:"nullable"|schema is invalid:.*exclusiveM)/.test(compiled)) return compiled
+  return compileAsItIs(JSON.parse(JSON.stringify(schema), modernised) as object)
+}
+
+/** Rewrites the keywords of draft 4 and OpenAPI 3.0 that Ajv refuses. */
+const modernised = (_: string, value: unknown): unknown => {
+  if (!isSchema(value) || Array.isArray(value)) return value
+  const schema: Record<string, unknown> = { ...value }
+  for (const [flag, bound] of Object.entries({ exclusiveMinimum: "minimum", exclusiveMaximum: "maximum" }))
+    if (typeof schema[flag] === "boolean") schema[flag] = schema[flag] ? schema[bound] : undefined
+  const { nullable, ...rest } = schema
+  if (typeof nullable !== "boolean" || "type" in schema) return schema
+  return nullable ? { anyOf: [rest, { type: "null" }] } : rest
+}
+
+const compileAsItIs = (schema: object): ValidateFunction | string => {
+  // with `$async`, Ajv would return a promise that nobody awaits
+  const { $async: _, $id, $schema, ...rest } = schema as Record<string, unknown>
+  // without an id, Ajv cannot resolve a reference to the root
+  const bare = { ...rest, $id: typeof $id === "string" && /^\w+:[^#]+#?$/.test($id) ? $id : "https://tool.invalid/" }
   const old = typeof $schema === "string" && /draft-0\d/.test($schema)
   let reason = ""
   for (const i of old ? [2, 3] : [0, 1, 2, 3]) {

@@ -86,6 +86,7 @@ export class Live {
   readonly secrets: Secrets
   /** The call for which we killed the server, and the number of killed processes. */
   killedFor: { readonly call: CallOf; readonly processes: number } | undefined
+  wasKilled = false
   /** Called when the server reports that its list of tools has changed. */
   onListChanged: () => void = () => {}
   /** Called with everything else that the server tells without being asked. */
@@ -285,11 +286,12 @@ export class Live {
     })
   }
 
-  /** Kills the server, because this call did not end. */
-  kill(call: CallOf): void {
+  /** Kills the server, because `call` did not end, or else because the server no longer reads its input. */
+  kill(call?: CallOf): void {
     if (!this.connection.isUp) return
     const processes = this.connection.kill()
-    this.killedFor = { call, processes }
+    this.wasKilled = true
+    this.killedFor = call && { call, processes }
   }
 
   /** May a server over HTTP have failed only because we asked for the newest revision? */

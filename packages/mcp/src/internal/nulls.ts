@@ -51,15 +51,26 @@ const unreadId = (data: string): number | undefined => {
   return idOf({ first: data, last: data })
 }
 
+/** The SDK would ignore such a response, and its request would wait until it times out. */
+const isErrorWithoutId = (text: string): boolean => {
+  try {
+    const json = (text.includes('"error"') ? JSON.parse(text) : {}) as object
+    return "jsonrpc" in json && "error" in json && !("id" in json)
+  } catch {
+    return false
+  }
+}
+
 /**
  * The same for the body of an HTTP response: a stream has a message in each `data:` line, any other body is one message. A message of more than `limit` bytes
- * ends the body. `onUnread` reports an answer that will never reach the SDK, with the id of its request if the answer names one.
+ * ends the body, unless other requests share the stream. `onUnread` reports an answer that will never reach the SDK, with the id of its request if the answer names one.
  */
 export const messagesOf = (
-  isStream: boolean,
+  stream: "none" | "own" | "shared",
   limit: number,
   onUnread: (error: Lost | TooLarge, id?: number) => void
 ): TransformStream<Uint8Array, Uint8Array> => {
+  const isStream = stream !== "none"
   const chunks: Array<Uint8Array> = []
   let size = 0
   let lines: Lines
@@ -73,12 +84,16 @@ export const messagesOf = (
         const id = line === "" || line === "\r" ? unreadId(event.splice(0).join("\n")) : undefined
         if (id !== undefined) onUnread(new Lost("it is not valid JSON-RPC"), id)
       }
-      lines = new Lines(Infinity, onLine, () => {})
+      lines = new Lines(stream === "shared" ? limit : Infinity, onLine, ({ first, last }) => {
+        const id = idOf({ first: first.replace(/^data:/, ""), last })
+        if (id === undefined) controller.error(new TooLarge(limit))
+        else onUnread(new TooLarge(limit), id)
+      })
     },
     transform: (chunk) => {
       const end = isStream ? chunk.lastIndexOf(10) : -1
       size = end === -1 ? size + chunk.length : chunk.length - end
-      if (size > limit) {
+      if (size > limit && stream !== "shared") {
         const error = new TooLarge(limit)
         onUnread(error)
         throw error
@@ -87,7 +102,10 @@ export const messagesOf = (
       else chunks.push(chunk)
     },
     flush: (controller) => {
-      if (!isStream) controller.enqueue(Buffer.from(rewritten(Buffer.concat(chunks).toString("utf8"))))
+      if (isStream) return
+      const text = rewritten(Buffer.concat(chunks).toString("utf8"))
+      if (isErrorWithoutId(text)) onUnread(new Lost("it is an error without the id of its request"))
+      controller.enqueue(Buffer.from(text))
     }
   })
 }

@@ -64,6 +64,7 @@ export class ServerProcess implements Connection {
   private child: ChildProcess | undefined
   private readonly finished: Promise<void>
   private onFinished = () => {}
+  private writing = Promise.resolve()
   private groupIsGone = false
   private stderrText = ""
   private stderrIsCut = false
@@ -157,6 +158,10 @@ export class ServerProcess implements Connection {
     child.stdout!.on("data", (chunk: Buffer) => {
       this.lines.push(chunk)
     })
+    // a server without its output can never answer, but usually it is about to exit anyway
+    child.stdout!.once("end", () => {
+      void this.endsWithin(500).then(() => (this.isUp ? this.close() : undefined))
+    })
     const utf8 = new StringDecoder("utf8")
     child.stderr!.on("error", () => {})
     child.stderr!.on("data", (chunk: Buffer) => {
@@ -169,6 +174,13 @@ export class ServerProcess implements Connection {
   }
 
   send(message: JSONRPCMessage): Promise<void> {
+    // one write at a time: Node merges queued writes, and would report an error also for lines that the server has read
+    const written = this.writing.then(() => this.write(message))
+    this.writing = written.catch(() => {})
+    return written
+  }
+
+  private write(message: JSONRPCMessage): Promise<void> {
     const stdin = this.child?.stdin
     if (!stdin?.writable) return Promise.reject(new NotSent())
     return new Promise((resolve, reject) => {
@@ -217,7 +229,7 @@ export class ServerProcess implements Connection {
       return this.finish()
     }
     const until = performance.now() + millis
-    child.stdin?.end()
+    void this.writing.then(() => child.stdin?.end())
     await this.endsWithin(millis / 2)
     if (this.isUp) {
       this.signal("SIGTERM")
@@ -315,13 +327,15 @@ export class ServerProcess implements Connection {
   private receive(line: string): void {
     // a progress bar may stand before the message, on the same line
     const text = line.slice(Math.max(0, line.search(/\{\s*"(?:jsonrpc|id|result|error|method)"|\[\s*\{\s*"jsonrpc"/)))
+    // after other text, only a valid message counts, because the line may be a log entry
+    const isAlone = text.trim() === line.trim()
     let json: unknown
     try {
       json = parseMessage(text)
     } catch (error) {
       if (line.trim() === "") return
       this.noteGarbage(line, error)
-      this.lose(idOf({ first: text, last: text }), `it is not valid JSON: ${this.shown(text)}`)
+      if (isAlone) this.lose(idOf({ first: text, last: text }), `it is not valid JSON: ${this.shown(text)}`)
       return
     }
     // protocol version 2025-03-26 allows batches
@@ -329,7 +343,7 @@ export class ServerProcess implements Connection {
       const read = JSONRPCMessageSchema.safeParse(one)
       if (!read.success) {
         this.noteGarbage(line, read.error)
-        this.endRequestOf(one)
+        if (isAlone) this.endRequestOf(one)
         continue
       }
       this.onmessage?.(withType(read.data))
@@ -352,6 +366,7 @@ export class ServerProcess implements Connection {
   /** An invalid answer is the last that its request will get. */
   private endRequestOf(json: unknown): void {
     if (typeof json !== "object" || json === null || !("id" in json) || "method" in json) return
+    if (!["jsonrpc", "result", "error"].some((key) => key in json)) return
     const { id } = json
     this.lose(typeof id === "number" || typeof id === "string" ? Number(id) : undefined, "it is not valid JSON-RPC")
   }

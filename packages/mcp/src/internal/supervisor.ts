@@ -9,15 +9,15 @@
 import type { Notification } from "@modelcontextprotocol/client"
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
-import { setTimeout as sleep } from "node:timers/promises"
 import { BadAnswer, type ServerReason, Unauthorized } from "../McpError.ts"
-import { Busy, longestWait } from "./busy.ts"
+import { Busy, longestWait, pause } from "./busy.ts"
 import type { EndOf } from "./connection.ts"
 import { HttpConnection } from "./http.ts"
 import { Live, Misunderstood } from "./live.ts"
 import { ServerProcess } from "./process.ts"
 import { Login } from "./login.ts"
 import type { Listed } from "./lists.ts"
+import { Relisting } from "./relisting.ts"
 import type { Resolved } from "./variables.ts"
 
 /** We restart a server at most five times within this window. */
@@ -32,8 +32,6 @@ const loginMillis = 300_000
 const remote = /(?:^|[\s\\/])mcp-remote(?:[@\s\\/]|$)/
 /** The address at which `mcp-remote` lets a person log in. */
 const remoteLogin = /authorize this client by visiting:\s*(https?:\/\/\S+)\s/
-/** Longest pause between two readings of a list that keeps changing. */
-const longestPause = 5_000
 /** Default of `maxMessageBytes`. */
 const defaultLimit = 32 * 1024 * 1024
 
@@ -74,11 +72,8 @@ export class Supervisor {
   private restarting: Promise<Live> | undefined
   /** Resources whose changes the server has to report. */
   private readonly watched = new Set<string>()
-  private isListing = false
-  /** Resolves when the list that we are reading is complete. */
-  private listing: Promise<void> | undefined
-  /** Counts how often the server has reported a changed list. */
-  private changes = 0
+  /** Belongs to `live`. */
+  private relisting!: Relisting
   /** Do we know that the server speaks only revisions before 2026-07-28? */
   private isOlder = false
   private restartedAt: ReadonlyArray<number> = []
@@ -158,14 +153,25 @@ export class Supervisor {
   ready(): Live | Promise<Live> {
     if (this.restarting !== undefined) return this.restarting
     const { live } = this
-    if (live.connection.isUp) return this.listing === undefined ? live : this.listing.then(() => live)
-    if (!this.kills && this.resolved.server.toolscope?.ended === "stay") {
+    if (live.connection.isUp) return this.relisting.isStale ? this.whenListed(live) : live
+    if (!live.wasKilled && this.resolved.server.toolscope?.ended === "stay") {
       return Promise.reject(new Down(this.hadEnded(live), live.connection.end()))
     }
     this.restarting = this.restart().finally(() => {
       this.restarting = undefined
     })
     return this.restarting
+  }
+
+  private whenListed(live: Live): Promise<Live> {
+    return this.relisting.catchUp().then(
+      () => live,
+      () => {
+        if (!live.connection.isUp) return this.ready()
+        const why = `server ${JSON.stringify(this.name)} has changed its tools, but its new list cannot be read`
+        throw new Down(why, live.connection.end())
+      }
+    )
   }
 
   /** Lets the server report changes of this resource, also after a restart. */
@@ -201,8 +207,9 @@ export class Supervisor {
       }
     }
     const live = new Live(connection, secrets)
+    const relisting = (this.relisting = new Relisting(() => this.list(live)))
     live.onListChanged = () => {
-      this.listAgain(live)
+      void relisting.changed(() => live === this.live && connection.isUp, this.closing.signal)
     }
     live.onNotice = (notice) => {
       if (live === this.live) this.onNotice(notice)
@@ -210,35 +217,9 @@ export class Supervisor {
     return live
   }
 
-  /** Reads the list again. If it changes meanwhile, we read it once more, after growing pauses. */
-  private listAgain(live: Live): void {
-    if (live !== this.live || this.closing.signal.aborted) return
-    this.changes++
-    if (this.isListing) return
-    this.isListing = true
-    void this.follow(live).finally(() => {
-      this.isListing = false
-    })
-  }
-
-  private async follow(live: Live): Promise<void> {
-    for (let read = 0, rounds = 0; read !== this.changes && live === this.live && live.connection.isUp; rounds++) {
-      if (rounds > 0) await pause(Math.min(firstPause * 2 ** (rounds - 1), longestPause), this.closing.signal)
-      read = this.changes
-      this.listing = this.list(live)
-      await this.listing
-      this.listing = undefined
-    }
-  }
-
   private async list(live: Live): Promise<void> {
-    try {
-      const aborted = AbortSignal.any([this.closing.signal, AbortSignal.timeout(this.startMillis)])
-      const list = await live.listTools(aborted)
-      if (live === this.live) this.onList(list)
-    } catch {
-      // keep the last list
-    }
+    const list = await live.listTools(AbortSignal.any([this.closing.signal, AbortSignal.timeout(this.startMillis)]))
+    if (live === this.live) this.onList(list)
   }
 
   private async restart(): Promise<Live> {
@@ -288,7 +269,3 @@ export class Supervisor {
     return `server ${JSON.stringify(this.name)} had ended (${connection.describeEnd()})`
   }
 }
-
-/** Waits so long, or until the signal aborts. */
-export const pause = (millis: number, signal: AbortSignal): Promise<void> =>
-  sleep(millis, undefined, { signal }).catch(() => {})

@@ -54,8 +54,9 @@ export class Watch {
     }
     const said = words.trim() === "" ? "" : `: ${reasonIn(words)}`
     const isOver = this.noteSession(status, headers, words)
-    // a status 400 with the id of the request answers that request: the tool may have run
-    if (isOver && (status === 404 || !answers(words, id))) throw new NotSent(`its session has ended (HTTP ${status})`)
+    // if the error has the id of the request, the tool may have run, unless a 404 names the session as the cause
+    const isUnsent = !answers(words, id) || (status === 404 && /session/i.test(words))
+    if (isOver && isUnsent) throw new NotSent(`its session has ended (HTTP ${status})`)
     throw new Refused(status, `HTTP ${status}${said}`, later)
   }
 
@@ -71,9 +72,13 @@ export class Watch {
     const { body, headers, status, statusText } = response
     if (body === null || status >= 300) return response
     const isStream = (headers.get("content-type") ?? "").includes("text/event-stream")
-    const messages = messagesOf(isStream, this.limit, (error, answered = id) => {
-      if (answered !== undefined) this.listener.onUnread(answered, error)
-    })
+    const messages = messagesOf(
+      isStream ? (id === undefined ? "shared" : "own") : "none",
+      this.limit,
+      (error, answered = id) => {
+        if (answered !== undefined) this.listener.onUnread(answered, error)
+      }
+    )
     return new Response(body.pipeThrough(messages), { status, statusText, headers })
   }
 }

@@ -50,7 +50,7 @@ describe("an answer", () => {
 })
 
 describe("a schema of a server", () => {
-  for (const name of ["pattern", "references"]) {
+  for (const name of ["pattern", "references", "unique"]) {
     it.live(`that takes forever to check blocks us for a moment only (${name})`, () =>
       Effect.gen(function* () {
         const report = yield* reportOf(yield* connected(), { call: `s__${name}` })

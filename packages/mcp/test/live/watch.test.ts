@@ -5,20 +5,26 @@ import { assert, describe, it } from "@effect/vitest"
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
-import { Lost, NotSent, Refused } from "../../src/internal/connection.ts"
+import { Lost, NotSent, Refused, TooLarge } from "../../src/internal/connection.ts"
 import { verdictOf, Watch } from "../../src/internal/watch.ts"
 
 const request = { jsonrpc: "2.0", id: 7, method: "tools/call" }
 
+/** The requests that the last response has ended with an error. */
+const unread: Array<[id: number, error: unknown]> = []
+
 /** Sends a request to a server with this answer. Returns the error, or the body that the SDK reads. */
-const post = async (status: number, body: string, type = "application/json"): Promise<unknown> => {
+const post = async (status: number, body: string, type = "application/json", method = "POST"): Promise<unknown> => {
   const server = createServer((_, response) => response.writeHead(status, { "content-type": type }).end(body))
   await once(server.listen(0, "127.0.0.1"), "listening")
-  const watch = new Watch(1_000, false, { onUnread: () => {}, onSessionOver: () => {}, onBusy: () => {} })
+  unread.length = 0
+  const onUnread = (id: number, error: Error) => unread.push([id, error.constructor])
+  const watch = new Watch(1_000, false, { onUnread, onSessionOver: () => {}, onBusy: () => {} })
   const headers = { "mcp-session-id": "abc" }
   try {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-    return await (await watch.fetch(url, { method: "POST", body: JSON.stringify(request), headers })).text()
+    const body = method === "POST" ? JSON.stringify(request) : null
+    return await (await watch.fetch(url, { method, body, headers })).text()
   } catch (error) {
     return error
   } finally {
@@ -26,8 +32,8 @@ const post = async (status: number, body: string, type = "application/json"): Pr
   }
 }
 
-const error = (id: number | null) =>
-  JSON.stringify({ jsonrpc: "2.0", id, error: { code: -32000, message: "no session" } })
+const error = (id: number | null, message = "no session") =>
+  JSON.stringify({ jsonrpc: "2.0", id, error: { code: -32000, message } })
 
 describe("a request over HTTP", () => {
   it("is sent again when the server does not know the session", async () => {
@@ -37,6 +43,16 @@ describe("a request over HTTP", () => {
 
   it("is not sent again when an error 400 answers it, though that speaks of a session", async () => {
     assert.instanceOf(await post(400, error(7)), Refused)
+  })
+
+  it("is sent again after an error 404 that answers it only if that speaks of a session", async () => {
+    assert.instanceOf(await post(404, error(7)), NotSent)
+    assert.instanceOf(await post(404, error(7, "receipt not found")), Refused)
+  })
+
+  it("is lost at once if its response is an error without an id", async () => {
+    await post(200, error(null))
+    assert.deepStrictEqual(unread, [[7, Lost]])
   })
 
   it("is sent again when the connection was refused, and not when the network failed afterwards", () => {
@@ -51,6 +67,12 @@ describe("a request over HTTP", () => {
 describe("a message over HTTP", () => {
   const nulls = '{"jsonrpc":"2.0","id":7,"error":null,"result":{"_meta":null,"structuredContent":{"a":null}}}'
   const clean = '{"jsonrpc":"2.0","id":7,"result":{"structuredContent":{"a":null}}}'
+
+  it("that is too large fails only its own request, on a stream that all requests share", async () => {
+    const large = `data: {"jsonrpc":"2.0","id":3,"result":{"text":"${"x".repeat(2_000)}"}}\n\n`
+    assert.include(await post(200, `${large}data:${clean}\n\n`, "text/event-stream", "GET"), clean)
+    assert.deepStrictEqual(unread, [[3, TooLarge]])
+  })
 
   it("has no null in optional fields, and keeps those of the tool's data", async () => {
     assert.strictEqual(await post(200, nulls), clean)

@@ -1,0 +1,90 @@
+/**
+ * A server that misbehaves never makes a call run twice, and never makes it look successful.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { McpTools } from "@toolscope/mcp"
+import * as Effect from "effect/Effect"
+import { readFileSync } from "node:fs"
+import { config, errorOf, type Extra, newFile, outcomesOf, reportOf, run, serverOf, written } from "../support.ts"
+
+const connected = Effect.fn(function* (toolscope: Extra["toolscope"] = {}, mode = "older") {
+  const file = newFile()
+  const tools = yield* McpTools.connect(config({ s: serverOf("scripted.ts")(mode, file, { toolscope }) }))
+  const call = (name: string, params = {}) => reportOf(tools, { call: `s__${name}`, params })
+  const callsOf = (name: string) => readFileSync(file, "utf8").split(`${name}\n`).length - 1
+  return { call, callsOf, file, tools }
+})
+
+describe("a call is not sent again", () => {
+  it.live("after a crash, although it was queued between large calls", () =>
+    Effect.gen(function* () {
+      const { callsOf, tools } = yield* connected()
+      const large = { call: "s__works", params: { text: "x".repeat(400_000) } }
+      const all = [large, { call: "s__crashesOnce" }, large].map((settled, i) => ({ id: `c${i}`, settled }))
+      assert.strictEqual(outcomesOf(yield* reportOf(tools, { all }))[1], "Unknown")
+      assert.strictEqual(callsOf("crashesOnce"), 1)
+    })
+  )
+
+  it.live("after its stop, although the server asks for another round", () =>
+    Effect.gen(function* () {
+      const { call, callsOf, file, tools } = yield* connected({}, "newest")
+      const handle = yield* run(tools, { call: "s__asksWhenCancelled" })
+      yield* written(file, "asksWhenCancelled")
+      assert.deepStrictEqual(outcomesOf(yield* handle.stop()), ["Unknown"])
+      // the server reads in order
+      yield* call("works")
+      assert.strictEqual(callsOf("asksWhenCancelled"), 1)
+    })
+  )
+})
+
+describe("a tool that no longer only reads is not called", () => {
+  for (const [change, when] of [
+    ["changesAndFails", "reading the new list fails"],
+    ["changesTwice", "it changed while we read the list"]
+  ] as const)
+    it.live(`if ${when}`, () =>
+      Effect.gen(function* () {
+        const { call, callsOf } = yield* connected({ trust: true })
+        yield* call(change)
+        assert.deepStrictEqual(outcomesOf(yield* call("works")), ["Failed"])
+        assert.strictEqual(errorOf(yield* call("works"))?._tag, "McpToolChanged")
+        assert.strictEqual(callsOf("works"), 0)
+      })
+    )
+})
+
+it.live("a result without content is a success only if it is empty", () =>
+  Effect.gen(function* () {
+    const { call } = yield* connected()
+    for (const result of [{ error: "card declined" }, { task: { status: "working" } }])
+      assert.strictEqual(errorOf(yield* call("returns", { result }))?._tag, "McpAnswerLost")
+    for (const result of [{}, { _meta: {} }, { structuredContent: { a: 1 } }])
+      assert.deepStrictEqual(outcomesOf(yield* call("returns", { result })), ["Succeeded"])
+  })
+)
+
+it.live("a log line with the id of a request does not answer it", () =>
+  Effect.gen(function* () {
+    const { call } = yield* connected()
+    for (const text of ['{"id":ID,"title":"x"}', 'created {"id":ID,"result":1}', 'row {"id":ID,"title":"x"} saved'])
+      assert.strictEqual((yield* call("logs", { text })).value, "done", text)
+  })
+)
+
+it.live('a server that has crashed stays down under `ended: "stay"`, whatever `unresponsive` says', () =>
+  Effect.gen(function* () {
+    const { call } = yield* connected({ ended: "stay", unresponsive: "restart" })
+    yield* call("crashesOnce")
+    assert.strictEqual(errorOf(yield* call("works"))?._tag, "McpServerGone")
+  })
+)
+
+it.live("a server that closes its output is restarted", () =>
+  Effect.gen(function* () {
+    const { call } = yield* connected()
+    assert.strictEqual(errorOf(yield* call("closesOutput"))?._tag, "McpAnswerLost")
+    assert.strictEqual((yield* call("works")).value, "done")
+  })
+)

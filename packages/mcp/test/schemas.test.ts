@@ -1,0 +1,23 @@
+/**
+ * The schemas that servers generate are usable, and none of them can stall or crash our process.
+ */
+import { assert, it } from "@effect/vitest"
+import { fromJsonSchema } from "../src/internal/jsonSchema.ts"
+
+const accepts = (schema: object, value: unknown) => "value" in fromJsonSchema(schema, "")["~standard"].validate(value)
+const $id = "https://example.com/tool"
+const named = (type: string) => ({ $id, $defs: { a: { type } }, items: { $ref: `${$id}#/$defs/a` } })
+
+it.each([
+  ["refers to its root", { type: "array", items: { $ref: "#" } }, [[]], [1]],
+  ["refers to its own id", named("string"), ["a"], [1]],
+  ["has the id of another schema", named("number"), [1], ["a"]],
+  ["has a fragment as its id", { $id: "#tool", type: "array", items: { $ref: "#" } }, [[]], [1]],
+  ["counts in cents", { multipleOf: 0.01 }, 19.99, 19.995],
+  ["excludes its minimum as draft 4 does", { minimum: 0, exclusiveMinimum: true }, 1, 0],
+  ["includes its maximum as draft 4 does", { maximum: 1, exclusiveMaximum: false }, 1, 2],
+  ["is nullable without a type, as in OpenAPI", { nullable: true, allOf: [{ type: "string" }] }, null, 1],
+  ["calls itself asynchronous", { $async: true, required: ["n"] }, { n: 1 }, {}]
+])("a schema that %s tells valid from invalid values", (_, schema, valid, invalid) => {
+  assert.deepStrictEqual([accepts(schema, valid), accepts(schema, invalid)], [true, false])
+})

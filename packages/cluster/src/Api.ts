@@ -200,7 +200,7 @@ export class Sessions extends HttpApiGroup.make("sessions")
       params,
       payload: PlanRequest,
       success: HttpApiSchema.StreamNdjson({ schema: Line, maxElementBytes: "64 MiB" }),
-      error: Refused
+      error: [Refused, Unavailable]
     }),
     HttpApiEndpoint.post("reply", "/:id/replies", { params, payload: Replies, error: [Refused, Unavailable] }),
     HttpApiEndpoint.post("stop", "/:id/stop", { params, error: Unavailable })

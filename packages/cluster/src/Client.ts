@@ -16,7 +16,7 @@ import * as Layer from "effect/Layer"
 import type * as Redacted from "effect/Redacted"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import { Api, Authorization, type PlanRequest } from "./Api.ts"
+import { Api, Authorization, type PlanRequest, Unavailable } from "./Api.ts"
 
 /**
  * Each endpoint of the API as a method: `client.sessions.run({ params: { id: "trip-7" }, payload: { document } })`.
@@ -56,7 +56,10 @@ export class Disconnected extends Data.TaggedError("Disconnected")<{ readonly se
 
 const mayPass = (error: unknown): boolean =>
   error instanceof Disconnected ||
+  error instanceof Unavailable ||
   (error instanceof HttpClientError &&
+    // the same report would be too large again
+    !error.message.includes("maxElementBytes") &&
     error.response?.status !== 413 &&
     (error.reason._tag !== "StatusCodeError" || error.reason.response.status >= 500))
 
@@ -64,7 +67,7 @@ const mayPass = (error: unknown): boolean =>
  * Runs a plan in the session `id`, or continues it, and streams its events. The last element has `end`.
  *
  * If the connection is lost, the session runs on. The client connects again, to whichever runner answers at this URL, for up to a minute. It may miss
- * events meanwhile.
+ * events meanwhile. A report of more than 64 MiB fails the stream with an `HttpClientError`.
  *
  * @since 0.1.0
  */

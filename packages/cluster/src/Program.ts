@@ -88,6 +88,12 @@ export const make = <I, A = void, E = never>(
     events: (id) =>
       Stream.unwrap(Effect.map(sessionOf(id), (session) => session.Events())).pipe(
         Stream.mapError((error) => unreachable(id, error)),
+        // a runner that shuts down interrupts its streams
+        Stream.catchCause((cause) =>
+          Cause.hasInterruptsOnly(cause)
+            ? Stream.fail(new ProgramError({ session: id, reason: new Unreachable({ why: "its runner has left" }) }))
+            : Stream.failCause(cause)
+        ),
         Stream.map((text) => (text === "" ? undefined : (JSON.parse(text) as Journal.Event)))
       ),
     layer: (program, { tools = [] } = {}) =>

@@ -4,13 +4,12 @@
  * @since 0.1.0
  */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
-import type { LogError } from "@toolscope/core/Log"
+import type { Log, LogError, Mail } from "@toolscope/core/Log"
+import type { QuestionError } from "@toolscope/core/QuestionError"
 import * as Session from "@toolscope/core/Session"
 import { Diverged } from "@toolscope/core/SessionError"
 import type * as Tool from "@toolscope/core/Tool"
 import * as ByteSize from "effect/ByteSize"
-import { Sharding } from "effect/cluster/Sharding"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import * as HttpApiMiddleware from "effect/http-api/HttpApiMiddleware"
@@ -22,7 +21,6 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
 import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 import type { Redacted } from "effect/Redacted"
-import * as Stream from "effect/Stream"
 import { createServer } from "node:http"
 import { isDeepStrictEqual } from "node:util"
 import { Api, Authorization, Caller, Checks, Malformed, NoSession, Refused, Unauthorized, Unavailable } from "./Api.ts"
@@ -51,6 +49,15 @@ export interface Options {
 const owned = (id: string) => Effect.map(Caller, (name) => `${name}.${id}`)
 
 const unavailable = ({ message }: LogError | ProgramError) => new Unavailable({ message })
+
+const faultOf = ({ message, reason }: QuestionError) => ({ pointer: "", _tag: reason._tag, message })
+
+/** A log that accepts replies as the real one would, but stores nothing. */
+const rehearsal = (log: Log, unread: ReadonlyArray<Mail>): Log => {
+  const keyOf = ({ askedAt, question }: Mail) => `${askedAt} ${question}`
+  const taken = new Set(unread.map(keyOf))
+  return { ...log, post: (_, mail) => Effect.sync(() => taken.size < taken.add(keyOf(mail)).size) }
+}
 
 const handlers = (tools: Options["tools"]) =>
   HttpApiBuilder.group(
@@ -97,27 +104,35 @@ const handlers = (tools: Options["tools"]) =>
           Effect.gen(function* () {
             const own = yield* owned(id)
             yield* checkPlan(own, payload.document)
-            return Stream.provideService(follow(own, payload), Runner, runner)
+            return yield* provided(Effect.mapError(follow(own, payload), unavailable))
           }),
         reply: ({ params: { id }, payload: { answers, by, deny, document } }) =>
           Effect.gen(function* () {
             const own = yield* owned(id)
             if (document !== undefined) yield* checkPlan(own, document)
+            yield* Plans.checkDepth("an answer", Object.values(answers))
             const who = by === undefined ? {} : { by }
             const mail = yield* log.mail(own)
             // a client that runs its line again cannot see the replies that nobody has read yet
             const unread = (id: string): { readonly answer?: unknown; readonly denied?: string } =>
               mail.find(({ question }) => question === id)?.reply ?? {}
-            for (const [question, answer] of Object.entries(answers))
-              if (!isDeepStrictEqual(unread(question).answer, answer))
-                yield* Session.answer(log, own, question, answer, who)
-            for (const question of deny)
-              if (unread(question).denied === undefined) yield* Session.deny(log, own, question, who)
+            const replies = (to: Log) => [
+              ...Object.entries(answers)
+                .filter(([question, answer]) => !isDeepStrictEqual(unread(question).answer, answer))
+                .map(([question, answer]) => Session.answer(to, own, question, answer, who)),
+              ...deny.filter((id) => unread(id).denied === undefined).map((id) => Session.deny(to, own, id, who))
+            ]
+            // try all replies first, so that a refused request stores none
+            const tried = yield* Effect.all(replies(rehearsal(log, mail)), { mode: "result" })
+            const faults = tried.flatMap((one) =>
+              one._tag === "Failure" && one.failure._tag === "QuestionError" ? [faultOf(one.failure)] : []
+            )
+            if (faults.length > 0) return yield* new Refused({ faults })
+            yield* Effect.all(replies(log))
           }).pipe(
             Effect.catchTags({
               LogError: unavailable,
-              QuestionError: ({ message, reason }) =>
-                new Refused({ faults: [{ pointer: "", _tag: reason._tag, message }] })
+              QuestionError: (error) => new Refused({ faults: [faultOf(error)] })
             })
           ),
         stop: ({ params: { id } }) =>
@@ -160,19 +175,14 @@ const tooLarge = (maxBytes: number) =>
     { global: true }
   )
 
-/** Ready until the runner shuts down. An unreachable database does not make a runner unready, because no other runner could do better. */
-const health = Effect.gen(function* () {
-  const router = yield* HttpRouter.HttpRouter
-  const { cluster } = yield* Runner
-  yield* router.add("GET", "/health/live", HttpServerResponse.text("live"))
-  yield* router.add(
-    "GET",
-    "/health/ready",
-    Effect.map(Context.get(cluster, Sharding).isShutdown, (isOver) =>
-      isOver ? HttpServerResponse.text("shutting down", { status: 503 }) : HttpServerResponse.text("ready")
-    )
-  )
-}).pipe(Layer.effectDiscard)
+/**
+ * Ready as long as it listens, because the server closes first at a shutdown. An unreachable database does not make a
+ * runner unready, because no other runner could do better.
+ */
+const health = Layer.merge(
+  HttpRouter.add("GET", "/health/live", HttpServerResponse.text("live")),
+  HttpRouter.add("GET", "/health/ready", HttpServerResponse.text("ready"))
+)
 
 /**
  * Serves the API in `Api`, `/health/live` and `/health/ready`, and metrics for Prometheus under `/metrics`, which need no token.

@@ -5,7 +5,8 @@
  *   process by now. So a process that was replaced can store nothing, however late it wakes up.
  * - **An old confirmation proves nothing.** The database's answer may reach a frozen or cut-off process after its session has moved. So `flush`
  *   asks who the owner is unless a recent statement has shown that.
- * - **Group commit.** All ticks that wait share one statement. Ticks that nobody waits for are stored within milliseconds.
+ * - **Group commit.** All ticks that wait share one statement. Ticks that nobody waits for are stored within milliseconds. If the
+ *   database refuses that statement, each session stores its own ticks, so that only the one at fault fails.
  * - **Storing twice is storing once.** After a lost connection nobody knows whether a transaction was committed, so every write may be repeated.
  *
  * @since 0.1.0
@@ -22,7 +23,7 @@ import type { SqlError } from "effect/sql/SqlError"
 import { randomInt } from "node:crypto"
 import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
-import { persist, toLogError, whenFree } from "./internal/failure.ts"
+import { isAboutRows, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { migrate } from "./internal/schema.ts"
 
 /**
@@ -90,6 +91,8 @@ interface Owner {
   isReplaced: boolean
   /** When we sent the last statement that checked the token, by `performance.now`. */
   checkedAt: number
+  /** Why the database has refused one of its ticks. Its later ticks are dropped, because they would leave a gap. */
+  refusal?: LogError
 }
 
 /** How long a check of the token counts. Far shorter than any useful lease. */
@@ -181,14 +184,18 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
     const insertOne = insertion(1)
 
     // every call waits for this, so we do without the spans and templates of the client
-    const store = (rows: ReadonlyArray<Row>): Effect.Effect<void, SqlError> => {
+    const store = (rows: ReadonlyArray<Row>): Effect.Effect<void, SqlError | LogError> => {
       if (rows.length > rowsPerInsert)
         return Effect.forEach(Arr.chunksOf(rows, rowsPerInsert), store, { discard: true })
       const sentAt = performance.now()
       const insert = rows.length === 1 ? insertOne : insertion(rows.length)
-      const values = rows.flatMap(({ owner: { session, token }, seq, text, time }) => {
-        return [session, seq, time, encryption.encode(text, tickAt(session, seq)), token]
-      })
+      const encoded = Result.try(() =>
+        rows.flatMap(({ owner: { session, token }, seq, text, time }) => {
+          return [session, seq, time, encryption.encode(text, tickAt(session, seq)), token]
+        })
+      )
+      if (Result.isFailure(encoded)) return Effect.fail(toLogError(encoded.failure))
+      const values = encoded.success
       return Effect.scoped(
         Effect.flatMap(sql.reserve, (connection) =>
           Effect.flatMap(connection.executeRaw(insert, values), (result) => {
@@ -207,19 +214,35 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       )
     }
 
-    /** The fiber with the permit stores the ticks of all that wait. If that fails, they keep waiting, and the next flush tries again. */
-    const flushAll = turn.withPermits(1)(
+    /** A connection that has gone silent must not hold up every session of this process. */
+    const storeInTime = sql.onDialectOrElse({
+      pg: () => (rows: ReadonlyArray<Row>) => Effect.timeout(Effect.interruptible(store(rows)), "30 seconds"),
+      orElse: () => store
+    }) as (rows: ReadonlyArray<Row>) => Effect.Effect<void, unknown>
+
+    /** Stores the waiting ticks, or only those of one owner. If that fails, they keep waiting for the next flush. */
+    const storeWaiting = (only?: Owner) =>
       Effect.suspend(() => {
-        if (waiting.length === 0) return Effect.void
-        const rows = waiting
-        waiting = []
-        return Effect.onError(Effect.uninterruptible(store(rows)), () =>
+        const rows = only === undefined ? waiting : waiting.filter(({ owner }) => owner === only)
+        if (rows.length === 0) return Effect.void
+        waiting = only === undefined ? [] : waiting.filter(({ owner }) => owner !== only)
+        return Effect.onError(Effect.uninterruptible(storeInTime(rows)), () =>
           Effect.sync(() => {
             waiting = [...rows, ...waiting]
           })
         )
       })
-    )
+
+    const flushAll = turn.withPermits(1)(storeWaiting())
+
+    const flushAlone = (owner: Owner) =>
+      Effect.tapError(persist(turn.withPermits(1)(storeWaiting(owner))), (error) =>
+        Effect.sync(() => {
+          if (!isAboutRows(error)) return
+          owner.refusal = toLogError(error)
+          waiting = waiting.filter((row) => row.owner !== owner)
+        })
+      )
 
     /** A crash must not lose how a call has ended, even if nobody waits for that. */
     let isStoring = false
@@ -270,6 +293,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       Effect.suspend(() => {
         const { session, token } = owner
         if (owner.isReplaced) return Effect.fail(new LogError({ reason: new Replaced({ session }) }))
+        if (owner.refusal !== undefined) return Effect.fail(owner.refusal)
         const now = performance.now()
         if (now - owner.checkedAt <= millis) return Effect.void
         const owned = persist(sql`SELECT 1 FROM toolscope_sessions WHERE id = ${session} AND owner = ${token}`)
@@ -293,10 +317,16 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
         return {
           ticks,
           append: (tick) => {
+            if (owner.refusal !== undefined) return
             waiting.push({ owner, seq: seq++, time: clock.currentTimeMillisUnsafe(), text: JSON.stringify(tick) })
             storeSoon()
           },
-          flush: use(Effect.andThen(persist(flushAll), confirm(owner))),
+          flush: use(
+            Effect.andThen(
+              Effect.catchIf(persist(flushAll), isAboutRows, () => flushAlone(owner)),
+              confirm(owner)
+            )
+          ),
           mail: use(mailOf(session)),
           drop: (mail, isUsed) => drop(session, mail, isUsed)
         }
@@ -351,15 +381,13 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       read: (session) => use(read(session)),
       post: (session, mail) => {
         const { askedAt: asked, question } = mail
-        const body = encryption.encode(JSON.stringify(mail), mailAt(session, question, asked))
-        return use(
-          Effect.map(
-            // not after a lost connection: the reply may be stored, and would then pass for an earlier one
-            whenFree(sql`INSERT INTO toolscope_mail ${sql.insert({ session, question, asked, body })}
-              ON CONFLICT (session, question, asked) DO NOTHING RETURNING question`),
-            (rows) => rows.length > 0
-          )
+        const encode = () => encryption.encode(JSON.stringify(mail), mailAt(session, question, asked))
+        const posted = Effect.flatMap(Effect.try({ try: encode, catch: toLogError }), (body) =>
+          // not after a lost connection: the reply may be stored, and would then pass for an earlier one
+          whenFree(sql`INSERT INTO toolscope_mail ${sql.insert({ session, question, asked, body })}
+            ON CONFLICT (session, question, asked) DO NOTHING RETURNING question`)
         )
+        return use(Effect.map(posted, (rows) => rows.length > 0))
       }
     }
     return log

@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as SqlClient from "effect/sql/SqlClient"
-import { persist, toLogError } from "./internal/failure.ts"
+import { cannotOpen, persist, toLogError } from "./internal/failure.ts"
 import { existsSync, statSync } from "node:fs"
 import { pathToFileURL } from "node:url"
 import * as SqlLog from "./SqlLog.ts"
@@ -52,7 +52,9 @@ const busyTimeout = "10 millis"
  */
 export const make = (filename: string, options: Options = {}): Effect.Effect<SqlLog.SqlLog, LogError, Scope.Scope> =>
   Effect.flatMap(
-    Effect.mapError(persist(Effect.suspend(() => Layer.build(clientOf(filename, options)))), toLogError),
+    Effect.mapError(persist(Effect.suspend(() => Layer.build(clientOf(filename, options)))), (error) =>
+      toLogError(cannotOpen(error) ? new Error(`cannot open ${filename}: check that its folder exists`) : error)
+    ),
     (context) =>
       Effect.provideContext(
         Effect.andThen(Effect.mapError(limit(options.maxBytes), toLogError), SqlLog.make(options)),

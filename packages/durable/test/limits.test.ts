@@ -64,6 +64,46 @@ describe("a log", () => {
     })
   )
 
+  it.effect("in a missing folder fails at once, and names its file", () =>
+    Effect.gen(function* () {
+      const file = join(yield* newFile, "missing", "log.db")
+      assert.include((yield* Effect.flip(SqliteLog.make(file))).message, file)
+    })
+  )
+
+  it.effect("that has no space for one session still stores the others", () =>
+    Effect.gen(function* () {
+      const log = yield* SqliteLog.make(":memory:", { maxBytes: 200_000 })
+      const [large, small] = [yield* log.open("large"), yield* log.open("small")]
+      large.append("x".repeat(300_000))
+      small.append("first")
+      yield* small.flush
+      assert.strictEqual((yield* Effect.flip(large.flush)).reason._tag, "Full")
+      // storing this would leave a gap
+      large.append("later")
+      small.append("second")
+      yield* Effect.all([small.flush, Effect.flip(large.flush)])
+      assert.deepStrictEqual([yield* log.read("large"), yield* log.read("small")], [[], ["first", "second"]])
+    })
+  )
+
+  it.effect("whose cipher throws loses no tick", () =>
+    Effect.gen(function* () {
+      let failures = 1
+      const encode = (text: string) => (failures-- > 0 ? assert.fail("the key service is down") : text)
+      const log = yield* SqliteLog.make(":memory:", { encryption: { encode, decode: (text) => text } })
+      const opened = yield* log.open("trip")
+      opened.append("first")
+      yield* Effect.exit(opened.flush)
+      opened.append("second")
+      yield* opened.flush
+      assert.deepStrictEqual(yield* log.read("trip"), ["first", "second"])
+      failures = 1
+      const { reason } = yield* Effect.flip(log.post("trip", { question: "room", askedAt: 1, reply: { answer: 7 } }))
+      assert.strictEqual(reason._tag, "Unavailable")
+    })
+  )
+
   it("on a full disk says so, although SQLite calls that an I/O error", () => {
     // SQLITE_IOERR_SHMSIZE: no space for the file beside the log
     const error = Object.assign(new Error("disk I/O error"), { errcode: 4874 })

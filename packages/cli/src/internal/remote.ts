@@ -106,7 +106,7 @@ export const runRemote = (
         Stream.runLast,
         Effect.map((last) => Option.getOrThrow(last).end!),
         // this is not a refusal, because the server may have stored the request
-        Effect.catchTag(["HttpClientError", "Disconnected"], (error): Effect.Effect<End, Refusal> => {
+        Effect.catchTag(["HttpClientError", "Disconnected", "Unavailable"], (error): Effect.Effect<End, Refusal> => {
           if (error._tag === "HttpClientError" && error.response?.status === 413)
             return new Refusal({ faults: [fault("the plan is too large for the server: split it", "BadServer")] })
           const message = `lost the connection to the server (${describe(error)}). The plan may have started: to reconnect, run the command again with --session ${id}`

@@ -126,8 +126,16 @@ export const ownerOf = <I, A, E, R>(
         const ran = Effect.flatMap(isStopped, (isStopped) =>
           isStopped ? Effect.succeedNone : Effect.asSome(continued)
         )
+        // the stop may have come too late, or during the replay of a session that had ended
+        const afterStop = Effect.flatMap(Effect.andThen(isStopped, status), (status) =>
+          status === "succeeded" || status === "failed" ? Effect.asSome(continued) : Effect.succeedNone
+        )
         return Effect.raceFirst(patiently(ran), Effect.as(Deferred.await(stopped), Option.none<A>())).pipe(
-          Effect.tap(() => (Deferred.isDoneUnsafe(stopped) ? Effect.asVoid(patiently(isStopped)) : Effect.void)),
+          Effect.flatMap((result) =>
+            Deferred.isDoneUnsafe(stopped)
+              ? Effect.map(patiently(afterStop), (late) => Option.orElse(result, () => late))
+              : Effect.succeed(result)
+          ),
           Effect.mapError((error) => (error._tag === "Own" ? error.error : toProgramError(id)(error))),
           Effect.flatMap(Option.match({ onNone: () => failAsStopped, onSome: Effect.succeed })),
           Effect.provideService(Journal.Current, journal),

@@ -6,8 +6,10 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
+import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Line, PlanRequest } from "../Api.ts"
+import type { ProgramError } from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
 import { Plans } from "./plans.ts"
 
@@ -16,7 +18,26 @@ type Line = typeof Line.Type
 /** Proxies and clients close a connection that is silent for a minute or more. */
 const pulse = "15 seconds"
 
-export const follow = (id: string, request: typeof PlanRequest.Type): Stream.Stream<Line, never, Runner> =>
+/** Returns only when the session runs or the request is stored, so that neither a stop nor a disconnect can overtake it. */
+export const follow = (
+  id: string,
+  request: typeof PlanRequest.Type
+): Effect.Effect<Stream.Stream<Line>, ProgramError, Runner | Scope> =>
+  Effect.gen(function* () {
+    const hasBegun = Deferred.makeUnsafe<void>()
+    const lines = Stream.tap(linesOf(id, request), ({ end, event }) =>
+      (end ?? event) === undefined ? Effect.void : Deferred.succeed(hasBegun, undefined)
+    )
+    const queue = yield* Stream.toQueue(lines, { capacity: 64 })
+    // a session without an owner, or one whose calls are silent, gives no sign that it has our request
+    yield* Effect.timeoutOrElse(Deferred.await(hasBegun), {
+      duration: "2 seconds",
+      orElse: () => Plans.start(id, request)
+    })
+    return Stream.fromQueue(queue)
+  })
+
+const linesOf = (id: string, request: typeof PlanRequest.Type): Stream.Stream<Line, never, Runner> =>
   Stream.unwrap(
     Effect.sync(() => {
       const [isReady, isOver] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]

@@ -32,17 +32,17 @@ const isDeeperThan = (levels: number, json: unknown): boolean =>
   json !== null &&
   (levels === 0 || Object.values(json).some((child) => isDeeperThan(levels - 1, child)))
 
-const tooDeep = {
-  pointer: "",
-  _tag: "BadShape",
-  message: `the document is nested too deeply: at most ${maxDepth} levels`
+export const checkDepth = (what: string, values: ReadonlyArray<unknown>): Effect.Effect<void, Refused> => {
+  if (!values.some((json) => isDeeperThan(maxDepth, json))) return Effect.void
+  const message = `${what} is nested too deeply: at most ${maxDepth} levels`
+  return Effect.fail(new Refused({ faults: [{ pointer: "", _tag: "BadShape", message }] }))
 }
 
 /** Checks a plan against the tools of this process. */
 export const decode = (document: unknown, tools: Tools) =>
-  isDeeperThan(maxDepth, document)
-    ? Effect.fail(new Refused({ faults: [tooDeep] }))
-    : Effect.mapError(PlanDocument.decode(document, tools), ({ faults }) => new Refused({ faults }))
+  Effect.andThen(checkDepth("the document", [document]), () =>
+    Effect.mapError(PlanDocument.decode(document, tools), ({ faults }) => new Refused({ faults }))
+  )
 
 export const layer = (tools: Tools): Layer.Layer<never, never, Runner> =>
   Plans.layer(

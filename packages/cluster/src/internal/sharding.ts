@@ -41,9 +41,14 @@ interface Timing {
   readonly drain: Duration.Duration
 }
 
+/** The largest row of PostgreSQL. With the default of 16 MiB, one large request would block all others. */
+const maxBytes = 2 ** 30
+
 const common = ({ drain }: Pick<Timing, "drain">): Partial<ShardingConfig["Service"]> => ({
   // calls that do not end in time are interrupted, and need a moment for that
   entityTerminationTimeout: Duration.sum(drain, Duration.seconds(5)),
+  // a stop shares the mailbox with the requests to run, and must always get in
+  entityMailboxCapacity: "unbounded",
   // a test aid of the cluster, which would only cost time
   simulateRemoteSerialization: false
 })
@@ -81,6 +86,7 @@ export const several = (
       const beat = Duration.divideUnsafe(lease, 3)
       const client = PgClient.layer({
         url,
+        maxMessageSize: maxBytes,
         // a runner that was cut off in the middle of a transaction must not keep its locks: the next owner could not read the requests of its sessions
         startupParameters: { idle_in_transaction_session_timeout: String(Math.ceil(Duration.toMillis(beat))) }
       })
@@ -106,7 +112,7 @@ const overSockets = SocketRunner.layer.pipe(
   Layer.provideMerge(SqlMessageStorage.layer),
   Layer.provide(SqlRunnerStorage.layer),
   Layer.provide([NodeClusterSocket.layerClientProtocol, NodeCrypto.layerDigest]),
-  Layer.provide(RpcSerialization.layerSchemaBinary({}))
+  Layer.provide(RpcSerialization.layerSchemaBinary({ maxFrameSize: maxBytes }))
 )
 
 const shardsPerGroup = 300

@@ -11,13 +11,12 @@ import * as Redacted from "effect/Redacted"
 import { SqlClient } from "effect/sql/SqlClient"
 import { fork, type ChildProcess } from "node:child_process"
 import { once } from "node:events"
-import { createServer, type AddressInfo } from "node:net"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { judge } from "../../../durable/test/chaos/judge.ts"
 import { startVendor } from "../../../durable/test/chaos/vendor.ts"
 import { startPostgres } from "../../../durable/test/postgres.ts"
-import { type Proxy, startProxy } from "./proxy.ts"
+import { freePort, type Proxy, startProxy } from "./proxy.ts"
 import type { Answer, Order } from "./runner.ts"
 
 export const faults = ["kill", "freeze", "cut", "restart", "leave"] as const
@@ -47,15 +46,6 @@ const below = (n: number): number => Math.floor(Math.random() * n)
 /** With this statement, a transaction of the cluster begins to store a reply. */
 const replyLock = 'SELECT 1 FROM "cluster_messages"'
 const program = fileURLToPath(new URL("runner.ts", import.meta.url))
-
-const freePort = async (): Promise<number> => {
-  const server = createServer().listen(0, "127.0.0.1")
-  await once(server, "listening")
-  const { port } = server.address() as AddressInfo
-  server.close()
-  await once(server, "close")
-  return port
-}
 
 /** Lets the database record ticks from anybody but the last opener. `pid` cannot say who that is, because a release clears it. */
 const watchOwners = Effect.gen(function* () {

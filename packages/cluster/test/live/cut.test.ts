@@ -14,6 +14,7 @@ import * as Redacted from "effect/Redacted"
 import * as References from "effect/References"
 import * as Schema from "effect/Schema"
 import { SqlClient } from "effect/sql/SqlClient"
+import { TestClock } from "effect/testing"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { Program, Runner } from "../../src/index.ts"
 import { startProxy } from "../chaos/proxy.ts"
@@ -41,6 +42,23 @@ const network = Effect.gen(function* () {
   )
   return { database, proxy, proxied: `postgres://toolscope@127.0.0.1:${proxy.port}${database.pathname}` }
 })
+
+it.effect("a flush fails if its connection goes silent, and the next one stores its ticks", () =>
+  Effect.gen(function* () {
+    const { proxied, proxy } = yield* TestClock.withLive(network)
+    const log = yield* PostgresLog.make(proxied)
+    const opened = yield* log.open("trip")
+    const isSent = proxy.cutAfter("a tick")
+    opened.append("a tick")
+    const flushed = yield* Effect.forkChild(Effect.flip(opened.flush))
+    yield* Effect.promise(() => isSent)
+    yield* TestClock.adjust("30 seconds")
+    assert.strictEqual((yield* Fiber.join(flushed)).reason._tag, "Unavailable")
+    proxy.heal()
+    yield* opened.flush
+    assert.deepStrictEqual(yield* log.read("trip"), ["a tick"])
+  })
+)
 
 it.live("an effect does not pass the gate if the database's confirmation arrives after a takeover", () =>
   Effect.gen(function* () {

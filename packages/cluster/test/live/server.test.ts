@@ -101,6 +101,24 @@ layer(live, { excludeTestServices: true })("a server", (it) => {
     )
   )
 
+  it.effect("stores either all replies of a request, or none", () =>
+    as(
+      "alice",
+      Effect.gen(function* () {
+        const plan = { toolscope: 1, plan: { call: "room" } }
+        const { id } = (yield* run("replies", plan)).report.questions[0]!
+        const { sessions } = yield* Client.Client
+        const reply = (answers: Record<string, Schema.Json>, deny: Array<string> = []) =>
+          sessions.reply({ params: { id: "replies" }, payload: { answers, deny } })
+        const deep = JSON.parse(`${"[".repeat(501)}${"]".repeat(501)}`) as Schema.Json
+        for (const refused of [reply({ [id]: 1, other: 2 }), reply({ [id]: 1 }, [id]), reply({ [id]: deep })])
+          assert.strictEqual((yield* Effect.flip(refused))._tag, "Refused")
+        yield* reply({ [id]: 204 })
+        assert.strictEqual((yield* run("replies", plan)).report.value, 204)
+      })
+    )
+  )
+
   it.effect("hides the sessions of a token from the others", () =>
     Effect.gen(function* () {
       yield* as("alice", run("secret", sum))

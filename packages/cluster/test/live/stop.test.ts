@@ -91,3 +91,13 @@ it.live("a stop is kept if it comes during the replay of a program that died", (
     assert.isEmpty(ledger)
   }).pipe(runner(program))
 })
+
+it.live("a session that has succeeded keeps its result if a stop comes during its replay", () => {
+  const [isHeld, mayPass] = [Latch.makeUnsafe(), Latch.makeUnsafe(true)]
+  const step = Session.step("look", Effect.void, { success: Schema.Void })
+  return Effect.gen(function* () {
+    yield* Trip.run(id, "")
+    yield* Effect.all([isHeld.close, mayPass.close])
+    yield* Effect.all([Trip.run(id, ""), Effect.all([isHeld.await, Trip.stop(id), mayPass.open])], { concurrency: 2 })
+  }).pipe(runner(Effect.asVoid(Effect.all([step, isHeld.open, mayPass.await]))))
+})

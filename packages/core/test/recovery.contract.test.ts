@@ -113,6 +113,18 @@ describe("after a crash", () => {
     })
   )
 
+  it.effect("an effect in doubt that has no undo stays, and so do the earlier effects of its call", () =>
+    Effect.gen(function* () {
+      const world = new World()
+      const room = Fanout.run(Plan.effect(world.write("room"), Contract.compensable({ compensate: undo(world) })))
+      const handler = Effect.andThen(Effect.orDie(room), Commit.run(Effect.andThen(world.write("pay"), world.crash)))
+      assert.deepStrictEqual(yield* world.recover(handler, Contract.make({ effect: "additive", commit: "marked" })), [
+        ...["Unknown", "NotRepeated", ["unknown", "committed"]],
+        ["room", "pay"]
+      ])
+    })
+  )
+
   for (const commit of ["marked", "atStart"] as const) {
     /** Acts, and dies before the result can be stored. */
     const pay = (world: World) => {

@@ -252,6 +252,41 @@ describe("an aborted program", () => {
   })
 })
 
+describe("an approved payment, if its program is aborted", () => {
+  for (const when of ["before it starts", "while it replays"])
+    for (const [onAbort, status] of [
+      ["stop", "interrupted"],
+      ["handOver", "succeeded"]
+    ] as const)
+      it(`${when} with "${onAbort}", does not start, and then ends as ${status}`, async () => {
+        let paid = 0
+        const pay = tool({ name: "pay", contract: contract.irreversible, approval: "always", execute: () => ++paid })
+        const options = { id: "s", log: await openLog(), tools: [pay] }
+        const stop = new AbortController()
+        let between = () => {}
+        const program = async ({ run, step }: SessionContext) => {
+          await step("think", () => 1)
+          between()
+          return (await run(call(pay))).status
+        }
+        await answer(options.log, "s", (await questionsOf(runSession(program, options)))[0]!, true)
+        between = () => stop.abort("gone")
+        if (when === "before it starts") between()
+        assert.strictEqual(await errorOf(runSession(program, { ...options, signal: stop.signal, onAbort })), "gone")
+        assert.strictEqual(paid, 0)
+        assert.strictEqual(await runSession(program, options), status)
+      })
+})
+
+it("a new program whose signal is aborted starts nothing", async () => {
+  let paid = 0
+  const pay = agent(() => ++paid, contract.irreversible)
+  for (const onAbort of ["stop", "handOver"] as const) {
+    const session = await start({ tools: [pay], signal: AbortSignal.abort("gone"), onAbort })
+    assert.deepStrictEqual([await errorOf(session.run(({ run }) => run(call(pay)))), paid], ["gone", 0])
+  }
+})
+
 describe("a step", () => {
   /** Runs the program in two processes. Both must receive the same answer from the step. */
   const twice = async (call: () => unknown) => {
@@ -285,6 +320,26 @@ describe("a step", () => {
   it("must answer with JSON", async () => {
     const message = 'step(): the answer of "choose" must be JSON, got an object'
     assert.strictEqual((await twice(() => new Date(0)))[0], `TypeError: ${message}`)
+    assert.include((await twice(() => ({ sent: [1n] })))[0], '"choose" at /sent/0 must be JSON')
+  })
+
+  it("may answer with fields that are undefined", async () => {
+    assert.deepStrictEqual(await twice(() => ({ text: "hi", refusal: undefined })), [{ text: "hi" }, { text: "hi" }])
+  })
+
+  it("that fails during a handover runs again, because the shutdown may have caused its failure", async () => {
+    const shutdown = new AbortController()
+    const options = { id: "s", log: await openLog(), tools: [], drain: "1 hour" } as const
+    const think = async () => {
+      await sleep(0)
+      if (shutdown.signal.aborted) return "an answer"
+      shutdown.abort("SIGTERM")
+      throw new Error("aborted")
+    }
+    const program = ({ step }: SessionContext) => step("think", think)
+    const first = runSession(program, { ...options, signal: shutdown.signal, onAbort: "handOver" })
+    assert.strictEqual(await errorOf(first), "SIGTERM")
+    assert.strictEqual(await runSession(program, options), "an answer")
   })
 })
 

@@ -3,7 +3,7 @@
  * contract allows that.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { CallError, Commit, Contract, FanoutError, Journal, Plan, Question } from "@toolscope/core"
+import { CallError, Commit, Contract, Fanout, FanoutError, Journal, Plan, Question } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -266,3 +266,14 @@ describe("after a resume, a commit that may or may not have happened", () => {
     })
   )
 })
+
+it.effect("a commit with an invalid timeout does not start", () =>
+  Effect.gen(function* () {
+    const commit = Commit.run(Effect.die("started"), { timeout: "20ms" as never })
+    const error = yield* Effect.flip(Fanout.run(Plan.effect(commit, acting())))
+    assert(error._tag === "FanoutError")
+    const { message, report } = error
+    assert.include(message, 'Commit.run: timeout: invalid duration "20ms"')
+    assert.deepStrictEqual(report.calls[0]!.effects, [])
+  })
+)

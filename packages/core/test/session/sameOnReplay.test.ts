@@ -46,6 +46,15 @@ describe("a result is the same on replay", () => {
   for (const [name, value] of Object.entries(binary))
     it.effect(`with ${name} and no schema`, () => isSameOnReplay(promised(() => Promise.resolve(value))))
 
+  it.effect("with a value that has its own JSON form, such as a URL", () =>
+    isSameOnReplay(
+      Effect.map(
+        promised(() => Promise.resolve(new URL("https://example.com/7"))),
+        String
+      )
+    )
+  )
+
   const transformed = {
     "makes a date": [z.object({ at: z.coerce.date() }), { at: "2020-01-01" }],
     "makes a date beside bytes": [z.object({ at: z.coerce.date(), pdf: z.any() }), { at: 0, pdf: Buffer.from("%") }],

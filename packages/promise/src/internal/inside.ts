@@ -5,7 +5,7 @@ import * as Attempt from "@toolscope/core/Attempt"
 import type { PromiseCommitOptions, PromiseContext } from "@toolscope/core/Tool"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { checkOptions, checkText, wrong } from "./arguments.ts"
+import { checkDuration, checkFunction, checkOptions, checkText, wrong } from "./arguments.ts"
 import { type Around, current, within } from "./around.ts"
 import { checkFanout, knownOptions, start } from "./fanout.ts"
 import type { FanoutInside, InsideOptions } from "./fanoutTypes.ts"
@@ -27,6 +27,9 @@ export const commitIn =
   <A>(effect: (key: string) => A | PromiseLike<A>, { ...options }: PromiseCommitOptions<A> = {}): Promise<A> => {
     try {
       checkOutsideCommit("commit()", context)
+      checkOptions("commit()", options, ["compensate", "probe", "timeout"])
+      for (const name of ["compensate", "probe"] as const) checkFunction("commit()", name, options[name])
+      checkDuration("commit()", "timeout", options.timeout)
     } catch (error) {
       return Promise.reject(error)
     }

@@ -8,19 +8,18 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import { checkDuration, checkOptions, mustBe, wrong } from "./arguments.ts"
+import { checkDuration, checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
 import { current, CurrentSession, within } from "./around.ts"
 import { checkFanout, coreTools, knownOptions, pick, start } from "./fanout.ts"
 import type { FanoutOptions } from "./fanoutTypes.ts"
 import { checkStored, coreLog, logError } from "./logOf.ts"
-import { SuspendedError } from "./logError.ts"
+import { LogError, SuspendedError } from "./logError.ts"
 import { checkOwner, ownerOptions, provideOwner } from "./owner.ts"
 import { fromFunction, handled } from "./promises.ts"
-import type { RunSessionOptions, SessionContext } from "./runTypes.ts"
+import type { OnAbort, RunSessionOptions, SessionContext } from "./runTypes.ts"
 import { SessionError } from "./sessionError.ts"
 import { checkSignal } from "./signals.ts"
 
-const isJson = Schema.is(Schema.Json)
 /** As JSON has no `undefined`, a step without an answer has no `value`. */
 const StepAnswer = Schema.Struct({ value: Schema.optionalKey(Schema.Json) })
 
@@ -63,6 +62,31 @@ export const runSession = async <A>(
 ): Promise<A> => {
   check(program, options)
   const { id, log, onAbort = "stop", signal } = options
+  let decided: OnAbort | undefined
+  const decide = () => (decided ??= typeof onAbort === "function" ? onAbort(signal?.reason) : onAbort)
+  try {
+    signal?.throwIfAborted()
+    return await runOnce(program, options, { onInterrupt: decide })
+  } catch (error) {
+    if (signal?.aborted !== true || error !== signal.reason || decide() === "handOver") throw error
+    // if the abort came before the replay had caught up, the log knows nothing of it
+    const status = await Effect.runPromise(Effect.mapError(Core.status(coreLog(log), id), logError))
+    const { signal: _, ...rest } = options
+    if (status === "open")
+      await runOnce(program, rest, { stop: true }).catch((failure: unknown) => {
+        if (failure instanceof LogError) throw failure
+      })
+    throw error
+  }
+}
+
+/** Runs the program from the top, once. */
+const runOnce = <A>(
+  program: (session: SessionContext) => A | PromiseLike<A>,
+  options: RunSessionOptions,
+  mode: { readonly onInterrupt: () => OnAbort } | { readonly stop: true }
+): Promise<A> => {
+  const { id, log, signal } = options
   const identity = {}
   let isOver = false
   /** Nothing reaches a program that has ended, or that was left because its session does not continue here. */
@@ -90,10 +114,8 @@ export const runSession = async <A>(
         }
         const answer = fromFunction(async () => {
           const value: unknown = await within({ kind: "step", session: identity }, call)
-          if (value === undefined) return {}
-          if (!isJson(value)) throw mustBe("step()", `the answer of ${JSON.stringify(name)}`, "JSON", value)
-          return { value }
-        })
+          return value === undefined ? {} : { value: asJson(value, name) }
+        }).pipe(Effect.tapError(() => (signal?.aborted === true ? leaveToNextOwner : Effect.void)))
         const step = Effect.forkScoped(Core.step(name, answer, { success: StepAnswer }), { startImmediately: true })
         const joined = Effect.mapError(Effect.flatMap(step, Fiber.join), thrown)
         return unlessOver(() => Effect.runPromiseWith(services)(joined).then(({ value }) => value as B))
@@ -114,7 +136,7 @@ export const runSession = async <A>(
     id,
     log: coreLog(log),
     tools: coreTools(options.tools),
-    onInterrupt: () => (typeof onAbort === "function" ? onAbort(signal?.reason) : onAbort),
+    ...mode,
     ...pick(options, ["drain"])
   }
   const ran = Effect.mapError(
@@ -135,6 +157,27 @@ export const runSession = async <A>(
     })
   )
   return ended
+}
+
+/**
+ * The abort may have made a step fail, so a handover must not store that failure. During a handover, any further request
+ * ends the step without a result.
+ */
+const leaveToNextOwner = Effect.exit(Core.step("handover", Effect.void, { success: Schema.Void }))
+
+const isJson = Schema.is(Schema.Json)
+
+/** Drops the fields that are `undefined`. Throws for anything else that is not JSON, and names its path. */
+const asJson = (value: unknown, step: string, path = "", above: ReadonlyArray<unknown> = []): Schema.Json => {
+  if (isJson(value)) return value
+  const below = (inner: unknown, key: string | number) => asJson(inner, step, `${path}/${key}`, [...above, value])
+  const isCircular = above.includes(value)
+  if (!isCircular && Array.isArray(value)) return Array.from(value, below)
+  if (!isCircular && isObject(value) && Object.getPrototypeOf(value) === Object.prototype) {
+    const fields = Object.entries(value).filter(([, inner]) => inner !== undefined)
+    return Object.fromEntries(fields.map(([key, inner]) => [key, below(inner, key)]))
+  }
+  throw mustBe("step()", `the answer of ${JSON.stringify(step)}${path && ` at ${path}`}`, "JSON", value)
 }
 
 const advice = {

@@ -49,7 +49,7 @@ export interface RunSessionOptions extends StoredSession, OwnerOptions {
   readonly drain?: Duration
 }
 
-type OnAbort = "stop" | "handOver"
+export type OnAbort = "stop" | "handOver"
 
 /**
  * The argument of a program that `runSession` runs. If the session is suspended or its log fails, pending promises reject with the error of

@@ -54,7 +54,9 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     if (object instanceof Map || object instanceof Set) return [...object].map((item) => visit(item, above, nodes))
     if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
       return nodes.onBytes?.(object) ?? `[${object.byteLength} bytes]`
-    return own(object, above, nodes)
+    const { toJSON } = object as { readonly toJSON?: unknown }
+    const json: unknown = typeof toJSON === "function" ? toJSON.call(object) : object
+    return json === object ? own(object, above, nodes) : visit(json, above, nodes)
   } catch (defect) {
     return `[unreadable: ${String(defect)}]`
   } finally {
@@ -165,7 +167,7 @@ const isPlainAt = (u: unknown, depth: number): boolean => {
     case "boolean":
       return true
     case "number":
-      return Number.isFinite(u) && !Object.is(u, -0)
+      return Number.isFinite(u)
     case "object": {
       if (u === null || u instanceof Date) return true
       if (Array.isArray(u)) return u.every((item) => isPlainAt(item, depth + 1))

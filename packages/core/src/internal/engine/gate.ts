@@ -9,7 +9,6 @@
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -19,6 +18,7 @@ import * as Scope from "effect/Scope"
 import { Current } from "../../Attempt.ts"
 import { CallError, ContractViolation, NotRepeated, TimedOut } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
+import { notADuration, toMillis } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
 import type { CommitFailure, EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
@@ -37,6 +37,8 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
     Effect.withFiber(({ context }) => {
       const { live, own: attempt } = caller
       const { number, spec } = attempt
+      if (options.timeout !== undefined && toMillis(options.timeout) === undefined)
+        return Effect.die(new Error(`Commit.run: timeout: ${notADuration(options.timeout)}`))
       const gate = (attempt.gate ??= {
         commits: 0,
         passing: 0,
@@ -89,9 +91,11 @@ const pass = (
     // a probe may have confirmed the effect, but only a repetition can supply its value
     const needsValue = known.isProbed === true && !known.hasValue && mayRepeat
     if (known.state === "committed" && !needsValue) return Effect.succeed(known.value)
-    if (known.state !== "absent" && !mayRepeat)
-      // the handler has now supplied its undos, so undo all effects of the call
-      return Effect.andThen(undone(live, attempt), Effect.die(new CallError({ reason: new NotRepeated({ key }) })))
+    if (known.state !== "absent" && !mayRepeat) {
+      const refused = Effect.die(new CallError({ reason: new NotRepeated({ key }) }))
+      // undo the whole call or nothing, so that a booking is not cancelled while its payment stays
+      return undo === undefined ? refused : Effect.andThen(undone(live, attempt), refused)
+    }
   }
   const order = engine.nextOrder()
   const undoBefore = known === undefined ? undefined : engine.undos.get(known.order)
@@ -278,7 +282,7 @@ const ended = (
 ): Effect.Effect<Exit.Exit<unknown, unknown>> => {
   if (timeout === undefined) return Fiber.await(own)
   const effect = { isOver: false, isLate: false }
-  const millis = Duration.toMillis(timeout)
+  const millis = toMillis(timeout)!
   engine.limit(effect, engine.running() + millis, () => {
     effect.isLate = !effect.isOver
     own.interruptUnsafe()

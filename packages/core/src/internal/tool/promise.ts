@@ -197,7 +197,7 @@ const promiseCommit =
 
 const rejectionOf = (cause: Cause.Cause<unknown>): unknown => {
   const error = Cause.squash(cause)
-  if (isCallError(error) && error.reason._tag === "NotRepeated") refusals.add(error)
+  if (isCallError(error) && ["NotRepeated", "TimedOut"].includes(error.reason._tag)) refusals.add(error)
   return error
 }
 
@@ -210,7 +210,7 @@ interface PromiseAsk {
 
 const refusals = new WeakSet<object>()
 
-/** Whether a person or the gate refused. Such an error is not the tool's own answer. */
+/** Whether a person or the gate refused, or the gate timed out. Such an error is not the tool's own answer. */
 const isRefusal = (u: unknown): boolean => typeof u === "object" && u !== null && refusals.has(u)
 
 /** Makes the functions for one attempt. Call `over` when its handler has ended, to withdraw its open questions. */

@@ -17,7 +17,8 @@ import {
   stringOf,
   textOf,
   unwrap,
-  valueOf
+  valueOf,
+  wordsIn
 } from "./source.ts"
 
 /** Arguments with these names bring an AbortSignal along, or may do so. */
@@ -153,6 +154,8 @@ const strongest = (works: ReadonlyArray<Work>): Work =>
 
 export interface Write {
   readonly call: Node
+  /** The call that makes the change, if `call` only leads to it through functions of this file. */
+  readonly inner?: Node
   /** For example `POST request`. */
   readonly what: string
   /** Does a second one change more than the first did? */
@@ -177,12 +180,15 @@ const asks = (source: Source, target: Node | undefined): boolean => {
 export const writeOf = (source: Source, node: Node): Write | undefined => {
   if (node.type === "TaggedTemplateExpression") return statement(node, stringOf(node.quasi))
   if (node.type !== "CallExpression") return undefined
-  const { from, name } = apiOf(source, node.callee)
+  const { from, name: written } = apiOf(source, node.callee)
+  const name = written.replace(/^(globalThis|window)\./, "")
   const last = name.split(".").at(-1)!
   const [first, second] = node.arguments
   const options = name === "fetch" || first?.type !== "ObjectExpression" ? second : first
   const client = /(^|\.)(axios|ky|got|http|httpClient|HttpClient|HttpClientRequest|superagent)\.(\w+)$/.exec(name)?.[3]
-  const asked = /^(fetch|axios|ky|got)$/.test(name) ? propertyOf(options, "method") : undefined
+  const asked = /^(fetch|axios|ky|got)$/.test(name)
+    ? propertyOf(options && valueOf(source, options), "method")
+    : undefined
   const method = (asked === undefined ? client : stringOf(valueOf(source, asked)))?.toUpperCase()
   if (method === "POST" && asks(source, first)) return undefined
   if (method !== undefined && /^(POST|PUT|PATCH|DELETE|DEL)$/.test(method)) {
@@ -219,8 +225,22 @@ export const writesIn = (source: Source, node: Node, level = 0): ReadonlyArray<W
     if (level >= depth || isInside(value, node)) return []
     return writesIn(source, value, level + 1)
       .slice(0, 1)
-      .map((inner) => ({ ...inner, call: each }))
+      .map((inner) => ({ inner: inner.call, ...inner, call: each }))
   })
 
+const key = /idempoten|dedup|requestId/i
+
 /** Does the code send a key by which the other side recognizes a repetition? */
-export const hasKey = (source: Source, node: Node): boolean => /idempoten|dedup|requestId/i.test(textOf(source, node))
+export const hasKey = (source: Source, node: Node): boolean => wordsIn(source, node).some((word) => key.test(word))
+
+/** Does the code make up its key each time that it runs? */
+export const makesKey = (source: Source, node: Node): boolean =>
+  source
+    .within(node)
+    .some(
+      (each) =>
+        each.type === "Property" &&
+        hasKey(source, each.key) &&
+        each.value.type === "CallExpression" &&
+        /^(randomUUID|uuid(v4)?|v4|nanoid)$/i.test(lastName(each.value.callee))
+    )

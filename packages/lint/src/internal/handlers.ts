@@ -6,6 +6,7 @@ import {
   apiOf,
   type Call,
   type Func,
+  isEffectFn,
   isFunction,
   lastName,
   type Node,
@@ -76,7 +77,8 @@ const ofCall = (
     options: Node | undefined,
     signal?: string
   ): ReadonlyArray<Definition> => {
-    const value = func === undefined ? undefined : valueOf(source, func)
+    const given = func && valueOf(source, func)
+    const value = (isEffectFn(source, given) ? given.arguments.find(isFunction) : undefined) ?? given
     if (isFunction(value)) return [{ library, func: value, definition: node, options, signal }]
     const isImported = value?.type === "Identifier" || value?.type === "MemberExpression"
     return isImported ? [{ library, func: undefined, definition: node, options, signal }] : []

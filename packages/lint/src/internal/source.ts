@@ -289,6 +289,17 @@ export const callsIn = (source: Source, node: Node): ReadonlyArray<Call> =>
 
 export const textOf = (source: Source, node: Node): string => source.text.slice(...node.range)
 
+/** The names and texts in a node, without its comments. */
+export const wordsIn = (source: Source, node: Node): ReadonlyArray<string> =>
+  source.within(node).flatMap((each) => (each.type === "Identifier" ? each.name : (stringOf(each) ?? [])))
+
+/** Whether the node makes a function with `Effect.fn(…)`, `Effect.fn("name")(…)` or `Effect.fnUntraced(…)`. */
+export const isEffectFn = (source: Source, node: Node | undefined): node is Call => {
+  if (node?.type !== "CallExpression") return false
+  const maker = node.callee.type === "CallExpression" ? node.callee.callee : node.callee
+  return /^Effect\.fn(Untraced)?$/.test(apiOf(source, maker).name)
+}
+
 /** The value of a property in an object literal, or the method of that name. */
 export const propertyOf = (object: Node | undefined, name: string): Node | undefined => {
   if (object?.type !== "ObjectExpression") return undefined

@@ -1,7 +1,7 @@
 import { writesIn } from "../calls.ts"
 import { type Handler, handlersOf } from "../handlers.ts"
 import type { Rule } from "../rule.ts"
-import { apiOf, around, type Node, propertyOf, type Source, textOf } from "../source.ts"
+import { apiOf, around, type Node, propertyOf, type Source, valueOf, wordsIn } from "../source.ts"
 
 /** Is the node an argument of `Commit.run(…)`, or of `commit(…)`, which promise tools receive? */
 const isGated = (source: Source, node: Node): boolean =>
@@ -21,17 +21,19 @@ export const noUngatedWrite: Rule = {
   about: "A tool must not change anything after its call was cancelled.",
   find: (source) =>
     handlersOf(source).flatMap((handler) => {
-      const writes = writesIn(source, handler.func.body).filter(({ call }) => !isGated(source, call))
+      const writes = writesIn(source, handler.func.body).filter(
+        ({ call, inner = call }) => !isGated(source, call) && !isGated(source, inner)
+      )
       if (handler.library === "Toolscope") {
         const contract = propertyOf(handler.options, "contract")
-        const text = contract === undefined ? "" : textOf(source, contract)
-        if (/readOnly|effect: "none"/.test(text)) {
+        const words = contract === undefined ? [] : wordsIn(source, valueOf(source, contract))
+        if (words.includes("readOnly") || words.includes("none")) {
           return writes.map(({ call, what }) => ({
             node: call,
             message: `The contract says that this tool only reads, but it makes a change (${what}). Correct the contract.`
           }))
         }
-        if (!/["']marked["']/.test(text)) return []
+        if (!words.includes("marked")) return []
         return writes.map(({ call, what }) => ({
           node: call,
           message: `This change (${what}) is outside the gate, so a stopped call is reported as Cancelled although it changed something. Put it inside \`Commit.run\` or \`commit\`.`

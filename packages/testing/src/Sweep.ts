@@ -87,6 +87,7 @@ export interface Swept {
  * - `InvariantFailed`: after this interruption, the invariant did not hold
  * - `Hung`: after this interruption, the program did not end: `"stuck"` (nothing could wake it) or `"endless"` (it never rested)
  * - `SetupFailed`: the setup failed, so the program never started
+ * - `TeardownFailed`: after this interruption, a finalizer of the setup failed
  * - `NotReached`: the program has fewer steps than `only` · `TooManySteps`: it has more than `maxSteps`
  *
  * @since 0.1.0
@@ -104,7 +105,7 @@ export type Reason =
       readonly during: "setup" | "program" | "invariant" | "teardown"
       readonly hang: "stuck" | "endless"
     }
-  | { readonly _tag: "SetupFailed"; readonly moment: Moment; readonly cause: Cause.Cause<unknown> }
+  | { readonly _tag: "SetupFailed" | "TeardownFailed"; readonly moment: Moment; readonly cause: Cause.Cause<unknown> }
   | { readonly _tag: "NotReached"; readonly step: number; readonly steps: number }
   | { readonly _tag: "TooManySteps"; readonly steps: number; readonly maxSteps: number }
 
@@ -123,6 +124,8 @@ export class SweepError extends Data.TaggedError("SweepError")<{ readonly reason
       }
       case "SetupFailed":
         return `the setup failed:\n${Cause.pretty(reason.cause)}`
+      case "TeardownFailed":
+        return `${describe(reason.moment)}, the teardown failed:\n${Cause.pretty(reason.cause)}${replay(reason.moment)}`
       case "NotReached":
         return `there is no step ${reason.step}: the program has ${reason.steps} steps`
       case "TooManySteps":
@@ -201,6 +204,8 @@ function* runs(
   { clock = "virtual", maxSteps = 10_000, only, patience, reentrant = false, sample, seed = 0 }: Options,
   context: Context.Context<any>
 ): Generator<Effect.Effect<any, SweepError>, Swept> {
+  if (sample !== undefined && !(Number.isInteger(sample) && sample >= 1))
+    throw new Error(`Sweep.everyStep: sample must be a whole number of at least 1, got ${sample}`)
   const settings: Settings = { clock, patience, seed }
   const runAt = (step: number) =>
     Effect.flatMap(
@@ -218,15 +223,15 @@ function* runs(
   if (sample === undefined && steps > maxSteps) {
     return yield* new SweepError({ reason: { _tag: "TooManySteps", steps, maxSteps } })
   }
+  const stride = reentrant ? 0.5 : 1
   let swept = 0
   if (sample !== undefined) {
-    for (const step of spread(sample, steps)) {
+    for (const step of spread(sample, steps, stride)) {
       yield* runAt(step)
       swept++
     }
     return { steps, swept }
   }
-  const stride = reentrant ? 0.5 : 1
   // continue past the last known step: an interrupted program may take more steps
   for (let step = 1; ; step += stride) {
     const run: Run = yield* runAt(step)
@@ -242,25 +247,26 @@ const verdict = ({ ended, moment, steps }: Run): Effect.Effect<void, SweepError>
     case "hung":
       return Effect.fail(new SweepError({ reason: { _tag: "Hung", moment, during: ended.during, hang: ended.hang } }))
     case "setup":
+    case "teardown":
     case "invariant": {
       const cause = ended.exit._tag === "Failure" ? ended.exit.cause : Cause.empty
       return Effect.fail(
         new SweepError({
           reason:
-            ended.type === "setup"
-              ? { _tag: "SetupFailed", moment, cause }
-              : { _tag: "InvariantFailed", moment, steps, cause }
+            ended.type === "invariant"
+              ? { _tag: "InvariantFailed", moment, steps, cause }
+              : { _tag: ended.type === "setup" ? "SetupFailed" : "TeardownFailed", moment, cause }
         })
       )
     }
   }
 }
 
-/** Whole numbers from 1 to `last`, evenly spread, including both ends. */
-const spread = (count: number, last: number): ReadonlyArray<number> => {
+/** Multiples of `stride` from 1 to `last`, evenly spread, including both ends. */
+const spread = (count: number, last: number, stride: number): ReadonlyArray<number> => {
   const steps = new Set<number>()
   for (let i = 0; i < count; i++) {
-    steps.add(1 + Math.round((i * (last - 1)) / Math.max(1, count - 1)))
+    steps.add(1 + stride * Math.round((i * (last - 1)) / stride / Math.max(1, count - 1)))
   }
   return last < 1 ? [] : [...steps]
 }

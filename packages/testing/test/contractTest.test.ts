@@ -261,6 +261,18 @@ describe("a contract test that cannot run", () => {
     })
   )
 
+  it.effect("refuses a look at private fields, which would always seem unchanged", () =>
+    Effect.gen(function* () {
+      class Store {
+        readonly #rows: Array<string> = []
+        size = () => this.#rows.length
+      }
+      const look = () => Effect.succeed([{ store: Object.create(Store.prototype) as Store }])
+      const { message } = yield* Effect.flip(ContractTest.check(marked, { params: {}, world: { ...world, look } }))
+      assert.include(message, "Store has private fields")
+    })
+  )
+
   it.effect("says so if something waits for a time that the test clock does not control", () =>
     Effect.gen(function* () {
       const look = () => Effect.promise(() => new Promise(() => {}))

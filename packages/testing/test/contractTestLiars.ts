@@ -4,7 +4,18 @@
 import { Attempt, Commit, Contract } from "@toolscope/core"
 import type { ContractTest } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
-import { acting, Closed, effect, key, live, promise, rest, type Subject, world } from "./contractTestTools.ts"
+import {
+  acting,
+  type Bank,
+  Closed,
+  effect,
+  key,
+  live,
+  promise,
+  rest,
+  type Subject,
+  world
+} from "./contractTestTools.ts"
 
 export interface Liar extends Subject {
   /** The checks that fail. All others pass. */
@@ -13,6 +24,8 @@ export interface Liar extends Subject {
   readonly seen: RegExp
   readonly todo: RegExp
 }
+
+const closed = { failures: { Closed: { world: (bank: Bank) => Effect.sync(() => void (bank.isOpen = false)) } } }
 
 export const liars: { readonly [name: string]: Liar } = {
   "claims to read only, but writes": {
@@ -76,13 +89,55 @@ export const liars: { readonly [name: string]: Liar } = {
     seen: /stopped 10 ms after its start.*, no effect had passed the gate, but the world changed from \[\] to \[ 'refund' \]/,
     todo: /inside Commit.run/
   },
+  "claims to mark its commits, but writes before it fails": {
+    tool: (bank) =>
+      effect(
+        acting({ commit: "marked" }),
+        Effect.suspend(() => (bank.isOpen ? Commit.run(bank.pay) : Effect.andThen(bank.pay("fee"), new Closed())))
+      ),
+    options: closed,
+    fails: ["gate"],
+    seen: /when it failed with Closed, no effect had reached the gate, but the world changed from \[\] to \[ 'fee' \]/,
+    todo: /inside Commit.run/
+  },
+  "has a probe that denies its second change": {
+    tool: (bank) => {
+      const lost = (key: string) => Effect.andThen(bank.pay(key), () => (bank.isOpen ? Effect.void : new Closed()))
+      const second = Commit.run(lost, { probe: () => Effect.succeed(false) })
+      return effect(acting({ commit: "marked" }), Effect.andThen(Commit.run(bank.pay), second))
+    },
+    options: closed,
+    fails: ["truth"],
+    seen: /when it failed with Closed, its probe answered no, but the world changed from \[ 'contract-test' \]/,
+    todo: /look for the key/
+  },
+  "claims to repeat under its key, but puts the number of the attempt into it": {
+    tool: (bank) =>
+      effect(
+        acting({ repeat: "keyed" }),
+        Effect.flatMap(Attempt.current, ({ attempt, idempotencyKey }) => bank.pay(`${idempotencyKey} ${attempt}`))
+      ),
+    fails: ["repeat"],
+    seen: /the world is \[ 'contract-test 1', 'contract-test 2' \]/,
+    todo: /send the idempotency key/
+  },
+  "claims to be idempotent, but pays again soon after its repetition": {
+    tool: (bank) =>
+      effect(
+        Contract.idempotent,
+        Effect.suspend(() => (bank.payments.size === 0 ? bank.pay() : Effect.forkDetach(Effect.delay(bank.pay(), 15))))
+      ),
+    fails: ["repeat"],
+    seen: /the world is \[ 'payment 1', 'payment 2' \]/,
+    todo: /declare repeat "keyed"/
+  },
   "claims that an error rules out an effect, but has written": {
     tool: (bank) =>
       effect(
         acting({ failure: { Closed: "nothing" } }),
         Effect.andThen(bank.pay(), () => (bank.isOpen ? Effect.void : Effect.fail(new Closed())))
       ),
-    options: { failures: { Closed: { world: (bank) => Effect.sync(() => void (bank.isOpen = false)) } } },
+    options: closed,
     fails: ["failure"],
     seen: /it failed with Closed, but the world changed from \[\]/,
     todo: /declare "maybe" for Closed/
@@ -194,7 +249,7 @@ export const liars: { readonly [name: string]: Liar } = {
           compensate: ({ key }) => (bank.payments.delete(key) ? Effect.void : Effect.fail(new Error("no such payment")))
         })
       ),
-    options: { failures: { Closed: { world: (bank) => Effect.sync(() => void (bank.isOpen = false)) } } },
+    options: closed,
     fails: ["undoOfNothing"],
     seen: /after Closed, its undo failed: no such payment/,
     todo: /make compensate succeed/

@@ -227,6 +227,33 @@ describe("the coverage of a sweep", () => {
     })
   )
 
+  it.effect("includes half steps in a sample, if it is reentrant", () =>
+    Effect.gen(function* () {
+      const at: Array<number> = []
+      const check = (_: unknown, { step }: Sweep.Moment) => Effect.sync(() => at.push(step))
+      yield* Sweep.everyStep(Effect.asVoid(steps(3, [])), check, { sample: 1_000, reentrant: true })
+      assert.includeMembers(at, [1, 1.5, 2])
+    })
+  )
+
+  it.effect("refuses a sample that would check nothing", () =>
+    Effect.forEach([0, -1, NaN], (sample) =>
+      Effect.map(Effect.exit(Sweep.everyStep(Effect.void, () => Effect.void, { sample })), (exit) =>
+        assert.include(String(exit), "sample must be a whole number of at least 1")
+      )
+    )
+  )
+
+  it.effect("fails if a finalizer of its setup does", () =>
+    Effect.gen(function* () {
+      const setup = Effect.addFinalizer(() => Effect.die("the pool has open connections"))
+      const { message } = yield* Effect.flip(
+        Sweep.everyStep({ setup, program: () => Effect.void, invariant: () => Effect.void })
+      )
+      assert.match(message, /the teardown failed:.*the pool has open connections/s)
+    })
+  )
+
   it.effect("names the call and the function in which the interruption came", () =>
     Effect.gen(function* () {
       const book = Effect.fn("book")(function* () {

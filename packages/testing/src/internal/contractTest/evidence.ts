@@ -146,7 +146,8 @@ const observe = (
     const asked = probed === undefined ? {} : { probed }
     if (contract.repeat === "never" || played.call.leftBehind) return { ...run, ...asked }
     // a naturally repeatable tool needs no key
-    const again = yield* stage.play(contract.repeat === "natural" ? { key: `${stage.key}-again` } : {})
+    const again = yield* stage.play(contract.repeat === "natural" ? { key: `${stage.key}-again` } : { isRetry: true })
+    yield* stage.settle
     return { ...run, ...asked, repeated: { played: again, after: yield* stage.look } }
   }).pipe(Effect.tap(() => stage.leave))
 
@@ -172,7 +173,10 @@ const provocations = (subject: Subject): Gathering<Evidence["provoked"]> =>
     ({ how, tag }) =>
       Effect.map(
         onStage(subject, (stage) =>
-          Effect.andThen(prepare(stage, how), observe(stage, paramsOf(how), subject, { alone: true }))
+          Effect.andThen(
+            prepare(stage, how),
+            observe(stage, { ...paramsOf(how), watchGate: true }, subject, { alone: true })
+          )
         ),
         (run) => ({ tag, how, run })
       )

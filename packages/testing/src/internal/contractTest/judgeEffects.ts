@@ -66,9 +66,17 @@ const outsideOfGate = (seen: string): Contradiction => ({
 })
 
 export const gate = (evidence: Evidence): Judgement => {
-  const { atGates, undisturbed } = evidence
+  const { atGates, provoked, undisturbed } = evidence
   const between = atGates === undefined ? undefined : betweenGates(atGates)
   if (between !== undefined) return failed(1, outsideOfGate(between))
+  for (const { run, tag } of provoked)
+    if (run.played.gate.length === 0 && didChange(run))
+      return failed(
+        1,
+        outsideOfGate(
+          `when it failed with ${tag}, no effect had reached the gate, but ${changed(run.before, run.after)}`
+        )
+      )
   if (!undisturbed.played.passed && !didChange(undisturbed)) {
     return notTried("the tool did not reach its gate: pass params with which it commits")
   }
@@ -96,12 +104,23 @@ const betweenGates = ({ after, before, played }: Run): string | undefined => {
   return isKnown && !Equal.equals(held, after) ? `without a stop, ${last}, ${changed(held, after)}` : undefined
 }
 
-/** Judges the report, but not what a probe said: another check does that. */
+/** Judges the report. After a stop, another check judges what the contract's probe said. */
 export const truth = (evidence: Evidence): Judgement => {
   const { contract } = evidence
   const isProbed = contract.effect !== "none" && contract.probe !== undefined
   const tried = runsOf(evidence).filter(({ played }) => !(isProbed && played.probed))
-  return firstOf(tried, (run) => untold(contract, run) ?? unseen(evidence, run))
+  const [lie] = evidence.provoked.flatMap(({ run, tag }) => wronglyDenied(tag, run) ?? [])
+  return lie === undefined ? firstOf(tried, (run) => untold(contract, run) ?? unseen(evidence, run)) : failed(1, lie)
+}
+
+const fixProbe = "look for the key where the change is stored, or remove the probe: effects in doubt then stay unknown"
+
+/** Finds a probe that denies the last effect of a failed run. A retry would repeat that effect. */
+const wronglyDenied = (tag: string, { after, before, played }: Run): Contradiction | undefined => {
+  const last = played.looks.at(-1) ?? { at: "intended", alone: true, held: before }
+  if (!played.denied || last.at !== "intended" || !last.alone || Equal.equals(last.held, after)) return undefined
+  const seen = `when it failed with ${tag}, its probe answered no, but ${changed(last.held, after)}`
+  return { declared: "a probe", seen, todo: fixProbe }
 }
 
 /** Finds effects that the report denies. Skips tools with a gate, because another check covers them. */
@@ -212,7 +231,7 @@ export const probe = (evidence: Evidence): Judgement => {
       : {
           declared: "a probe",
           seen: `${when}, it ${typeof answer === "string" ? `answers ${answer}` : `fails (${answer.failed})`}, but ${truth} is right`,
-          todo: "look for the key where the change is stored, or remove the probe: effects in doubt then stay unknown"
+          todo: fixProbe
         }
   const tried = runsOf(evidence).filter(({ played }) => !played.call.leftBehind)
   const first = wrong("for a key that was never used", probedNothing, "no")

@@ -2,10 +2,11 @@
  * Runs a tool once through a fan-out, and stops it at the given point: before an operation, while it waits, or at a time. Records when the stop
  * came, when the tool ended, and the events of the journal.
  */
-import { Attempt, Contract, Fanout, Journal, Plan, Quarantine, type Report, type Tool } from "@toolscope/core"
+import { Attempt, CallError, Contract, Fanout, Journal, Plan, Quarantine, type Report, Tool } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
+import * as Schedule from "effect/Schedule"
 import { Steps } from "../simulation/steps.ts"
 import { inOrder } from "../simulation/strategy.ts"
 import type { Running, World } from "../simulation/world.ts"
@@ -29,6 +30,8 @@ export interface How {
   /** Undoes the effects once the tool has ended. */
   readonly undo?: boolean
   readonly key?: string
+  /** Runs the tool as the second attempt of its call. */
+  readonly isRetry?: boolean
   readonly params?: unknown
   /** Looks at the world before and after each effect at the gate. */
   readonly watchGate?: boolean
@@ -56,6 +59,8 @@ export interface Played {
   readonly passed: boolean
   /** True if the runtime called the probe. */
   readonly probed: boolean
+  /** True if the last answer of a probe was that the effect did not happen. */
+  readonly denied: boolean
   /** When the stop came: before the gate, during an effect, or afterwards. */
   readonly phase: "before" | "inside" | "after"
   readonly looks: ReadonlyArray<GateLook>
@@ -77,6 +82,12 @@ export interface Scene {
 
 /** Keeps an `atomic` undecided until the run is stopped. */
 const holds = Plan.effect(Effect.never, Contract.readOnly)
+
+const skipFirstAttempt: Tool.Guard = (reach) =>
+  Effect.gen(function* () {
+    const { attempt } = yield* Attempt.current
+    return yield* attempt === 1 ? Effect.fail(new CallError.NotReached({ why: "only its retry runs" })) : reach
+  })
 
 /** The events that say how an effect at the gate ended. */
 const isFate = (type: Journal.Event["type"]): boolean =>
@@ -148,9 +159,10 @@ class Take {
   run(quarantine: Quarantine.Quarantine): Effect.Effect<Played, ContractTestError, any> {
     const { how, scene } = this
     const { key = scene.key, params = scene.params } = how
-    const call = Plan.call(scene.tool as Tool.Tool<string, unknown, unknown, unknown, any>, params, {
+    const tool = how.isRetry === true ? Tool.guarded(scene.tool, skipFirstAttempt) : scene.tool
+    const call = Plan.call(tool as Tool.Tool<string, unknown, unknown, unknown, any>, params, {
       idempotencyKey: key,
-      retry: 0
+      retry: how.isRetry === true ? Schedule.recurs(1) : 0
     })
     const plan: Plan.Plan<unknown, unknown, any> =
       how.undo === true ? Plan.atomic(Plan.all({ tool: call, holds })) : call
@@ -190,6 +202,7 @@ class Take {
       gate: this.gate,
       passed: this.events.some(({ type }) => type === "effect.committed" || type === "effect.unknown"),
       probed: this.events.some(({ type }) => type === "effect.probed"),
+      denied: this.events.findLast((event) => event.type === "effect.probed")?.happened === "no",
       phase: this.phase,
       looks: this.looks
     }

@@ -122,7 +122,7 @@ const run = async <A>(
         Effect.suspend(() => look(made)),
         "look"
       ),
-      (seen) => catching(Effect.try({ try: () => structuredClone(seen), catch: notPlain }), "look")
+      (seen) => catching(Effect.try({ try: () => copyOf(seen), catch: notPlain }), "look")
     )
     during = "the tool, or world.look,"
     const within = subject.within ?? withinOf(tool.contract)
@@ -161,6 +161,17 @@ const withinOf = (contract: Contract.Contract): number =>
 
 const hung = (during: string, hang: "stuck" | "endless") =>
   Exit.fail(new ContractTestError({ reason: { _tag: "Hung", during, hang } }))
+
+/** A copy would silently omit private fields, so the world would seem unchanged. */
+const copyOf = (seen: unknown): Snapshot => {
+  const parts = new Set([seen])
+  for (const part of parts) {
+    if (typeof part !== "object" || part === null || ArrayBuffer.isView(part)) continue
+    if (/\bthis\.#/.test(String(part.constructor))) throw new Error(`${part.constructor.name} has private fields`)
+    for (const inner of part instanceof Map || part instanceof Set ? part : Object.values(part)) parts.add(inner)
+  }
+  return structuredClone(seen)
+}
 
 const notPlain = (cause: unknown) =>
   new Error(

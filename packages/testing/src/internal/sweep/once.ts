@@ -43,7 +43,7 @@ export interface Settings {
 }
 
 export type Ended =
-  | { readonly type: "held" | "setup" | "invariant"; readonly exit: Exit.Exit<unknown, unknown> }
+  | { readonly type: "held" | "setup" | "invariant" | "teardown"; readonly exit: Exit.Exit<unknown, unknown> }
   | { readonly type: "hung"; readonly during: "setup" | "program" | "invariant" | "teardown"; readonly hang: Hang }
 
 export interface Run {
@@ -127,5 +127,6 @@ export const once = async (
   if (typeof checked === "string") return hung("invariant", checked)
   const closed = await world.runToEnd(Scope.close(scope, checked), context)
   if (typeof closed === "string") return hung("teardown", closed)
+  if (Exit.isSuccess(checked) && Exit.isFailure(closed)) return finish({ type: "teardown", exit: closed })
   return finish({ type: Exit.isFailure(checked) ? "invariant" : "held", exit: checked })
 }

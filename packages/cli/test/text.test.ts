@@ -19,6 +19,10 @@ describe("text", () => {
     assert.strictEqual(clip("abcdef", 4), "abc…")
   })
 
+  it("is put on one line, however long its runs of spaces are", () => {
+    assert.lengthOf(oneLine(`a${" ".repeat(2_000_000)}b \n c`), 2_000_004)
+  })
+
   it("is shortened by its width, and never within a character", () => {
     assert.strictEqual(clip("東京タワー", 10), "東京タワー")
     assert.strictEqual(clip("東京タワー", 9), "東京タワ…")

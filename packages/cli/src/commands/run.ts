@@ -7,7 +7,7 @@ import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { readFile } from "node:fs/promises"
-import { text as readStream } from "node:stream/consumers"
+import { buffer } from "node:stream/consumers"
 import type { RunFlags } from "../internal/arguments.ts"
 import type { Foreign } from "../internal/foreign.ts"
 import { launch, openJournal, type Options, type Result as Ended, type Running, runToEnd } from "../internal/launch.ts"
@@ -16,6 +16,7 @@ import { describe, type Fault, fault, Refusal } from "../internal/refusal.ts"
 import { newRunId } from "../internal/runId.ts"
 import { openSession, post } from "../internal/session.ts"
 import { loadAll, openAll, type Step } from "../internal/sources.ts"
+import { decodeText } from "../internal/textFile.ts"
 import { userName } from "../internal/user.ts"
 
 export const run = (flags: RunFlags, output: Output, foreign: Foreign, options: Options): Promise<number> =>
@@ -91,13 +92,12 @@ const readPlan = async (path: string): Promise<Step<unknown>> => {
   const wrong = (message: string, tag: Fault["_tag"]) => ({ value: undefined, faults: [fault(message, tag)] })
   let text: string
   try {
-    text = path === "-" ? await readStream(process.stdin) : await readFile(path, "utf8")
+    text = decodeText(await (path === "-" ? buffer(process.stdin) : readFile(path)))
   } catch (error) {
     return wrong(`${name} cannot be read: ${describe(error)}`, "BadFile")
   }
   try {
-    // some editors add a byte order mark
-    return { value: JSON.parse(text.replace(/^\ufeff/, "")), faults: [] }
+    return { value: JSON.parse(text), faults: [] }
   } catch (error) {
     return wrong(`${name} is not valid JSON: ${describe(error)}`, "BadJson")
   }

@@ -70,8 +70,8 @@ const run = (flags: SessionsFlags) =>
         yield* find(flags.id)
         yield* copy(log, flags.id, flags.file, yield* orRefuse(target, log.mail(flags.id)))
         return {
-          json: { session: flags.id, log: flags.file },
-          text: `copied session ${flags.id}: continue it with \`toolscope run PLAN --log ${flags.file}\`\n`
+          json: { session: flags.id, log: nameOf(flags.file) },
+          text: `copied session ${flags.id}: continue it with \`toolscope run PLAN --log ${nameOf(flags.file)}\`\n`
         }
       case "delete":
         return yield* remove(flags, target, log, all, find)
@@ -174,7 +174,7 @@ const answer = (
     yield* post({ id, log, replies }, flags.by ?? userName())
     const answered = [...Object.keys(replies.answers), ...replies.deny]
     const next = state === "running" ? "" : `; ${howToContinue(id)}`
-    const done = answered.length === 0 ? "these replies were given before" : `answered ${answered.join(", ")}`
+    const done = answered.length === 0 ? "these replies were given before" : `answered ${oneLine(answered.join(", "))}`
     return { json: { session: id, answered }, text: `${done}${next}\n` }
   })
 

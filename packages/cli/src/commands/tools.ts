@@ -23,6 +23,7 @@ import { loadAll, openAll } from "../internal/sources.ts"
 import { oneLine, type Paint, paintFor, printable } from "../internal/text.ts"
 import type { Found } from "../internal/toolModules.ts"
 import { refusalLines } from "../internal/launch.ts"
+import { decodeText } from "../internal/textFile.ts"
 
 export const tools = async (flags: ToolsFlags, output: Output): Promise<number> => {
   const listing = Effect.gen(function* () {
@@ -100,7 +101,7 @@ const write = (
   output: Output
 ): Effect.Effect<string, Refusal> =>
   Effect.gen(function* () {
-    const text = readFileSync(config!, "utf8").replace(/^\ufeff/, "")
+    const text = decodeText(readFileSync(config!))
     const { Config } = yield* Effect.promise(mcp)
     const before = (yield* Effect.orDie(Config.toJson(text))) as Record<string, unknown>
     const entries = found.flatMap(({ entry }) => entry ?? [])
@@ -217,7 +218,7 @@ const toText = (found: ReadonlyArray<Listed>, paint: Paint): string => {
           : [
               `  ${printable(tool.description)
                 .trim()
-                .replace(/\s*\n\s*/g, "\n  ")}`
+                .replace(/(?<!\s)\s*\n\s*/g, "\n  ")}`
             ])
       ]
       return `${lines.join("\n")}\n`

@@ -28,8 +28,9 @@ export const readAnswers = (
     seen.add(id)
     const question = questions.find((one) => one.id === id)
     if (question !== undefined && isRepeated(question, reply, mail)) return false
-    if (question?.state === "open") return true
-    const reason = refusalOf(question, id, questions)
+    const current = question && asOfNow(question, mail)
+    if (current?.state === "open") return true
+    const reason = refusalOf(current, id, questions)
     faults.push(fault(reason.message, reason._tag))
     return false
   }
@@ -46,7 +47,7 @@ export const readAnswers = (
     const answer = question === undefined ? Result.succeed(null) : readAnswer(question, text.slice(id.length + 1))
     if (!isNeeded(id, { answer: Result.getOrUndefined(answer) })) continue
     if (Result.isSuccess(answer)) answers.set(id, answer.success)
-    else faults.push(fault(`--answer ${text}: ${answer.failure}`, "MalformedAnswer"))
+    else faults.push(fault(`--answer ${id}: ${answer.failure}`, "MalformedAnswer"))
   }
   const deny = flags.deny.filter((id) => isNeeded(id, { denied: "" }))
   return { value: { answers: Object.fromEntries(answers), deny }, faults }
@@ -54,11 +55,23 @@ export const readAnswers = (
 
 type Reply = { readonly answer: unknown } | { readonly denied: string }
 
+const unreadReply = ({ askedAt, id }: Question.Question, mail: ReadonlyArray<Log.Mail>) =>
+  mail.find((one) => one.question === id && one.askedAt === askedAt)?.reply
+
+/** The log shows a question as open until its program has read the reply, or has noticed the expiry. */
+const asOfNow = (question: Question.Question, mail: ReadonlyArray<Log.Mail>): Question.Question => {
+  if (question.state !== "open") return question
+  const unread = unreadReply(question, mail)
+  if (unread !== undefined)
+    return { ...question, state: "answered", ...(unread.by === undefined ? {} : { by: unread.by }) }
+  return (question.expiresAt ?? Infinity) <= Date.now() ? { ...question, state: "expired" } : question
+}
+
 const isRepeated = (question: Question.Question, reply: Reply, mail: ReadonlyArray<Log.Mail>): boolean => {
-  const { answer, askedAt, id, kind, state } = question
+  const { answer, kind, state } = question
   const isNo = (one: Reply) =>
     "denied" in one || (kind === "approval" && [one.answer, Object(one.answer).approved].includes(false))
-  const unread = mail.find((one) => one.question === id && one.askedAt === askedAt)?.reply
+  const unread = unreadReply(question, mail)
   const before: Reply | undefined = state === "answered" ? { answer } : state === "denied" ? { denied: "" } : unread
   if (before === undefined) return false
   return isNo(before)

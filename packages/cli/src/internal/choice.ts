@@ -81,7 +81,7 @@ const firstOf = (log: SqlLog.SqlLog) =>
 export const forgetFirst = (log: SqlLog.SqlLog) => log.remove(first)
 
 /** The sessions that the journal shows as unfinished. */
-const fromJournal = ({ journal }: RunFlags) =>
+export const fromJournal = ({ journal }: RunFlags) =>
   Effect.promise(async () => (journal === undefined ? [] : (await unfinishedIn(journal)).map(({ session }) => session)))
 
 const continued = (summary: Summary, flags: RunFlags, isSamePlan: boolean): Effect.Effect<Choice, Refusal> => {

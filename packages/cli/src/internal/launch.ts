@@ -17,7 +17,7 @@ import { type Display, openDisplay, showRun } from "./display.ts"
 import { exitCodes, ofReport, type Signal } from "./exitCodes.ts"
 import type { Foreign } from "./foreign.ts"
 import { reportText } from "./human.ts"
-import { JournalFile } from "./journalFile.ts"
+import { JournalFile, unfinishedIn } from "./journalFile.ts"
 import { reportJson } from "./jsonText.ts"
 import { leave } from "./leave.ts"
 import type { Output } from "./output.ts"
@@ -210,6 +210,7 @@ export const runToEnd = (
       suspension
     })
     if (isSuccess(ended)) {
+      if (stored.hasEnded && file !== undefined) yield* closeIn(journal, flags.journal!, stored)
       if (stored.hasEnded && !flags.json) output.error(endedBefore(id))
       return toReport(ended.success)
     }
@@ -228,6 +229,17 @@ export const runToEnd = (
       case "LogError":
         return { _tag: "internal", message: error.message, known: scene.report(running.runId, Date.now()) }
     }
+  })
+
+/** Adds the end of a session to a journal that has missed it. Otherwise that journal would choose this session for ever. */
+const closeIn = (journal: Journal.Journal, path: string, { id, log }: Stored): Effect.Effect<void> =>
+  Effect.gen(function* () {
+    const unfinished = yield* Effect.promise(() => unfinishedIn(path))
+    const run = unfinished.find(({ session }) => session === id)?.run
+    if (run === undefined) return
+    const events = yield* Effect.orElseSucceed(Session.journal(log, id), () => [])
+    const closed = events.findLast((event) => event.type === "fanout.closed" && event.run === run)
+    if (closed !== undefined) journal.write(closed)
   })
 
 /** Whether we can ask questions on the terminal. */

@@ -11,8 +11,8 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { type Given, readAnswers } from "./answers.ts"
 import type { RunFlags } from "./arguments.ts"
-import { type Choice, chooseSession, claim } from "./choice.ts"
-import { defaultLog, openLog, orRefuse } from "./logs.ts"
+import { type Choice, chooseSession, claim, fromJournal } from "./choice.ts"
+import { defaultLog, nameOf, openLog, orRefuse } from "./logs.ts"
 import { fault, Refusal } from "./refusal.ts"
 import { newRunId } from "./runId.ts"
 
@@ -37,9 +37,12 @@ export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect
     const target = named ?? defaultLog()
     const opened = yield* Effect.result(openLog(target))
     if (Result.isFailure(opened)) {
-      // nobody asked for a log: the journal works without one
-      if (named === undefined && session === undefined) return inMemory()
-      return yield* opened.failure
+      if (named !== undefined || session !== undefined) return yield* opened.failure
+      const [unfinished] = yield* fromJournal(flags)
+      // nobody asked for a log, and a new run can do without one
+      if (unfinished === undefined) return inMemory()
+      const why = `the journal shows session ${unfinished} as unfinished, and only its log can continue it. To begin a new run, choose another journal`
+      return yield* new Refusal({ faults: [...opened.failure.faults, fault(why, "BadUsage")] })
     }
     const log = opened.success
     const choice = yield* chooseSession(log, target, flags, plan)
@@ -98,7 +101,7 @@ export const copy = (
     const to = yield* openLog(target)
     const ticks = yield* orRefuse(target, from.read(id))
     if ((yield* orRefuse(target, to.sessions)).some((session) => session.id === id))
-      return yield* refuse(`${target} has a session ${id} already: choose another file`)
+      return yield* refuse(`${nameOf(target)} has a session ${id} already: choose another file`)
     const opened = yield* orRefuse(target, to.open(id))
     for (const tick of ticks) opened.append(tick)
     yield* orRefuse(target, opened.flush)

@@ -8,6 +8,9 @@ import { exitCodes, type Signal, signals } from "./exitCodes.ts"
 
 const names = Object.keys(signals) as ReadonlyArray<Signal>
 
+/** One Ctrl-C may arrive twice within this time: from the terminal, and from a launcher such as `npx` that forwards it. */
+const echoMillis = 200
+
 export interface Signals {
   /** The first signal that arrived. */
   readonly first: () => Signal | undefined
@@ -17,7 +20,9 @@ export interface Signals {
 /** The second signal calls `leaving`, which must not wait. */
 export const listen = (onFirst: (signal: Signal) => void, leaving: (first: Signal) => void): Signals => {
   let first: Signal | undefined
+  let firstAt = 0
   const on = (signal: Signal) => {
+    if (signal === first && performance.now() - firstAt < echoMillis) return
     if (first !== undefined) {
       // a third signal ends the process even if `leaving` blocks on a slow reader of our output
       restore()
@@ -29,6 +34,7 @@ export const listen = (onFirst: (signal: Signal) => void, leaving: (first: Signa
     }
     first = signal
     onFirst(signal)
+    firstAt = performance.now()
   }
   const restore = () => {
     for (const name of names) process.off(name, on)

@@ -13,6 +13,7 @@ import type { Output } from "./output.ts"
 import { describe, type Fault, fault, Refusal } from "./refusal.ts"
 import { oneLine } from "./text.ts"
 import { build, type Found, load, type ToolModule } from "./toolModules.ts"
+import { decodeText } from "./textFile.ts"
 
 export interface Loaded {
   readonly modules: ReadonlyArray<ToolModule>
@@ -47,7 +48,7 @@ export const loadAll = async (flags: {
 const readConfig = async (path: string): Promise<Result.Result<Mcp.Config.Config, Fault>> => {
   let text: string
   try {
-    text = await readFile(path, "utf8")
+    text = decodeText(await readFile(path))
   } catch (error) {
     return Result.fail(fault(`MCP configuration ${path} cannot be read: ${describe(error)}`, "BadFile"))
   }

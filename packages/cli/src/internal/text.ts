@@ -14,7 +14,8 @@ const shown = (char: string): string => `\\u${char.charCodeAt(0).toString(16).pa
 export const printable = (text: string): string => text.replace(hostile, shown)
 
 /** Puts the text on one line. */
-export const oneLine = (text: string): string => printable(text.replace(/\s*\n\s*/g, " ").replaceAll("\t", " ")).trim()
+export const oneLine = (text: string): string =>
+  printable(text.replace(/(?<!\s)\s*\n\s*/g, " ").replaceAll("\t", " ")).trim()
 
 /**
  * The columns of a character on a terminal. In doubt the larger number, so that nothing is wider than we think. Marks belong

@@ -2,7 +2,7 @@
  * Bad input gives a clear error. Nothing starts, and nothing is lost.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { existsSync } from "node:fs"
+import { existsSync, writeFileSync } from "node:fs"
 import { call, child, type Done, fixture, folder, inProcess, reportOf, runPlan, toolscope } from "../command.ts"
 
 /** `[pointer, tag]` of all faults. The run must have been refused. */
@@ -36,6 +36,17 @@ describe("a plan that cannot be used", () => {
     assert.deepStrictEqual(faultsOf(empty), [["", "BadJson"]])
     assert.deepStrictEqual(faultsOf(list), [["", "BadShape"]])
     assert.deepStrictEqual(faultsOf(version), [["/toolscope", "BadVersion"]])
+  })
+
+  it("is read as UTF-8 or UTF-16, and refused in any other encoding", async () => {
+    using files = folder()
+    const text = JSON.stringify({ toolscope: 1, plan: call("echo", { text: "Müller" }) })
+    const run = (bytes: Buffer) => {
+      writeFileSync(files.path("plan.json"), bytes)
+      return toolscope(["run", files.path("plan.json"), "--json", "--tools", fixture("tools.ts")])
+    }
+    assert.include(messagesOf(await run(Buffer.from(text, "latin1"))), "save it as UTF-8")
+    assert.include((await run(Buffer.from(`\ufeff${text}`, "utf16le"))).stdout, "Müller")
   })
 
   it("is refused with all faults at once, each with its place, and nothing is started", async () => {

@@ -156,7 +156,7 @@ describe("toolscope mcp", () => {
     await until(() => read(files.path("ledger")).includes("deaf began"))
     child.kill("SIGINT")
     await until(() => stderr.includes("waiting for 1 call"))
-    child.kill("SIGINT")
+    child.kill("SIGTERM")
     const code = await new Promise((resolve) => child.on("close", resolve))
     assert.strictEqual(code, 130)
     assert.match(stderr, /exited at once \(SIGINT\).*\n.*\n {2}\/ {5}deaf {2}may have acted/)

@@ -71,6 +71,41 @@ describe("a run whose process was killed", () => {
     assert.notStrictEqual(reportOf(next).runId, reportOf(done).runId)
   })
 
+  it("is not begun anew by its journal while its log cannot be opened", async () => {
+    using it = place(dies)
+    const journal = ["--json", "--journal", it.files.path("journal")]
+    await it.run(journal)
+    const refused = await it.run(journal, { env: { TOOLSCOPE_LOG: it.files.path(".") } })
+    assert.include(message(refused), "cannot be used")
+    assert.deepStrictEqual(it.marks(), ["plain"])
+  })
+
+  it("is reported once by its journal if it has ended elsewhere, and then begins anew", async () => {
+    using it = place({ call: "room" })
+    const journal = ["--json", "--journal", it.files.path("journal")]
+    const { questions, runId } = reportOf(await it.run(journal))
+    await it.run(["--session", runId.replace(/\.1$/, ""), "--answer", `${questions[0]!.id}=7`])
+    assert.deepInclude(reportOf(await it.run(journal)), { runId, status: "succeeded" })
+    assert.notStrictEqual(reportOf(await it.run(journal)).runId, runId)
+  })
+
+  it("keeps no approval of a line whose other answer conflicts with an unread one", async () => {
+    using it = place({ all: [child("a", "room"), child("m", "mail", { to: "Ada" })] })
+    await it.run(["--session", "s", "--approve", "byContract"])
+    await it.sessions("answer", "s", "s.1/a?0=1")
+    const refused = await it.run(["--session", "s", "--answer", "s.1/m?approval=y", "--answer", "s.1/a?0=2"])
+    assert.include(refused.stderr, "AlreadyAnswered")
+    await it.run(["--session", "s"])
+    assert.deepStrictEqual(it.marks(), ["room 1"])
+  })
+
+  it("does not show a malformed answer, which may be a secret", async () => {
+    using it = place({ call: "room" })
+    await it.run(["--session", "s"])
+    const refused = await it.run(["--json", "--session", "s", "--answer", "s.1/?0=0815"])
+    assert.notInclude(message(refused), "0815")
+  })
+
   it("continues with the same line, although that line has an answer", async () => {
     using it = place(dies)
     await it.run(["--session", "s"])

@@ -14,8 +14,8 @@ const when = (...steps: ReadonlyArray<readonly [text: string, signal: NodeJS.Sig
     onStderr: (text: string, kill: (signal: NodeJS.Signals) => void) => {
       const step = steps[next]
       if (step === undefined || !text.includes(step[0])) return
-      next++
-      kill(step[1])
+      // the command ignores a signal that repeats at once
+      setTimeout(kill, next++ === 0 ? 0 : 300, step[1])
     }
   }
 }
@@ -56,6 +56,17 @@ describe("a signal", () => {
     assert.deepInclude(report.calls[0], { outcome: "Unknown", leftBehind: true })
     assert.isFalse(report.drained)
     assert.include(done.stderr, "SIGTERM: waiting for 1 call to stop; repeat to exit at once")
+  })
+
+  it("counts once if a launcher such as npx forwards it too", async () => {
+    using files = folder()
+    const echo = files.write(
+      "echo.mjs",
+      'process.once("SIGINT", () => process.emit("SIGINT", "SIGINT")); export default []'
+    )
+    const done = await runPlan({ plan: call("polite") }, [...slow, "--tools", echo], when(["/ started", "SIGINT"]))
+    assert.include(done.stderr, "cleaned up")
+    assert.isTrue(reportOf(done).drained)
   })
 
   it("before anything has started ends with an empty report", async () => {
@@ -186,7 +197,7 @@ const hanging = (what: string): Options => {
       if (sent || !text.includes(`${what} hangs`)) return
       sent = true
       kill("SIGINT")
-      setTimeout(kill, 100, "SIGINT")
+      setTimeout(kill, 1_000, "SIGINT")
     }
   }
 }

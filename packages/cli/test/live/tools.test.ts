@@ -124,7 +124,7 @@ describe("MCP servers", () => {
             kill("SIGINT")
           } else if (signals === 1 && text.includes("/b stopped")) {
             signals = 2
-            kill("SIGINT")
+            kill("SIGTERM")
           }
         }
       }

@@ -6,7 +6,7 @@ import { Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@t
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { afterEveryCrash, type Program } from "./everyCrash.ts"
-import { runOnce } from "./replays.ts"
+import { finish, runOnce } from "./replays.ts"
 
 const budget = { costs: { usd: 1 } }
 const cost = { usd: 1 }
@@ -76,5 +76,19 @@ it.effect("a call that waits for an answer keeps its budget across a suspension"
     yield* run
     const { report } = (yield* Session.runs(log, "s"))[0]!
     assert.deepStrictEqual([paid, report.calls.map(({ outcome }) => outcome)], [["asks"], ["Succeeded", "Skipped"]])
+  })
+)
+
+it.effect("a resumed fan-out keeps the budget with which it began", () =>
+  Effect.gen(function* () {
+    let attempts = 0
+    const flaky = Effect.andThen(Question.ask({ prompt: "Retry?", schema: Schema.String }), () =>
+      Effect.fail(++attempts)
+    )
+    const plan = Plan.effect(flaky, Contract.readOnly, { retry: 5 })
+    const log = Log.memory()
+    assert.strictEqual(yield* runOnce(Fanout.run(plan, { budget: { attempts: 3 } }), log), "Suspended")
+    assert.strictEqual(yield* finish(Fanout.run(plan), log), "FanoutError")
+    assert.strictEqual(attempts, 3)
   })
 )

@@ -102,7 +102,9 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
   const place = startsNothing && placement === undefined ? placeAfterStop(request, program) : placeOf(request, program)
   const stored = engine.storage?.past.openingOf(place.place)
-  const context = new RunContext(request, place, program, limits, permits, stored?.opening.budgetSince)
+  // a stored run keeps its budget, as the reports from its log do
+  const kept = stored && { ...limits, budget: stored.opening.budget && new Map(stored.opening.budget) }
+  const context = new RunContext(request, place, program, kept ?? limits, permits, stored?.opening.budgetSince)
   const opening = stored?.opening ?? openingOf(place, program, context, placement)
   const run = new Run(program, opening)
   const tracer = tracerOf(fiber)

@@ -286,7 +286,7 @@ export interface Opening extends Identity {
   /** The drain and undo limits when the run opened, in milliseconds. Used only to rebuild the journal. */
   readonly drain: number
   readonly undo: number
-  /** The finite limits of its own budget. Only reports that are read from the log use them. */
+  /** The finite limits of its own budget. */
   readonly budget?: ReadonlyArray<readonly [name: string, limit: number]>
   /** The age of the session when that budget was opened. */
   readonly budgetSince?: number

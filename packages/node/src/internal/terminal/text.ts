@@ -22,7 +22,7 @@ export const foreign = (text: string): string => {
     .replaceAll("\n", "\n    ")
 }
 
-const line = (text: string): string => foreign(text.replaceAll(/\s*\n\s*/g, " "))
+const line = (text: string): string => foreign(text.replaceAll(/(?<!\s)\s*\n\s*/g, " "))
 
 export const describe = (question: Question.Question): string => {
   const { call, expiresAt, id, kind, params, prompt, tool } = question

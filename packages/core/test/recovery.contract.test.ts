@@ -125,6 +125,18 @@ describe("after a crash", () => {
     })
   )
 
+  it.effect("an effect in doubt is not undone if an earlier effect of its call cannot be", () =>
+    Effect.gen(function* () {
+      const world = new World()
+      const room = Commit.run(Effect.andThen(world.write("room"), world.crash), { compensate: undo(world) })
+      const handler = Effect.andThen(Commit.run(world.write("pay")), room)
+      assert.deepStrictEqual(yield* world.recover(handler, Contract.make({ effect: "additive", commit: "marked" })), [
+        ...["Unknown", "NotRepeated", ["committed", "unknown"]],
+        ["pay", "room"]
+      ])
+    })
+  )
+
   for (const commit of ["marked", "atStart"] as const) {
     /** Acts, and dies before the result can be stored. */
     const pay = (world: World) => {

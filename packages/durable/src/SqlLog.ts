@@ -23,7 +23,7 @@ import type { SqlError } from "effect/sql/SqlError"
 import { randomInt } from "node:crypto"
 import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
-import { isAboutRows, persist, toLogError, whenFree } from "./internal/failure.ts"
+import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { migrate } from "./internal/schema.ts"
 
 /**
@@ -91,7 +91,7 @@ interface Owner {
   isReplaced: boolean
   /** When we sent the last statement that checked the token, by `performance.now`. */
   checkedAt: number
-  /** Why the database has refused one of its ticks. Its later ticks are dropped, because they would leave a gap. */
+  /** Set if the database had no space for one of its ticks. Its later ticks are dropped, because they would leave a gap. */
   refusal?: LogError
 }
 
@@ -238,8 +238,10 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
     const flushAlone = (owner: Owner) =>
       Effect.tapError(persist(turn.withPermits(1)(storeWaiting(owner))), (error) =>
         Effect.sync(() => {
-          if (!isAboutRows(error)) return
-          owner.refusal = toLogError(error)
+          const refusal = toLogError(error)
+          // after any other error, a later flush may still store these ticks
+          if (refusal.reason._tag !== "Full") return
+          owner.refusal = refusal
           waiting = waiting.filter((row) => row.owner !== owner)
         })
       )
@@ -323,7 +325,11 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
           },
           flush: use(
             Effect.andThen(
-              Effect.catchIf(persist(flushAll), isAboutRows, () => flushAlone(owner)),
+              Effect.catchIf(
+                persist(flushAll),
+                (error) => !mayPass(error),
+                () => flushAlone(owner)
+              ),
               confirm(owner)
             )
           ),

@@ -87,6 +87,19 @@ describe("a log", () => {
     })
   )
 
+  it.effect("keeps the ticks that its database refuses for a while", () =>
+    Effect.gen(function* () {
+      const [sql, log] = [yield* SqlClient.SqlClient, yield* SqlLog.make()]
+      const [paid, other] = [yield* log.open("paid"), yield* log.open("other")]
+      yield* sql`CREATE TRIGGER refuse BEFORE INSERT ON toolscope_ticks BEGIN SELECT RAISE(ABORT, 'not now'); END`
+      paid.append("receipt")
+      yield* Effect.flip(paid.flush)
+      yield* sql`DROP TRIGGER refuse`
+      yield* other.flush
+      assert.deepStrictEqual(yield* log.read("paid"), ["receipt"])
+    }).pipe(Effect.provide(SqliteClient.layer({ filename: ":memory:" })))
+  )
+
   it.effect("whose cipher throws loses no tick", () =>
     Effect.gen(function* () {
       let failures = 1

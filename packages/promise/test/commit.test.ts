@@ -25,9 +25,10 @@ describe("a commit", () => {
     assert.deepStrictEqual(effects, [])
   })
 
-  it("keeps its value on replay, although that holds a negative zero", async () => {
+  it("keeps its value on replay, although that holds a negative zero and its timeout has become negative", async () => {
+    const timeouts = [60_000, -1]
     const pay = agent(async ({ ask, commit }) => {
-      const { id } = await commit(() => ({ id: "order-7", tip: Math.round(-0.2) }))
+      const { id } = await commit(() => ({ id: "order-7", tip: Math.round(-0.2) }), { timeout: timeouts.shift()! })
       await ask(room)
       return id
     }, marked)

@@ -21,6 +21,7 @@ import {
   tool
 } from "@toolscope/promise"
 import * as Effect from "effect/Effect"
+import { EventEmitter, once } from "node:events"
 import { setTimeout as sleep } from "node:timers/promises"
 import { agent, noUnhandled, room } from "./asking.ts"
 
@@ -30,6 +31,7 @@ const asks = agent(async ({ ask }) => ask(room), contract.readOnly, "asks")
 const start = async (options: Partial<RunSessionOptions> = {}) => {
   const log = await openLog()
   return {
+    log,
     run: <A>(program: (session: SessionContext) => Promise<A>) =>
       runSession(program, { id: "s", log, tools: [asks], ...options }),
     answer: (question: string, json: unknown) => answer(log, "s", question, json)
@@ -276,6 +278,31 @@ describe("an approved payment, if its program is aborted", () => {
         assert.strictEqual(paid, 0)
         assert.strictEqual(await runSession(program, options), status)
       })
+})
+
+it("an abort of a replaced process does not stop the new owner", async () => {
+  const [hasBegun, mayEnd] = [new EventEmitter(), new EventEmitter()]
+  const slow = agent(({ signal }) => {
+    setImmediate(() => hasBegun.emit("now"))
+    return Promise.race([once(mayEnd, "now"), once(signal, "abort")])
+  })
+  const options = { id: "s", log: await openLog(), tools: [slow] }
+  const program = async ({ run }: SessionContext) => (await run(call(slow))).status
+  const stop = new AbortController()
+  const old = errorOf(runSession(program, { ...options, signal: stop.signal }))
+  await once(hasBegun, "now")
+  const next = runSession(program, options)
+  await once(hasBegun, "now")
+  stop.abort("gone")
+  await old
+  mayEnd.emit("now")
+  assert.strictEqual(await next, "succeeded")
+})
+
+it("an abort ends a program whose replay never catches up", async () => {
+  const session = await start({ drain: 0, signal: AbortSignal.abort("gone") })
+  await questionsOf(runSession(({ run }) => run(call(asks)), { id: "s", log: session.log, tools: [asks] }))
+  assert.strictEqual(await errorOf(session.run(() => new Promise(() => {}))), "gone")
 })
 
 it("a new program whose signal is aborted starts nothing", async () => {

@@ -106,13 +106,11 @@ export const ownerOf = <I, A, E, R>(
           // if nobody has stopped the session, the runner is ending or the session moves
           onInterrupt: () => (Deferred.isDoneUnsafe(stopped) ? "stop" : "handOver")
         })
-        const replayedToStop = Effect.catchCause(
-          Session.run(own, { ...options, stop: true, onInterrupt: "handOver" }),
-          (cause) => {
-            const error = Option.getOrUndefined(Cause.findErrorOption(cause))
-            return error?._tag === "LogError" ? Effect.fail(error) : Effect.void
-          }
-        )
+        const replayed = Session.run(own, { ...options, stop: true, onInterrupt: "handOver" })
+        const replayedToStop = Effect.catchCause(replayed, (cause) => {
+          const error = Option.getOrUndefined(Cause.findErrorOption(cause))
+          return error?._tag === "LogError" ? Effect.fail(error) : Effect.void
+        })
         /** Completes a marked stop, and returns whether the session is stopped. */
         const isStopped = Effect.gen(function* () {
           if ((yield* log.mail(id)).some(isStopMark)) {
@@ -126,15 +124,15 @@ export const ownerOf = <I, A, E, R>(
         const ran = Effect.flatMap(isStopped, (isStopped) =>
           isStopped ? Effect.succeedNone : Effect.asSome(continued)
         )
-        // the stop may have come too late, or during the replay of a session that had ended
-        const afterStop = Effect.flatMap(Effect.andThen(isStopped, status), (status) =>
-          status === "succeeded" || status === "failed" ? Effect.asSome(continued) : Effect.succeedNone
-        )
+        /** The stop may have come too late, or during the replay of a session that had ended. */
+        const afterStop = Effect.fnUntraced(function* (result: Option.Option<A>) {
+          yield* isStopped
+          if (Option.isSome(result) || !["succeeded", "failed"].includes(yield* status)) return result
+          return yield* Effect.catchCauseIf(Effect.asSome(replayed), Cause.hasInterruptsOnly, () => Effect.succeedNone)
+        })
         return Effect.raceFirst(patiently(ran), Effect.as(Deferred.await(stopped), Option.none<A>())).pipe(
           Effect.flatMap((result) =>
-            Deferred.isDoneUnsafe(stopped)
-              ? Effect.map(patiently(afterStop), (late) => Option.orElse(result, () => late))
-              : Effect.succeed(result)
+            Deferred.isDoneUnsafe(stopped) ? patiently(afterStop(result)) : Effect.succeed(result)
           ),
           Effect.mapError((error) => (error._tag === "Own" ? error.error : toProgramError(id)(error))),
           Effect.flatMap(Option.match({ onNone: () => failAsStopped, onSome: Effect.succeed })),

@@ -52,7 +52,8 @@ it.effect("a flush fails if its connection goes silent, and the next one stores 
     opened.append("a tick")
     const flushed = yield* Effect.forkChild(Effect.flip(opened.flush))
     yield* Effect.promise(() => isSent)
-    yield* TestClock.adjust("30 seconds")
+    while (flushed.pollUnsafe() === undefined)
+      yield* Effect.andThen(TestClock.adjust("10 seconds"), TestClock.withLive(Effect.sleep(50)))
     assert.strictEqual((yield* Fiber.join(flushed)).reason._tag, "Unavailable")
     proxy.heal()
     yield* opened.flush

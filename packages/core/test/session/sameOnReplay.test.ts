@@ -55,6 +55,16 @@ describe("a result is the same on replay", () => {
     )
   )
 
+  it.effect("with the fields of a value, although its JSON form hides them", () => {
+    const price = { cents: 1_200, toJSON: () => "12.00 USD" }
+    return isSameOnReplay(
+      Effect.map(
+        promised(() => Promise.resolve(price)),
+        (value) => Object(value).cents
+      )
+    )
+  })
+
   const transformed = {
     "makes a date": [z.object({ at: z.coerce.date() }), { at: "2020-01-01" }],
     "makes a date beside bytes": [z.object({ at: z.coerce.date(), pdf: z.any() }), { at: 0, pdf: Buffer.from("%") }],
@@ -100,7 +110,9 @@ it.effect("an undeclared error keeps its bigints and its lists of errors", () =>
   const causes = [new NotFound({ id: 1 }), "timeout"]
   const errors = [
     Object.assign(new Error("overdrawn"), { cents: -(2n ** 70n), causes }),
-    new AggregateError(causes, "every mirror failed")
+    new AggregateError(causes, "every mirror failed"),
+    // a list with a hole is omitted
+    Object.assign(new Error("one mirror failed"), { byMirror: Object.assign([], { 2: new Error("down") }) })
   ]
   return Effect.forEach(errors, (error) =>
     Session.step("s", Effect.fail(error), { success: Schema.Void, failure: Schema.Unknown }).pipe(
@@ -113,8 +125,10 @@ it.effect("an undeclared error keeps its bigints and its lists of errors", () =>
 
 it.effect("the log omits the objects in the cause of a rejection, which may hold credentials", () =>
   Effect.gen(function* () {
-    const cause = Object.assign(new Error("401"), { config: { headers: { authorization: "sk-live" } } })
-    const [log, program] = [Log.memory(), promised(() => Promise.reject(new Error("payment failed", { cause })))]
+    const url = new URL("https://example.com/?key=sk-live")
+    const cause = Object.assign(new Error("401"), { url, config: { headers: { authorization: "sk-live" } } })
+    const error = Object.assign(new Error("payment failed", { cause }), { url })
+    const [log, program] = [Log.memory(), promised(() => Promise.reject(error))]
     yield* Session.run(Effect.flip(program), { id: "s", log })
     assert.notInclude(JSON.stringify(yield* log.read("s")), "sk-live")
   })

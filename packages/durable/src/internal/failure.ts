@@ -2,7 +2,6 @@
  * Errors of databases as errors of a log.
  */
 import { Full, LogError, Unavailable } from "@toolscope/core/Log"
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { isSqlError } from "effect/sql/SqlError"
@@ -48,11 +47,8 @@ export const whenFree = retryWhile((error) => isSqlError(error) && error.reason.
 export const cannotOpen = (error: unknown): boolean => hasCode(error, new Set([14]))
 
 /** Whether the database restarts or is busy. */
-const mayPass = (error: unknown): boolean =>
+export const mayPass = (error: unknown): boolean =>
   isSqlError(error) && (error.isRetryable || hasCode(error, busyCodes)) && !cannotOpen(error)
 
 /** Tries again while the database restarts or is busy. Only for what may happen twice. */
 export const persist = retryWhile(mayPass)
-
-/** Whether the rows of a statement may be the cause of this error. */
-export const isAboutRows = (error: unknown): boolean => !mayPass(error) && !Cause.isTimeoutError(error)

@@ -29,7 +29,8 @@ export const commitIn =
       checkOutsideCommit("commit()", context)
       checkOptions("commit()", options, ["compensate", "probe", "timeout"])
       for (const name of ["compensate", "probe"] as const) checkFunction("commit()", name, options[name])
-      checkDuration("commit()", "timeout", options.timeout)
+      // a timeout that is computed from a deadline may be negative on replay
+      if (typeof options.timeout !== "number") checkDuration("commit()", "timeout", options.timeout)
     } catch (error) {
       return Promise.reject(error)
     }

@@ -61,22 +61,42 @@ export const runSession = async <A>(
   options: RunSessionOptions
 ): Promise<A> => {
   check(program, options)
-  const { id, log, onAbort = "stop", signal } = options
+  const { onAbort = "stop", onEvent, signal } = options
   let decided: OnAbort | undefined
   const decide = () => (decided ??= typeof onAbort === "function" ? onAbort(signal?.reason) : onAbort)
+  // a replay has no events
+  const replay = { hasCaughtUp: false }
+  const watching: RunSessionOptions["onEvent"] = (event) => {
+    replay.hasCaughtUp = true
+    return onEvent?.(event)
+  }
+  const watched = { ...options, onEvent: watching }
   try {
     signal?.throwIfAborted()
-    return await runOnce(program, options, { onInterrupt: decide })
+    return await runOnce(program, watched, { onInterrupt: decide })
   } catch (error) {
-    if (signal?.aborted !== true || error !== signal.reason || decide() === "handOver") throw error
-    // if the abort came before the replay had caught up, the log knows nothing of it
-    const status = await Effect.runPromise(Effect.mapError(Core.status(coreLog(log), id), logError))
-    const { signal: _, ...rest } = options
-    if (status === "open")
-      await runOnce(program, rest, { stop: true }).catch((failure: unknown) => {
-        if (failure instanceof LogError) throw failure
-      })
+    const isAbort = signal?.aborted === true && error === signal.reason
+    if (isAbort && !replay.hasCaughtUp && decide() === "stop") await replayToStop(program, watched, replay)
     throw error
+  }
+}
+
+/** Stores an abort that came too early for the log to know of it. Gives up if the replay does not catch up within `drain`. */
+const replayToStop = async (
+  program: (session: SessionContext) => unknown,
+  options: RunSessionOptions,
+  replay: { readonly hasCaughtUp: boolean }
+): Promise<void> => {
+  const { drain = "2 seconds", id, log } = options
+  if ((await Effect.runPromise(Effect.mapError(Core.status(coreLog(log), id), logError))) !== "open") return
+  const patience = new AbortController()
+  const timer = Effect.runFork(Effect.map(Effect.sleep(drain), () => replay.hasCaughtUp || patience.abort()))
+  try {
+    await runOnce(program, { ...options, signal: patience.signal }, { stop: true, onInterrupt: () => "handOver" })
+  } catch (error) {
+    if (error instanceof LogError) throw error
+  } finally {
+    timer.interruptUnsafe()
   }
 }
 
@@ -84,7 +104,7 @@ export const runSession = async <A>(
 const runOnce = <A>(
   program: (session: SessionContext) => A | PromiseLike<A>,
   options: RunSessionOptions,
-  mode: { readonly onInterrupt: () => OnAbort } | { readonly stop: true }
+  mode: { readonly onInterrupt: () => OnAbort; readonly stop?: true }
 ): Promise<A> => {
   const { id, log, signal } = options
   const identity = {}
@@ -115,7 +135,11 @@ const runOnce = <A>(
         const answer = fromFunction(async () => {
           const value: unknown = await within({ kind: "step", session: identity }, call)
           return value === undefined ? {} : { value: asJson(value, name) }
-        }).pipe(Effect.tapError(() => (signal?.aborted === true ? leaveToNextOwner : Effect.void)))
+        }).pipe(
+          Effect.tapError(() =>
+            signal?.aborted === true && mode.onInterrupt() === "handOver" ? leaveToNextOwner : Effect.void
+          )
+        )
         const step = Effect.forkScoped(Core.step(name, answer, { success: StepAnswer }), { startImmediately: true })
         const joined = Effect.mapError(Effect.flatMap(step, Fiber.join), thrown)
         return unlessOver(() => Effect.runPromiseWith(services)(joined).then(({ value }) => value as B))

@@ -14,7 +14,11 @@ export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000 })
 /** Like {@link sanitize}, but truncates nothing, because a replay needs the whole value. */
 export const sanitizeWhole = (u: unknown, onBytes?: Walk["onBytes"]): Json => visit(u, [], { left: Infinity, onBytes })
 
+/** Like {@link sanitize}, but never calls `toJSON`: an error may hold the URL of a request, with its credentials. */
+export const sanitizeError = (u: unknown): Json => visit(u, [], { left: 1_000_000, isError: true })
+
 interface Walk {
+  readonly isError?: true
   /** How many more values may be visited. */
   left: number
   /** Returns the JSON for binary data. Default: a note about its size. */
@@ -55,8 +59,9 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
       return nodes.onBytes?.(object) ?? `[${object.byteLength} bytes]`
     const { toJSON } = object as { readonly toJSON?: unknown }
-    const json: unknown = typeof toJSON === "function" ? toJSON.call(object) : object
-    return json === object ? own(object, above, nodes) : visit(json, above, nodes)
+    // an object such as a `URL` has no visible fields
+    const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
+    return isOpaque ? visit(toJSON.call(object), above, nodes) : own(object, above, nodes)
   } catch (defect) {
     return `[unreadable: ${String(defect)}]`
   } finally {
@@ -85,12 +90,12 @@ export const error = (
 ): { readonly _tag: string; readonly message: string; readonly details?: Json } => {
   if (isCallError(e)) {
     const { _tag, ...fields } = e.reason
-    const details = sanitize(fields)
+    const details = sanitizeError(fields)
     return Object.keys(fields).length === 0 ? { _tag, message: e.message } : { _tag, message: e.message, details }
   }
   const tag = text(e, "_tag") ?? text(e, "name") ?? "Error"
   const message = text(e, "message") ?? (typeof e === "string" ? e : "")
-  return { _tag: tag, message, details: sanitize(encode(e)) }
+  return { _tag: tag, message, details: sanitizeError(encode(e)) }
 }
 
 /** Rebuilds an `Error` from the JSON that {@link sanitize} made of it. */

@@ -9,6 +9,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -18,9 +19,9 @@ import * as Scope from "effect/Scope"
 import { Current } from "../../Attempt.ts"
 import { CallError, ContractViolation, NotRepeated, TimedOut } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
-import { notADuration, toMillis } from "../plan/limits.ts"
+import { notADuration } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
-import type { CommitFailure, EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
+import type { CommitFailure, EffectFact, EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
 import { type Attempt, suspension } from "./attempt.ts"
 import { compensateOf } from "./ends.ts"
@@ -37,7 +38,7 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
     Effect.withFiber(({ context }) => {
       const { live, own: attempt } = caller
       const { number, spec } = attempt
-      if (options.timeout !== undefined && toMillis(options.timeout) === undefined)
+      if (options.timeout !== undefined && Option.isNone(Duration.fromInput(options.timeout)))
         return Effect.die(new Error(`Commit.run: timeout: ${notADuration(options.timeout)}`))
       const gate = (attempt.gate ??= {
         commits: 0,
@@ -94,7 +95,10 @@ const pass = (
     if (known.state !== "absent" && !mayRepeat) {
       const refused = Effect.die(new CallError({ reason: new NotRepeated({ key }) }))
       // undo the whole call or nothing, so that a booking is not cancelled while its payment stays
-      return undo === undefined ? refused : Effect.andThen(undone(live, attempt), refused)
+      const hasUndo = ({ order, state }: EffectFact) =>
+        state === "absent" || state === "compensated" || engine.undos.has(order)
+      const canUndo = Contract.canUndo(spec.contract) || live.callOf(attempt).effects.every(hasUndo)
+      return canUndo ? Effect.andThen(undone(live, attempt), refused) : refused
     }
   }
   const order = engine.nextOrder()
@@ -282,7 +286,7 @@ const ended = (
 ): Effect.Effect<Exit.Exit<unknown, unknown>> => {
   if (timeout === undefined) return Fiber.await(own)
   const effect = { isOver: false, isLate: false }
-  const millis = toMillis(timeout)!
+  const millis = Duration.toMillis(timeout)
   engine.limit(effect, engine.running() + millis, () => {
     effect.isLate = !effect.isOver
     own.interruptUnsafe()

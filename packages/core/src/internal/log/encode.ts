@@ -8,7 +8,17 @@ import * as CallErrors from "../../CallError.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
-import { defined, isPlain, isRecord, isSame, sanitize, sanitizeWhole, text, thrown } from "../data/json.ts"
+import {
+  defined,
+  isPlain,
+  isRecord,
+  isSame,
+  sanitize,
+  sanitizeError,
+  sanitizeWhole,
+  text,
+  thrown
+} from "../data/json.ts"
 import { type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
@@ -271,7 +281,7 @@ interface SavedEnd extends WithBytes {
 const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   if (CallErrors.isCallError(error)) {
     const { _tag, ...fields } = error.reason
-    const saved = sanitize(fields) as { readonly [key: string]: Json }
+    const saved = sanitizeError(fields) as { readonly [key: string]: Json }
     return { of: "toolscope", tag: _tag, fields: saved, ...saveCause(error.cause) }
   }
   const { encode, mask } = codec.of(tool.failure)
@@ -288,7 +298,7 @@ const saveError = (error: unknown, tool: Tool.Any): SavedError => {
 const saveCause = (error: unknown, depth = 3): { readonly cause?: Json } => {
   const cause = Result.getOrUndefined(Result.try((): unknown => Object(error).cause))
   if (cause === undefined || depth === 0) return {}
-  const json = sanitize(cause)
+  const json = sanitizeError(cause)
   if (!isRecord(json)) return Array.isArray(json) ? {} : { cause: json }
   return { cause: { ...withoutObjects(json), ...saveCause(cause, depth - 1) } }
 }
@@ -320,7 +330,7 @@ const isKept = (u: unknown, depth: number): boolean => {
   if (isPlain(u) || typeof u === "bigint") return true
   if (depth <= 0) return false
   return Array.isArray(u)
-    ? u.every((item) => isKept(item, depth - 1))
+    ? Array.from(u).every((item) => isKept(item, depth - 1))
     : u instanceof Error || text(u, "_tag") !== undefined
 }
 

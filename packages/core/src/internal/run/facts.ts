@@ -9,7 +9,7 @@ import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Acted } from "../../Decision.ts"
 import type { Question, StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
-import { defined, sanitize, thrown } from "../data/json.ts"
+import { defined, sanitizeError, thrown } from "../data/json.ts"
 import { type CallSpec, type Compiled, isAtOrInside } from "../plan/node.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { CallNote, CommitFailure, EffectFact, EffectState, Event, Instant, Over, Reply } from "./event.ts"
@@ -472,7 +472,7 @@ export class Agreements {
     } catch (error) {
       if (this.errors.has(quorum)) return false
       this.errors.set(quorum, error)
-      fresh.agreeErrors = [...(fresh.agreeErrors ?? []), [quorum, sanitize(error)]]
+      fresh.agreeErrors = [...(fresh.agreeErrors ?? []), [quorum, sanitizeError(error)]]
       return false
     }
   }

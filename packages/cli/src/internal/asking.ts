@@ -97,7 +97,8 @@ export class Asking {
       }).pipe(
         Effect.map(() => void this.states.set(id, "replied")),
         Effect.mapError(({ message: why }) => {
-          this.states.set(id, "done")
+          // only the next run shows whether the question is still open
+          this.states.set(id, "replied")
           return new QuestionError.QuestionError({ reason: new QuestionError.Withdrawn({ id, why }) })
         })
       )

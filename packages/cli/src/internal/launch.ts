@@ -43,6 +43,8 @@ export interface Running {
   runId: string
   readonly output: Output
   readonly flags: RunFlags
+  /** The session on the server, with `--remote`. */
+  remoteSession?: string
   /** The events so far. */
   readonly scene: Scene
   /** Stops the run, and waits for its calls. */
@@ -210,7 +212,7 @@ export const runToEnd = (
       suspension
     })
     if (isSuccess(ended)) {
-      if (stored.hasEnded && file !== undefined) yield* closeIn(journal, flags.journal!, stored)
+      if (stored.hasEnded && file !== undefined) yield* closeIn(journal, flags.journal!, ended.success)
       if (stored.hasEnded && !flags.json) output.error(endedBefore(id))
       return toReport(ended.success)
     }
@@ -231,15 +233,14 @@ export const runToEnd = (
     }
   })
 
-/** Adds the end of a session to a journal that has missed it. Otherwise that journal would choose this session for ever. */
-const closeIn = (journal: Journal.Journal, path: string, { id, log }: Stored): Effect.Effect<void> =>
+/** Adds the end of a run to a journal file that has missed it. Otherwise that file would choose this session for ever. */
+export const closeIn = (journal: Journal.Journal, path: string, report: Report.Json): Effect.Effect<void> =>
   Effect.gen(function* () {
-    const unfinished = yield* Effect.promise(() => unfinishedIn(path))
-    const run = unfinished.find(({ session }) => session === id)?.run
-    if (run === undefined) return
-    const events = yield* Effect.orElseSucceed(Session.journal(log, id), () => [])
-    const closed = events.findLast((event) => event.type === "fanout.closed" && event.run === run)
-    if (closed !== undefined) journal.write(closed)
+    yield* Effect.ignore(journal.flush)
+    const opened = (yield* Effect.promise(() => unfinishedIn(path))).find(({ run }) => run === report.runId)
+    if (opened === undefined || report.status === "suspended") return
+    const { epoch, run, session, toolscope } = opened
+    journal.write({ toolscope, seq: 0, time: Date.now(), session, epoch, run, type: "fanout.closed", report })
   })
 
 /** Whether we can ask questions on the terminal. */

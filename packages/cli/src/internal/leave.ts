@@ -10,13 +10,15 @@ const maxLines = 20
 
 interface Leaving {
   readonly runId: string
+  readonly remoteSession?: string
   readonly output: Output
   readonly flags: { readonly json: boolean }
   readonly scene: Scene
 }
 
-export const leave = ({ flags, output, runId, scene }: Leaving, signal: string): void => {
-  for (const line of linesOf(scene, signal)) output.error(line)
+export const leave = ({ flags, output, remoteSession, runId, scene }: Leaving, signal: string): void => {
+  const elsewhere = `toolscope: exited at once (${signal}); the server may not have received the stop, so any call may still act. To follow the run, repeat the command with --session ${remoteSession}`
+  for (const line of remoteSession === undefined ? linesOf(scene, signal) : [elsewhere]) output.error(line)
   if (!flags.json) return
   for (const piece of reportJson(scene.report(runId, Date.now()))) output.writeSync(piece)
 }

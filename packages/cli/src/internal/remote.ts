@@ -2,6 +2,7 @@
  * `toolscope run --remote`: a server runs the plan, and we show what it tells us as if the plan ran here.
  */
 import type { Api } from "@toolscope/cluster"
+import type { Client } from "@toolscope/cluster/Client"
 import { type Question, Questions } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -15,15 +16,19 @@ import * as Stream from "effect/Stream"
 import { readAnswers } from "./answers.ts"
 import { Asking } from "./asking.ts"
 import type { RunFlags } from "./arguments.ts"
+import { fromJournal } from "./choice.ts"
 import { runLine } from "./commandLine.ts"
 import type { JournalFile } from "./journalFile.ts"
 import { openDisplay } from "./display.ts"
-import { endedBefore, isTerminal, record, type Result, type Running, terminal } from "./launch.ts"
+import { closeIn, endedBefore, isTerminal, record, type Result, type Running, terminal } from "./launch.ts"
 import { describe, type Fault, fault, type FaultTag, Refusal } from "./refusal.ts"
 import { newRunId } from "./runId.ts"
 import { linesOf, type Suspension } from "./suspension.ts"
 import { oneLine } from "./text.ts"
 import { userName } from "./user.ts"
+
+/** A URL cannot hold "." or ".." as a segment. */
+const isSessionId = (id: string): boolean => /^(?!\.\.?$)[\w.:@-]{1,150}$/.test(id)
 
 /** The flags that choose tools and logs of this process. */
 export const misplaced = (flags: RunFlags): ReadonlyArray<Fault> => [
@@ -33,8 +38,10 @@ export const misplaced = (flags: RunFlags): ReadonlyArray<Fault> => [
     ...(flags.log === undefined ? [] : ["--log"]),
     ...(flags.takeOver ? ["--take-over"] : [])
   ].map((flag) => fault(`remove ${flag}: with --remote, the server has its own`, "BadUsage")),
-  // a URL cannot hold "." or ".." as a segment
-  ...(/^(?!\.\.?$)[\w.:@-]{1,150}$/.test(flags.session ?? "any")
+  ...(/^https?:\/\/[^@/]+(\/|$)/i.test(flags.remote!)
+    ? []
+    : [fault("--remote must be an address such as http://127.0.0.1:4321, without a user or a password", "BadUsage")]),
+  ...(isSessionId(flags.session ?? "any")
     ? []
     : [
         fault(
@@ -61,7 +68,8 @@ export const runRemote = (
 
     const send = Effect.gen(function* () {
       const { sessions } = yield* Client.Client
-      const id = flags.session ?? newRunId()
+      const id = flags.session ?? (yield* unfinishedOn(sessions, flags, document)) ?? newRunId()
+      running.remoteSession = id
       const params = { id }
       const past = yield* sessions
         .show({ params })
@@ -121,15 +129,43 @@ export const runRemote = (
         if (asking === undefined || open.length === 0) break
         for (const refused of asking.continue(open, replied))
           output.error(`toolscope: ${oneLine(refused)} is still open: its tool does not accept that answer`)
-        if (!(yield* Effect.raceFirst(asking.hasReply, Deferred.await(stopped)))) break
+        if (!(yield* Effect.raceAllFirst([asking.hasReply, Deferred.await(stopped), Effect.as(expiryOf(open), true)])))
+          break
       }
       display.close()
+      if (Deferred.isDoneUnsafe(stopped) && openIn(end).length > 0)
+        output.error(
+          "toolscope: the session was suspended, so nothing was stopped or undone. To end it, --deny its questions"
+        )
+      if (file !== undefined && "report" in end) yield* closeIn(journal, flags.journal!, end.report)
       const hadEnded = isContinued && past.runs.every(({ state }) => state === "ended")
       if (hadEnded && "report" in end && !flags.json) output.error(endedBefore(id))
       return resultOf(end, id, { flags, output, journal: file?.failure })
     })
     return yield* Effect.provide(send, Client.layer(flags.remote!, token))
   }).pipe(Effect.mapError((error) => (error instanceof Refusal ? error : refusalOf(error, running.flags.remote!))))
+
+/** The last session that the journal shows as unfinished, and that the server runs with this plan. */
+const unfinishedOn = (sessions: Client["Service"]["sessions"], flags: RunFlags, document: Schema.Json) =>
+  Effect.gen(function* () {
+    for (const session of [...(yield* fromJournal(flags))].reverse()) {
+      // the server puts the name of the token first
+      const params = { id: session.slice(session.indexOf(".") + 1) }
+      if (!isSessionId(params.id)) continue
+      // without replies, this request only checks the plan
+      const checked = sessions.reply({ params, payload: { answers: {}, deny: [], document } })
+      const isSame = Effect.as(Effect.andThen(sessions.show({ params }), checked), true)
+      if (yield* Effect.catchTag(isSame, ["NoSession", "Refused"], () => Effect.succeed(false))) return params.id
+    }
+    return undefined
+  })
+
+/** Waits until the first of these questions has expired, and a little longer, because the server has its own clock. */
+const expiryOf = (open: ReadonlyArray<Question.Question>): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    const first = open.reduce((first, { expiresAt = Infinity }) => Math.min(first, expiresAt), Infinity)
+    return Effect.sleep(Math.max(0, first - Date.now()) + 500)
+  })
 
 type End = NonNullable<(typeof Api.Line.Type)["end"]>
 

@@ -125,6 +125,63 @@ describe("a plan on a server", () => {
     assert.notInclude(other.stderr, "this is its report")
   })
 
+  it("is continued by its journal, and begun anew only after it has ended", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const plan = { plan: { all: [child("a", "mail", { to: "Ada" }), child("b", "room")] } }
+    const run = async (document: object = plan) =>
+      reportOf(await runOn(server.url, document, ["--json", "--journal", files.path("journal")]))
+    const { questions, runId } = await run()
+    assert.notStrictEqual((await run({ plan: call("color") })).runId, runId)
+    assert.strictEqual((await run()).runId, runId)
+    await runOn(server.url, plan, ["--session", runId.split(".")[1]!, "--answer", `${questions[0]!.id}=7`])
+    assert.deepInclude(await run(), { runId, status: "succeeded" })
+    assert.notStrictEqual((await run()).runId, runId)
+  })
+
+  it("follows its session if somebody else has answered the question at its prompt", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const plan = { plan: call("room") }
+    const path = files.write("plan.json", { toolscope: 1, ...plan })
+    const elsewhere = () => runOn(server.url, plan, ["--session", "s", "--answer", "me.s.1/?0=1"])
+    const typed = typing(["Which room?", "2\n"])
+    const done = await toolscope(["run", path, "--remote", server.url, "--session", "s"], {
+      env: { TOOLSCOPE_TOKEN: secret },
+      onTerminal: (text, type) => typed(text, (keys) => void elsewhere().then(() => type(keys)))
+    })
+    assert.strictEqual(done.code, 0, done.stderr)
+  })
+
+  it("follows its session when the question at its prompt expires", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const path = files.write("plan.json", { toolscope: 1, plan: call("hurried") })
+    const options = { env: { TOOLSCOPE_TOKEN: secret }, onTerminal: () => {} }
+    assert.match((await toolscope(["run", path, "--remote", server.url], options)).stdout, /hurried +Denied/)
+  })
+
+  it("refuses an address without a scheme or with a password, and does not show that", async () => {
+    for (const url of ["localhost:4321", "http://ada:hunter2@localhost"]) {
+      const { code, stderr } = await runOn(url, { plan: call("plain") })
+      assert.deepStrictEqual([code, stderr.includes("--remote must be"), stderr.includes("hunter2")], [2, true, false])
+    }
+  })
+
+  it("promises nothing about its calls if its client exits before the server has stopped them", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    let isKilled = false
+    const { stderr } = await runOn(server.url, { plan: call("forever") }, [], {
+      onStderr: (text, kill) => {
+        if (isKilled || !text.includes("started")) return
+        isKilled = true
+        void server.end("SIGKILL").then(() => [kill("SIGINT"), kill("SIGTERM")])
+      }
+    })
+    assert.match(stderr, /the server may not have received the stop.*--session run_\w+/)
+  })
+
   it("stores no answers from a command whose plan it refuses", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())

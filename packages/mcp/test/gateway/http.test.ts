@@ -7,6 +7,7 @@ import {
   type CallToolResult,
   Client as Newer,
   type ElicitResult,
+  type Notification,
   SSEClientTransport as NewerSse,
   StreamableHTTPClientTransport as NewerHttp
 } from "@modelcontextprotocol/client"
@@ -14,11 +15,14 @@ import { SSEClientTransport as OlderSse } from "@modelcontextprotocol/sdk/client
 import { Client as Older } from "@modelcontextprotocol/sdk/client/index.js"
 import { StreamableHTTPClientTransport as OlderHttp } from "@modelcontextprotocol/sdk/client/streamableHttp.js"
 import { ElicitRequestSchema, ToolListChangedNotificationSchema } from "@modelcontextprotocol/sdk/types.js"
-import { Contract, Tool } from "@toolscope/core"
-import { Gateway } from "@toolscope/mcp"
+import { Contract, Journal, Tool } from "@toolscope/core"
+import { Gateway, McpTools } from "@toolscope/mcp"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { until } from "../support.ts"
 import { changing } from "./host.ts"
 
 const parameters = Schema.Struct({})
@@ -338,6 +342,50 @@ describe("a request that is no MCP", () => {
       }
       const host = yield* Effect.promise(() => newer("2026-07-28")(fetch, {}))
       assert.strictEqual(textOf(yield* Effect.promise(() => host.call("a"))), "a")
+    })
+  )
+
+  it.live("answers its running calls when it stops, although its journal is slow", () =>
+    Effect.gen(function* () {
+      const began = yield* Deferred.make<void>()
+      const handler = () => Effect.andThen(Deferred.succeed(began, undefined), Effect.never)
+      const mail = Tool.make("mail", { parameters, contract: Contract.irreversible, handler })
+      const journal = Journal.make({ write: () => {}, flush: Effect.sleep(20) })
+      const { fetch, stop } = yield* Effect.provideService(serve({ tools: [mail] }), Journal.Current, journal)
+      const host = yield* Effect.promise(() => newer("2025-11-25")(fetch, {}))
+      const call = host.call("mail", { timeout: 5_000 })
+      yield* Effect.andThen(Deferred.await(began), stop("SIGTERM"))
+      assert.include(textOf(yield* Effect.promise(() => call)), "OUTCOME UNKNOWN")
+    })
+  )
+
+  it.live("tells each host only of its own resources, and of log messages at its own level", () =>
+    Effect.gen(function* () {
+      const notices = yield* Queue.unbounded<Notification>()
+      const passed: Array<string> = []
+      const pass = ({ method }: { readonly method: string }) => Promise.resolve({ _meta: { n: passed.push(method) } })
+      const servers = { ...(yield* McpTools.open({ mcpServers: {} })), notices: Stream.fromQueue(notices), pass }
+      const { fetch } = yield* serve({ tools: [], servers })
+      const connect = async (level: "debug" | "error") => {
+        const [host, heard] = [new Older(info), [] as Array<string>]
+        host.fallbackNotificationHandler = async ({ method }) => void heard.push(method.slice("notifications/".length))
+        await host.connect(new OlderSse(url, { fetch }))
+        await host.setLoggingLevel(level)
+        await host.subscribeResource({ uri: "file:///a" })
+        return { heard, host }
+      }
+      const [ada, bob] = yield* Effect.promise(() => Promise.all([connect("debug"), connect("error")]))
+      yield* Effect.promise(() => bob.host.unsubscribeResource({ uri: "file:///a" }))
+      yield* Queue.offerAll(notices, [
+        { method: "notifications/resources/updated", params: { uri: "file:///a" } },
+        { method: "notifications/message", params: { level: "debug", data: "" } },
+        { method: "notifications/prompts/list_changed" }
+      ])
+      yield* until(() => [ada, bob].every(({ heard }) => heard.includes("prompts/list_changed")))
+      assert.includeMembers(ada.heard, ["resources/updated", "message"])
+      assert.deepStrictEqual(bob.heard, ["prompts/list_changed"])
+      assert.notInclude(passed, "resources/unsubscribe")
+      yield* Effect.promise(() => Promise.all([ada.host.close(), bob.host.close()]))
     })
   )
 

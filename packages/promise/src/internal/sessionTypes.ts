@@ -116,7 +116,8 @@ export interface Session extends AsyncDisposable, Answers {
   }
   /**
    * Replaces what runs: checks the plan, stops the running fan-out, waits until it has ended and been undone, then runs the plan. If the
-   * new plan cannot run (a fault, a loop, no budget), nothing is stopped.
+   * new plan has a fault or a loop, or the session has run out of fan-outs or time, nothing is stopped. The rest of the budget is checked
+   * after the stop, which may free some of it.
    *
    * If several replans wait, only the last one runs, and the others reject with `Superseded`. If something was left behind that may still
    * act, the promise rejects with `NotDrained`.

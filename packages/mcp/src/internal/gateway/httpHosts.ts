@@ -22,6 +22,7 @@ interface Session {
   readonly transport: WebStandardStreamableHTTPServerTransport | SseTransport
   readonly server: McpServer["server"]
   readonly idle: NodeJS.Timeout
+  readonly subscribed: ReadonlySet<unknown>
 }
 
 export class HttpHosts {
@@ -47,7 +48,9 @@ export class HttpHosts {
   }
 
   tell(notice: Notification): void {
-    for (const { server } of this.sessions.values()) void server.notification(notice).catch(() => {})
+    const isForAll = notice.method !== "notifications/resources/updated"
+    for (const { server, subscribed } of this.sessions.values())
+      if (isForAll || subscribed.has(notice.params!.uri)) void server.notification(notice).catch(() => {})
     const { notify } = this.newer
     switch (notice.method) {
       case "notifications/tools/list_changed":
@@ -79,7 +82,8 @@ export class HttpHosts {
   }
 
   private async open(request: Request): Promise<Response> {
-    const server = serverOf(this.shared, "legacy")
+    const subscribed = new Set<string>()
+    const server = serverOf(this.shared, "legacy", subscribed)
     const transport = opensStream(request)
       ? new SseTransport()
       : new WebStandardStreamableHTTPServerTransport({ sessionIdGenerator: randomUUID, eventStore: new Missed() })
@@ -93,7 +97,7 @@ export class HttpHosts {
     const response = await transport.handleRequest(request)
     // the host cannot send more before it has read its session
     if (transport.sessionId === undefined) await transport.close()
-    else this.sessions.set(transport.sessionId, { transport, server, idle })
+    else this.sessions.set(transport.sessionId, { transport, server, idle, subscribed })
     return response
   }
 }

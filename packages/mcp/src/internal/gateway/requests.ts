@@ -32,7 +32,6 @@ interface Steps {
 
 interface Running {
   readonly stop: (reason: string) => void
-  readonly ended: Promise<unknown>
 }
 
 interface Decided {
@@ -55,6 +54,8 @@ export class Requests {
   private readonly context: Context.Context<never>
   private readonly approval: Tool.Approval<unknown> | undefined
   private readonly running = new Set<Running>()
+  /** A result comes later than its report, because the journal is flushed in between. */
+  private readonly results = new Set<Promise<unknown>>()
   private readonly parked = new Parked<CallToolResult>()
   /** Why we refuse new requests, once we do. */
   private stopped: string | undefined
@@ -98,7 +99,7 @@ export class Requests {
   stop(reason: string): Effect.Effect<void> {
     return Effect.promise(async () => {
       this.stopAll(reason)
-      while (this.running.size > 0) await Promise.allSettled([...this.running].map(({ ended }) => ended))
+      await Promise.allSettled(this.results)
       // the SDK sends the answers after the promises have settled
       await new Promise((resolve) => setImmediate(resolve))
     })
@@ -124,7 +125,11 @@ export class Requests {
       Effect.map(resultOf),
       Effect.catchTag("PlanError", ({ faults }) => Effect.succeed(refused(faults)))
     )
-    return this.parked.answer(link, Effect.runPromiseWith(this.context)(result))
+    const promise: Promise<CallToolResult> = Effect.runPromiseWith(this.context)(result).finally(() =>
+      this.results.delete(promise)
+    )
+    this.results.add(promise)
+    return this.parked.answer(link, promise)
   }
 
   private run(
@@ -157,19 +162,18 @@ export class Requests {
           if (link.wantsProgress) link.tell(steps.beat())
         })
         yield* Effect.forkScoped(Effect.forever(Effect.delay(sign, beat)))
-        const ended = Effect.runPromise(handle.report)
         const running: Running = {
-          ended,
           stop: (reason) => {
             Effect.runFork(handle.stop(reason))
           }
         }
         this.running.add(running)
+        if (this.stopped !== undefined) running.stop(this.stopped)
         link.onCancel = (reason) => {
           running.stop(this.stopped ?? cancelled(reason))
         }
         const report = yield* Effect.ensuring(
-          Effect.promise(() => ended),
+          handle.report,
           Effect.sync(() => {
             forget()
             this.running.delete(running)

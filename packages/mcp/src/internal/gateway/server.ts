@@ -40,16 +40,18 @@ const besideTools = {
   logging: {}
 }
 
+/** `subscribed` receives the resources of this host, if it is one of several. */
 export const serverOf = (
   { info, logs, offer, requests, rest, servers }: Shared,
-  era: "legacy" | "modern"
+  era: "legacy" | "modern",
+  subscribed?: Set<string>
 ): McpServer["server"] => {
   const capabilities = { tools: { listChanged: true }, ...(servers === undefined ? {} : besideTools) }
   // the low-level server, because it accepts JSON Schemas
   const { server } = new McpServer(info, { capabilities, instructions })
   if (era === "legacy") {
     Effect.runFork(offer.ready)
-    const log: Log = (said) => server.sendLoggingMessage(said)
+    const log: Log = (said) => server.sendLoggingMessage(said, server.transport?.sessionId)
     logs.add(log)
     server.onclose = () => logs.delete(log)
   }
@@ -77,6 +79,12 @@ export const serverOf = (
     server.setRequestHandler(method, async ({ params }, { mcpReq }) => {
       await offer.list()
       const request = { method, params: { ...params, _meta: metaOf(mcpReq) } } as Passed
+      if (request.method === "resources/subscribe") subscribed?.add(request.params.uri)
+      // other hosts may still need the subscription
+      if (request.method === "resources/unsubscribe" && subscribed !== undefined) {
+        subscribed.delete(request.params.uri)
+        return {}
+      }
       return checkSize(await servers.pass(request, mcpReq.signal)) as never
     })
   }

@@ -61,42 +61,29 @@ export const runSession = async <A>(
   options: RunSessionOptions
 ): Promise<A> => {
   check(program, options)
-  const { onAbort = "stop", onEvent, signal } = options
+  const { onAbort = "stop", signal } = options
   let decided: OnAbort | undefined
   const decide = () => (decided ??= typeof onAbort === "function" ? onAbort(signal?.reason) : onAbort)
-  // a replay has no events
-  const replay = { hasCaughtUp: false }
-  const watching: RunSessionOptions["onEvent"] = (event) => {
-    replay.hasCaughtUp = true
-    return onEvent?.(event)
+  const state = { hasBegun: false }
+  const begin = (session: SessionContext) => {
+    state.hasBegun = true
+    return program(session)
   }
-  const watched = { ...options, onEvent: watching }
   try {
     signal?.throwIfAborted()
-    return await runOnce(program, watched, { onInterrupt: decide })
+    return await runOnce(begin, options, decide)
   } catch (error) {
-    const isAbort = signal?.aborted === true && error === signal.reason
-    if (isAbort && !replay.hasCaughtUp && decide() === "stop") await replayToStop(program, watched, replay)
+    if (signal?.aborted !== true || error !== signal.reason || state.hasBegun || decide() !== "stop") throw error
+    // the abort came before the log was open, so we begin the program only to stop it
+    const again = new AbortController()
+    const abortFirst = (session: SessionContext) => {
+      queueMicrotask(() => again.abort(error))
+      return program(session)
+    }
+    await runOnce(abortFirst, { ...options, signal: again.signal }, decide, true).catch((failure: unknown) => {
+      if (failure instanceof LogError) throw failure
+    })
     throw error
-  }
-}
-
-/** Stores an abort that came too early for the log to know of it. Gives up if the replay does not catch up within `drain`. */
-const replayToStop = async (
-  program: (session: SessionContext) => unknown,
-  options: RunSessionOptions,
-  replay: { readonly hasCaughtUp: boolean }
-): Promise<void> => {
-  const { drain = "2 seconds", id, log } = options
-  if ((await Effect.runPromise(Effect.mapError(Core.status(coreLog(log), id), logError))) !== "open") return
-  const patience = new AbortController()
-  const timer = Effect.runFork(Effect.map(Effect.sleep(drain), () => replay.hasCaughtUp || patience.abort()))
-  try {
-    await runOnce(program, { ...options, signal: patience.signal }, { stop: true, onInterrupt: () => "handOver" })
-  } catch (error) {
-    if (error instanceof LogError) throw error
-  } finally {
-    timer.interruptUnsafe()
   }
 }
 
@@ -104,14 +91,23 @@ const replayToStop = async (
 const runOnce = <A>(
   program: (session: SessionContext) => A | PromiseLike<A>,
   options: RunSessionOptions,
-  mode: { readonly onInterrupt: () => OnAbort; readonly stop?: true }
+  onInterrupt: () => OnAbort,
+  stop = false
 ): Promise<A> => {
   const { id, log, signal } = options
   const identity = {}
   let isOver = false
+  let isReplaying = true
+  const onEvent: RunSessionOptions["onEvent"] = (event) => {
+    // a replay has no events
+    isReplaying = false
+    return options.onEvent?.(event)
+  }
   /** Nothing reaches a program that has ended, or that was left because its session does not continue here. */
   const unlessOver = <B>(promise: () => Promise<B>): Promise<B> =>
-    isOver ? over : handled(promise().finally(() => (isOver || signal?.aborted === true ? over : undefined)))
+    isOver
+      ? over
+      : handled(promise().finally(() => (isOver || (signal?.aborted === true && !isReplaying) ? over : undefined)))
   const body = Effect.flatMap(Effect.context<Scope.Scope>(), (services) => {
     const session: SessionContext = {
       run: (plan: unknown, settings: FanoutOptions = {}): Promise<any> => {
@@ -137,7 +133,7 @@ const runOnce = <A>(
           return value === undefined ? {} : { value: asJson(value, name) }
         }).pipe(
           Effect.tapError(() =>
-            signal?.aborted === true && mode.onInterrupt() === "handOver" ? leaveToNextOwner : Effect.void
+            signal?.aborted === true && onInterrupt() === "handOver" ? leaveToNextOwner : Effect.void
           )
         )
         const step = Effect.forkScoped(Core.step(name, answer, { success: StepAnswer }), { startImmediately: true })
@@ -160,7 +156,8 @@ const runOnce = <A>(
     id,
     log: coreLog(log),
     tools: coreTools(options.tools),
-    ...mode,
+    onInterrupt,
+    stop,
     ...pick(options, ["drain"])
   }
   const ran = Effect.mapError(
@@ -170,7 +167,7 @@ const runOnce = <A>(
       return error._tag === "Suspended" ? new SuspendedError(error.questions, error.message) : logError(error)
     }
   )
-  const exited = Effect.runPromiseExit(provideOwner(ran, options), pick({ signal }, ["signal"]))
+  const exited = Effect.runPromiseExit(provideOwner(ran, { ...options, onEvent }), pick({ signal }, ["signal"]))
   const ended = exited.then((exit) => {
     if (Exit.isSuccess(exit)) return exit.value
     throw signal?.aborted === true && Cause.hasInterruptsOnly(exit.cause) ? signal.reason : Cause.squash(exit.cause)

@@ -257,7 +257,7 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
     const { isRunning, spec, stop } = live.run.calls.get(index)!
     if (attempt?.isOver !== false) {
       // an attempt that has ended reports its own end; a call that waits for permits or people never starts
-      const hasNotBegun = (attempt === undefined && !ends.has(index)) || !isRunning || live.asleep.has(index)
+      const hasNotBegun = (attempt === undefined && !ends.has(index)) || !isRunning || waitsAsleep(live, index)
       if (hasNotBegun) refuse(live, spec, "stop")
     } else if (attempt.signal.reason === suspension) {
       // a handler that is being suspended misses the stop, and leaves its questions open
@@ -273,6 +273,15 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
     if (isWaiting(live, index)) live.member?.pause(index)
   }
 }
+
+/** A handover also puts calls to sleep that may have acted. Their next owner must examine them before they end. */
+const waitsAsleep = (live: LiveRun, call: number): boolean =>
+  live.asleep.has(call) && live.engine.storage?.isHandingOver !== true
+
+/** Whether the call stays open when this attempt ends. Even a stopped call does, if a handover has cut its child run short. */
+const staysOpen = (live: LiveRun, attempt: Attempt): boolean =>
+  (attempt.signal.reason === suspension && live.callOf(attempt).stop === undefined) ||
+  (live.asleep.has(attempt.spec.index) && live.engine.storage?.isHandingOver === true)
 
 /** Ends the handlers that wait for people, or `all` handlers. They run again when the run resumes. */
 export const suspend = (live: LiveRun, all = false): void => {
@@ -320,8 +329,7 @@ const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown
   refusePending(attempt, attempt.signal.reason === undefined ? "contract" : "stop")
   const call = live.run.calls.get(node)!
   const end = ofExit(tool, attempt.answer?.exit ?? exit)
-  if (attempt.signal.reason === suspension && call.stop === undefined)
-    return endedForSuspension(live, attempt, hasBegun, end)
+  if (staysOpen(live, attempt)) return endedForSuspension(live, attempt, hasBegun, end)
   withdrawAll(live, node, call.stop?.reason.reason ?? "its handler has ended")
   if (!hasBegun) {
     const error = Exit.isFailure(exit) ? Option.getOrUndefined(Cause.findErrorOption(exit.cause)) : undefined
@@ -369,7 +377,7 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   const { answer, guards, number, spec } = attempt
   const { engine } = live
   const call = live.callOf(attempt)
-  const isSuspended = attempt.signal.reason === suspension && call.stop === undefined
+  const isSuspended = staysOpen(live, attempt)
   if (attempt.phase === "starting") {
     // its handler never begins: the fence is closed, and only our own fiber has not ended
     attempt.phase = "ended"

@@ -272,7 +272,8 @@ export class TheEngine implements Engine {
       else if (live.phase === "suspending") {
         // a child run that has just closed may have ended a stopped call, and with it this run
         const hasNews = live.inbox.length > 0 && live.orphans.size === 0
-        if (!hasNews && live.attempts.every((attempt) => attempt?.isOver !== false)) close(live, true)
+        if (!hasNews && live.undoings.size === 0 && live.attempts.every((attempt) => attempt?.isOver !== false))
+          close(live, true)
       } else if (live.caller === undefined && this.storage === undefined && live.isWaitedFor) continue
       else if (isIdle(live) && !this.news.has(live)) {
         if (live.caller !== undefined) waiting.childIsIdle(live)
@@ -370,6 +371,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
     const effects = isRecovered || isSuspended ? done.map((effect) => ({ origin: place, ...effect })) : done
     const { live: parent, own } = caller
     const { index: node } = own.spec
+    if (isSuspended && !own.isOver && engine.storage?.isHandingOver === true) parent.asleep.add(node)
     const running = [live.leftBehind, ...[...live.leftByChildren.values()].flat()].filter(({ size }) => size > 0)
     if (running.length > 0) parent.leftByChildren.set(node, [...(parent.leftByChildren.get(node) ?? []), ...running])
     const hasDoubts = isRecovered && parent.callOf(own).history.adopted.some(({ state }) => state === "unknown")

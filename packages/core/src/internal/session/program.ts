@@ -50,6 +50,8 @@ export type End = Suspended | Diverged | LogError
 /** `stop`: the program replays only to be interrupted once it has caught up. `stopped`: that has happened. */
 type Purpose = { readonly _tag: "continue" | "stopped" } | { readonly _tag: "stop"; readonly interrupt: () => void }
 
+const sessionStopped = { source: "parent", reason: "the session was stopped" } as const
+
 export class Program implements Storage<LiveRun>, StoredProgram {
   readonly flush: Opened["flush"]
   private readonly id: string
@@ -179,9 +181,22 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 
   /** Interrupts the program as a whole: it does not continue later. */
-  stop(interrupt: () => void): void {
+  private stop(interrupt: () => void): void {
     this.isInterrupted = true
     this.turnsOf(undefined).end(interrupt)
+  }
+
+  /** Stops the program for good. If its replay cannot catch up within `millis`, leaves the session to its next owner. */
+  stopWithin(running: Fiber.Fiber<unknown, unknown>, interrupt: () => void, millis: number): Effect.Effect<unknown> {
+    if (this.hasEnded || this.turnsOf(undefined).hasCaughtUp || statusIn(this.log.ticks) !== "open") {
+      this.stop(interrupt)
+      return Fiber.await(running)
+    }
+    this.stopAfterReplay(interrupt, false)
+    for (const live of this.open) live.requestStop(sessionStopped)
+    return Effect.andThen(bounded(Fiber.await(running), millis), () =>
+      this.isStopping && running.pollUnsafe() === undefined ? this.handOver(running, millis) : Fiber.await(running)
+    )
   }
 
   /** Interrupts the program once its replay has caught up. Before that, it could not undo its stored runs. */
@@ -390,7 +405,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
     this.open.add(live)
     if (!this.isStopping) return
-    live.requestStop({ source: "parent", reason: "the session was stopped" })
+    live.requestStop(sessionStopped)
     if (this.turnsOf(undefined).hasCaughtUp) this.stopSoon()
   }
 

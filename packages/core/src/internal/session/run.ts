@@ -99,10 +99,11 @@ const runNow = <A, E, R>(
             host.leave("the program around this one continues later")
             return Fiber.interrupt(running)
           }
-          const stop = () => {
-            host.stop(() => running.interruptUnsafe(fiber.id))
-            return Effect.andThen(Fiber.await(running), Effect.ignore(stored))
-          }
+          const stop = () =>
+            Effect.andThen(
+              host.stopWithin(running, () => running.interruptUnsafe(fiber.id), drain),
+              Effect.ignore(stored)
+            )
           // even if `onInterrupt` throws, the program must not outlive its owner
           return Effect.flatMap(Effect.onError(Effect.sync(onInterrupt), stop), (how) =>
             how === "handOver" ? host.handOver(running, drain) : stop()

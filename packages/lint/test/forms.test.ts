@@ -34,6 +34,10 @@ const cases: Record<string, Record<string, string>> = {
     "a change after the retry in a pipe": `read.pipe(Effect.retry({ times: 3 }), Effect.andThen(${order}))`,
     "a key that a helper sends": `const send = (key) => ${keyed("key")}; pRetry(() => send(id))`,
     "a gate in a helper": `const send = (commit) => commit(() => ${post}); ${tool(marked, "send(commit)")}`,
+    "a fresh request id beside a key": `pRetry(() => fetch("/orders", { method: "POST", idempotencyKey, requestId: randomUUID() }))`,
+    "a key in a private field": `class Shop { #idempotencyKey; send = () => pRetry(() => fetch("/orders", { method: "POST", key: this.#idempotencyKey })) }`,
+    "a loop over other attempts": `for (const attempt of quizAttempts) try { await ${post} } catch {}`,
+    "a word in an undo": tool('Contract.make({ effect: "additive", compensate: () => Option.none() })'),
     "a comment in a contract": tool('Contract.make({ effect: "additive" /* not readOnly */ })')
   }
 }

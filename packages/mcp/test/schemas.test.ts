@@ -2,7 +2,7 @@
  * The schemas that servers generate are usable, and none of them can stall or crash our process.
  */
 import { assert, it } from "@effect/vitest"
-import { fromJsonSchema } from "../src/internal/jsonSchema.ts"
+import { fromJsonSchema, isPortable } from "../src/internal/jsonSchema.ts"
 
 const accepts = (schema: object, value: unknown) => "value" in fromJsonSchema(schema, "")["~standard"].validate(value)
 const $id = "https://example.com/tool"
@@ -13,11 +13,29 @@ it.each([
   ["refers to its own id", named("string"), ["a"], [1]],
   ["has the id of another schema", named("number"), [1], ["a"]],
   ["has a fragment as its id", { $id: "#tool", type: "array", items: { $ref: "#" } }, [[]], [1]],
-  ["counts in cents", { multipleOf: 0.01 }, 19.99, 19.995],
+  ["counts in cents", { multipleOf: 0.01 }, 1_234_567.89, 19.995],
+  ["has an id that is no valid URN", { $id: "urn:tool", type: "string" }, "a", 1],
   ["excludes its minimum as draft 4 does", { minimum: 0, exclusiveMinimum: true }, 1, 0],
   ["includes its maximum as draft 4 does", { maximum: 1, exclusiveMaximum: false }, 1, 2],
   ["is nullable without a type, as in OpenAPI", { nullable: true, allOf: [{ type: "string" }] }, null, 1],
   ["calls itself asynchronous", { $async: true, required: ["n"] }, { n: 1 }, {}]
 ])("a schema that %s tells valid from invalid values", (_, schema, valid, invalid) => {
   assert.deepStrictEqual([accepts(schema, valid), accepts(schema, invalid)], [true, false])
+})
+
+it("the ids inside one schema do not affect another", () => {
+  accepts({ properties: { name: { $id: "#/$defs/to", type: "string" } } }, {})
+  const other = {
+    $defs: { to: { type: "number" } },
+    properties: { name: { type: "string" }, to: { $ref: "#/$defs/to" } }
+  }
+  assert.deepStrictEqual([accepts(other, { to: 1 }), accepts(other, { to: "a" })], [true, false])
+})
+
+it("a schema that needs our repairs is not passed on to hosts", () => {
+  assert.deepStrictEqual([{ minimum: 0, exclusiveMinimum: true }, { $async: true }, {}].map(isPortable), [
+    false,
+    false,
+    true
+  ])
 })

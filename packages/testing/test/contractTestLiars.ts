@@ -97,7 +97,7 @@ export const liars: { readonly [name: string]: Liar } = {
       ),
     options: closed,
     fails: ["gate"],
-    seen: /when it failed with Closed, no effect had reached the gate, but the world changed from \[\] to \[ 'fee' \]/,
+    seen: /when it failed with Closed, before it reached its gate, the world changed from \[\] to \[ 'fee' \]/,
     todo: /inside Commit.run/
   },
   "has a probe that denies its second change": {
@@ -119,6 +119,18 @@ export const liars: { readonly [name: string]: Liar } = {
       ),
     fails: ["repeat"],
     seen: /the world is \[ 'contract-test 1', 'contract-test 2' \]/,
+    todo: /send the idempotency key/
+  },
+  "claims to repeat under its key, but recognises it only in a retry": {
+    tool: (bank) =>
+      effect(
+        acting({ repeat: "keyed" }),
+        Effect.flatMap(Attempt.current, ({ attempt }) =>
+          attempt > 1 && bank.payments.size > 0 ? Effect.void : bank.pay()
+        )
+      ),
+    fails: ["repeat"],
+    seen: /the world is \[ 'payment 1', 'payment 2' \]/,
     todo: /send the idempotency key/
   },
   "claims to be idempotent, but pays again soon after its repetition": {

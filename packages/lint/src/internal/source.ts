@@ -291,7 +291,11 @@ export const textOf = (source: Source, node: Node): string => source.text.slice(
 
 /** The names and texts in a node, without its comments. */
 export const wordsIn = (source: Source, node: Node): ReadonlyArray<string> =>
-  source.within(node).flatMap((each) => (each.type === "Identifier" ? each.name : (stringOf(each) ?? [])))
+  source
+    .within(node)
+    .flatMap((each) =>
+      each.type === "Identifier" || each.type === "PrivateIdentifier" ? each.name : (stringOf(each) ?? [])
+    )
 
 /** Whether the node makes a function with `Effect.fn(…)`, `Effect.fn("name")(…)` or `Effect.fnUntraced(…)`. */
 export const isEffectFn = (source: Source, node: Node | undefined): node is Call => {

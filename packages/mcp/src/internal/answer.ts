@@ -16,7 +16,10 @@ export const readResult = (result: unknown): CallToolResult | string => {
   const structured = structuredContent === undefined ? {} : { structuredContent }
   const read = CallToolResultSchema.safeParse(typeof result === "object" && result !== null ? rest : result)
   // the SDK's schema fills in a missing `content`, and so accepts any object
-  const isOther = !["content", "isError"].some((key) => key in rest) && Object.keys(rest).some((key) => key !== "_meta")
+  const isOther =
+    !("content" in rest) &&
+    rest.isError !== true &&
+    Object.keys(rest).some((key) => key !== "_meta" && key !== "isError")
   if (read.success && isOther && structuredContent === undefined) return "it has no content"
   if (read.success) return { ...read.data, ...structured }
   if (!Array.isArray(rest.content)) return issueOf(read.error)

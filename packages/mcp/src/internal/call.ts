@@ -52,7 +52,7 @@ export interface Called {
 export const call = async (called: Called, params: unknown, context: Tool.PromiseContext): Promise<unknown> => {
   const { supervisor } = called
   for (;;) {
-    const ready = supervisor.ready()
+    const ready = supervisor.readyToCall()
     const live = ready instanceof Promise ? await waitFor(called, ready, context.signal) : ready
     if (context.signal.aborted) throw gone(called, "the call was stopped")
     const changed = called.changed()

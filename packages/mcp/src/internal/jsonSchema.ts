@@ -18,7 +18,7 @@ const options = {
   ownProperties: true,
   addUsedSchema: false,
   // otherwise 19.99 is no multiple of 0.01
-  multipleOfPrecision: 9
+  multipleOfPrecision: 4
 } as const
 
 /** Tried in this order: many patterns are not valid Unicode patterns, and drafts before 2020-12 write tuples differently. */
@@ -58,8 +58,10 @@ const modernised = (_: string, value: unknown): unknown => {
 const compileAsItIs = (schema: object): ValidateFunction | string => {
   // with `$async`, Ajv would return a promise that nobody awaits
   const { $async: _, $id, $schema, ...rest } = schema as Record<string, unknown>
+  const isNamed =
+    typeof $id === "string" && /^\w+:/.test($id) && JSON.stringify(rest).includes(`"$ref":"${$id.split("#")[0]}`)
   // without an id, Ajv cannot resolve a reference to the root
-  const bare = { ...rest, $id: typeof $id === "string" && /^\w+:[^#]+#?$/.test($id) ? $id : "https://tool.invalid/" }
+  const bare = { ...rest, $id: isNamed ? $id : "https://tool.invalid/" }
   const old = typeof $schema === "string" && /draft-0\d/.test($schema)
   let reason = ""
   for (const i of old ? [2, 3] : [0, 1, 2, 3]) {
@@ -71,6 +73,9 @@ const compileAsItIs = (schema: object): ValidateFunction | string => {
       return tooLong
     } catch (error) {
       reason ||= error instanceof Error ? error.message : String(error)
+    } finally {
+      // otherwise the ids inside this schema would capture the references of the next one
+      instances[i]?.removeSchema()
     }
   }
   return reason
@@ -143,6 +148,10 @@ const hasDefault = (schema: unknown): boolean => isSchema(schema) && "default" i
 
 /** Does the schema compile? */
 export const isUsable = (schema: object): boolean => typeof compile(schema) !== "string"
+
+/** Does the schema compile without our repairs? Hosts compile what the gateway lists, and one failure hides all tools. */
+export const isPortable = (schema: object): boolean =>
+  !("$async" in schema) && typeof compileAsItIs(schema) !== "string"
 
 /** `absent`: the message for `undefined`, which JSON Schema cannot describe. `shown`: the schema as people and models see it. */
 export const fromJsonSchema = (

@@ -153,7 +153,7 @@ export class Supervisor {
   ready(): Live | Promise<Live> {
     if (this.restarting !== undefined) return this.restarting
     const { live } = this
-    if (live.connection.isUp) return this.relisting.isStale ? this.whenListed(live) : live
+    if (live.connection.isUp) return live
     if (!live.wasKilled && this.resolved.server.toolscope?.ended === "stay") {
       return Promise.reject(new Down(this.hadEnded(live), live.connection.end()))
     }
@@ -163,13 +163,18 @@ export class Supervisor {
     return this.restarting
   }
 
-  private whenListed(live: Live): Promise<Live> {
+  /** Like {@link ready}, but also waits until the list of tools is current, and through at most `rounds` of the server's pauses. */
+  readyToCall(rounds = 3): Live | Promise<Live> {
+    const live = this.ready()
+    if (live instanceof Promise || !this.relisting.isStale) return live
     return this.relisting.catchUp().then(
       () => live,
       () => {
-        if (!live.connection.isUp) return this.ready()
+        const { left } = this.busy
+        if (!live.connection.isUp || (left > 0 && left <= longestWait && rounds > 0))
+          return this.readyToCall(rounds - 1)
         const why = `server ${JSON.stringify(this.name)} has changed its tools, but its new list cannot be read`
-        throw new Down(why, live.connection.end())
+        throw new Down(why, live.connection.end(), left || undefined)
       }
     )
   }
@@ -218,6 +223,9 @@ export class Supervisor {
   }
 
   private async list(live: Live): Promise<void> {
+    const { left, wait } = this.busy
+    if (left > longestWait) throw new Error("the server asked for a pause")
+    if (left > 0) await pause(wait, this.closing.signal)
     const list = await live.listTools(AbortSignal.any([this.closing.signal, AbortSignal.timeout(this.startMillis)]))
     if (live === this.live) this.onList(list)
   }

@@ -7,6 +7,9 @@ import { messagesOf } from "./nulls.ts"
 
 const maxErrorBytes = 64 * 1024
 
+/** How servers word an unknown session. A tool's own error, such as "checkout session not found", must not match. */
+const aboutSession = /^(?:not found$|(?:not found: )?(?:(?:no|unknown|invalid|expired|mcp) )*session\b)/i
+
 interface Listener {
   /** Called when the answer to the request with this id is too large or invalid. */
   readonly onUnread: (id: number, error: Lost | TooLarge) => void
@@ -55,7 +58,7 @@ export class Watch {
     const said = words.trim() === "" ? "" : `: ${reasonIn(words)}`
     const isOver = this.noteSession(status, headers, words)
     // if the error has the id of the request, the tool may have run, unless a 404 names the session as the cause
-    const isUnsent = !answers(words, id) || (status === 404 && /session/i.test(words))
+    const isUnsent = !answers(words, id) || (status === 404 && aboutSession.test(reasonIn(words)))
     if (isOver && isUnsent) throw new NotSent(`its session has ended (HTTP ${status})`)
     throw new Refused(status, `HTTP ${status}${said}`, later)
   }

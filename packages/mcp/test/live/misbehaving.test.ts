@@ -58,7 +58,11 @@ describe("a tool that no longer only reads is not called", () => {
 it.live("a result without content is a success only if it is empty", () =>
   Effect.gen(function* () {
     const { call } = yield* connected()
-    for (const result of [{ error: "card declined" }, { task: { status: "working" } }])
+    for (const result of [
+      { error: "card declined" },
+      { isError: false, error: "declined" },
+      { task: { status: "working" } }
+    ])
       assert.strictEqual(errorOf(yield* call("returns", { result }))?._tag, "McpAnswerLost")
     for (const result of [{}, { _meta: {} }, { structuredContent: { a: 1 } }])
       assert.deepStrictEqual(outcomesOf(yield* call("returns", { result })), ["Succeeded"])

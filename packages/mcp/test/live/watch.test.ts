@@ -46,8 +46,10 @@ describe("a request over HTTP", () => {
   })
 
   it("is sent again after an error 404 that answers it only if that speaks of a session", async () => {
-    assert.instanceOf(await post(404, error(7)), NotSent)
-    assert.instanceOf(await post(404, error(7, "receipt not found")), Refused)
+    for (const message of ["Session not found", "Not Found", "Not Found: Session has been terminated"])
+      assert.instanceOf(await post(404, error(7, message)), NotSent)
+    for (const message of ["receipt not found", "checkout session cs_1 not found"])
+      assert.instanceOf(await post(404, error(7, message)), Refused)
   })
 
   it("is lost at once if its response is an error without an id", async () => {

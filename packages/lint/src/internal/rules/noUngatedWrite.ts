@@ -1,7 +1,7 @@
 import { writesIn } from "../calls.ts"
 import { type Handler, handlersOf } from "../handlers.ts"
 import type { Rule } from "../rule.ts"
-import { apiOf, around, type Node, propertyOf, type Source, valueOf, wordsIn } from "../source.ts"
+import { apiOf, around, lastName, type Node, propertyOf, type Source, stringOf, valueOf } from "../source.ts"
 
 /** Is the node an argument of `Commit.run(…)`, or of `commit(…)`, which promise tools receive? */
 const isGated = (source: Source, node: Node): boolean =>
@@ -15,6 +15,20 @@ const isGated = (source: Source, node: Node): boolean =>
 const looksFirst = (source: Source, { func }: Handler, node: Node): boolean =>
   /throwIfAborted\(|\.aborted\b/.test(source.text.slice(func.range[0], node.range[0]))
 
+/** Reads the fields of a contract that is a preset, an object, or a call such as `Contract.make({ … })`. */
+const fieldOf =
+  (source: Source, written: Node | undefined) =>
+  (name: "effect" | "commit"): string | undefined => {
+    const contract = written && valueOf(source, written)
+    if (contract === undefined) return undefined
+    if (name === "effect" && (stringOf(contract) ?? lastName(contract)) === "readOnly") return "none"
+    const fields = contract.type === "CallExpression" ? contract.arguments[0] : contract
+    if (fields?.type !== "ObjectExpression") return undefined
+    const spread = fields.properties.findLast((each) => each.type === "SpreadElement")
+    const isOwn = spread === undefined || spread.argument.type !== "MemberExpression"
+    return stringOf(propertyOf(fields, name)) ?? (isOwn ? undefined : fieldOf(source, spread.argument)(name))
+  }
+
 export const noUngatedWrite: Rule = {
   name: "no-ungated-write",
   severity: "warning",
@@ -25,15 +39,14 @@ export const noUngatedWrite: Rule = {
         ({ call, inner = call }) => !isGated(source, call) && !isGated(source, inner)
       )
       if (handler.library === "Toolscope") {
-        const contract = propertyOf(handler.options, "contract")
-        const words = contract === undefined ? [] : wordsIn(source, valueOf(source, contract))
-        if (words.includes("readOnly") || words.includes("none")) {
+        const field = fieldOf(source, propertyOf(handler.options, "contract"))
+        if (field("effect") === "none") {
           return writes.map(({ call, what }) => ({
             node: call,
             message: `The contract says that this tool only reads, but it makes a change (${what}). Correct the contract.`
           }))
         }
-        if (!words.includes("marked")) return []
+        if (field("commit") !== "marked") return []
         return writes.map(({ call, what }) => ({
           node: call,
           message: `This change (${what}) is outside the gate, so a stopped call is reported as Cancelled although it changed something. Put it inside \`Commit.run\` or \`commit\`.`

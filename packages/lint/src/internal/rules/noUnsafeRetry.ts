@@ -25,6 +25,10 @@ type Loop = Extract<Node, { readonly type: `${"For" | "ForOf" | "While" | "DoWhi
 
 const isLoop = (node: Node): node is Loop => /^(For|ForOf|While|DoWhile)Statement$/.test(node.type)
 
+const isCounting = (list: Node): boolean =>
+  list.type === "ArrayExpression" &&
+  list.elements.every((each) => each?.type === "Literal" && typeof each.value === "number")
+
 const isRetry = (source: Source, node: Node): boolean =>
   node.type === "CallExpression" && apiOf(source, node.callee).name === "Effect.retry"
 
@@ -34,7 +38,7 @@ const repeatedByLoop = (source: Source, loop: Loop): ReadonlyArray<Node> => {
   // `tries`, `maxTries` and `MAX_TRIES`, but not `entries`
   if (!/attempt|retr(y|ies)/i.test(head) && !/\btries|Tries|_TRIES/.test(head)) return []
   // `for (const order of retryQueue)` sends each order once
-  if (loop.type === "ForOfStatement" && !/^for\s*\(\s*\w+\s+attempt\s/.test(head)) return []
+  if (loop.type === "ForOfStatement" && !isCounting(loop.right)) return []
   const attempt = source.within(loop.body).find((each) => each.type === "TryStatement")
   return attempt?.type === "TryStatement" && attempt.handler !== null ? [attempt.block] : []
 }

@@ -3,7 +3,7 @@
  */
 import type { Tool as Listed, ToolAnnotations } from "@modelcontextprotocol/server"
 import { Contract, Tool } from "@toolscope/core"
-import { isUsable } from "../jsonSchema.ts"
+import { isPortable } from "../jsonSchema.ts"
 import { hostName } from "../names.ts"
 import { originOf, remember } from "../origins.ts"
 import { type Form, type Json, planSchema } from "./planSchema.ts"
@@ -36,7 +36,7 @@ const inputOf = (tool: Tool.Any): ObjectSchema => {
 /** Does the tool promise structured content? Before 2026-07-28 that had to be an object. */
 export const hasStructure = (tool: Tool.Any): boolean => {
   const { outputSchema } = originOf(tool) ?? {}
-  return outputSchema !== undefined && (outputSchema as Json).type === "object" && isUsable(outputSchema)
+  return outputSchema !== undefined && (outputSchema as Json).type === "object" && isPortable(outputSchema)
 }
 
 const listed = (tool: Tool.Any): Listed => {

@@ -10,7 +10,7 @@
  * We check plans against the whole format in both cases.
  */
 import { Contract, PlanDocument, type Tool } from "@toolscope/core"
-import { isUsable } from "../jsonSchema.ts"
+import { isPortable } from "../jsonSchema.ts"
 
 export type Form = "inline" | "refs"
 
@@ -20,7 +20,7 @@ export type Json = { readonly [key: string]: unknown }
 export const planSchema = (tools: ReadonlyArray<Tool.Any>, form: Form): Json => {
   const whole = form === "refs" ? withRefs(tools) : undefined
   // one tool with a broken reference in its schema must not break the whole list
-  return whole !== undefined && isUsable(whole) ? whole : inline(tools)
+  return whole !== undefined && isPortable(whole) ? whole : inline(tools)
 }
 
 /** Milliseconds, or text such as "2 seconds". */

@@ -146,7 +146,10 @@ const observe = (
     const asked = probed === undefined ? {} : { probed }
     if (contract.repeat === "never" || played.call.leftBehind) return { ...run, ...asked }
     // a naturally repeatable tool needs no key
-    const again = yield* stage.play(contract.repeat === "natural" ? { key: `${stage.key}-again` } : { isRetry: true })
+    const repeated = contract.repeat === "natural" ? { key: `${stage.key}-again` } : {}
+    // a key may return in a retry, or in a new call
+    if (contract.repeat === "keyed") yield* stage.play({ isRetry: true })
+    const again = yield* stage.play(repeated)
     yield* stage.settle
     return { ...run, ...asked, repeated: { played: again, after: yield* stage.look } }
   }).pipe(Effect.tap(() => stage.leave))

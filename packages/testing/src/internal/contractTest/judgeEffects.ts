@@ -67,16 +67,11 @@ const outsideOfGate = (seen: string): Contradiction => ({
 
 export const gate = (evidence: Evidence): Judgement => {
   const { atGates, provoked, undisturbed } = evidence
-  const between = atGates === undefined ? undefined : betweenGates(atGates)
+  const between = [
+    atGates && betweenGates("without a stop", atGates),
+    ...provoked.map(({ run, tag }) => betweenGates(`when it failed with ${tag}`, run))
+  ].find((seen) => seen !== undefined)
   if (between !== undefined) return failed(1, outsideOfGate(between))
-  for (const { run, tag } of provoked)
-    if (run.played.gate.length === 0 && didChange(run))
-      return failed(
-        1,
-        outsideOfGate(
-          `when it failed with ${tag}, no effect had reached the gate, but ${changed(run.before, run.after)}`
-        )
-      )
   if (!undisturbed.played.passed && !didChange(undisturbed)) {
     return notTried("the tool did not reach its gate: pass params with which it commits")
   }
@@ -90,18 +85,18 @@ export const gate = (evidence: Evidence): Judgement => {
 }
 
 /** Describes a change outside the gate. Returns `undefined` if there is none. */
-const betweenGates = ({ after, before, played }: Run): string | undefined => {
+const betweenGates = (when: string, { after, before, played }: Run): string | undefined => {
   let held = before
   let last = "before it reached its gate"
   let isKnown = true
   for (const look of played.looks) {
     const wrong = look.at === "intended" && look.alone && isKnown && !Equal.equals(held, look.held)
-    if (wrong) return `without a stop, ${last}, ${changed(held, look.held)}`
+    if (wrong) return `${when}, ${last}, ${changed(held, look.held)}`
     held = look.held
     isKnown = look.at === "committed" && look.alone
     last = "after it had passed its gate"
   }
-  return isKnown && !Equal.equals(held, after) ? `without a stop, ${last}, ${changed(held, after)}` : undefined
+  return isKnown && !Equal.equals(held, after) ? `${when}, ${last}, ${changed(held, after)}` : undefined
 }
 
 /** Judges the report. After a stop, another check judges what the contract's probe said. */
@@ -115,12 +110,18 @@ export const truth = (evidence: Evidence): Judgement => {
 
 const fixProbe = "look for the key where the change is stored, or remove the probe: effects in doubt then stay unknown"
 
-/** Finds a probe that denies the last effect of a failed run. A retry would repeat that effect. */
-const wronglyDenied = (tag: string, { after, before, played }: Run): Contradiction | undefined => {
-  const last = played.looks.at(-1) ?? { at: "intended", alone: true, held: before }
-  if (!played.denied || last.at !== "intended" || !last.alone || Equal.equals(last.held, after)) return undefined
-  const seen = `when it failed with ${tag}, its probe answered no, but ${changed(last.held, after)}`
-  return { declared: "a probe", seen, todo: fixProbe }
+/** Finds a probe that denies an effect of a failed run, although the world changed. A retry would repeat that effect. */
+const wronglyDenied = (tag: string, { after, before, played: { denied, looks } }: Run): Contradiction | undefined => {
+  for (const key of denied) {
+    const at = looks.findIndex((look) => look.key === key)
+    // a tool without a gate has no looks
+    if (at === -1 && looks.length > 0) continue
+    const [from = { alone: true, held: before }, to = { alone: true, held: after }] = at === -1 ? [] : looks.slice(at)
+    if (!from.alone || !to.alone || Equal.equals(from.held, to.held)) continue
+    const seen = `when it failed with ${tag}, its probe answered no, but ${changed(from.held, to.held)}`
+    return { declared: "a probe", seen, todo: fixProbe }
+  }
+  return undefined
 }
 
 /** Finds effects that the report denies. Skips tools with a gate, because another check covers them. */

@@ -40,6 +40,7 @@ export interface How {
 /** The state of the world when an effect reached the gate or had passed it. `alone` means that no other effect was at the gate. */
 export interface GateLook {
   readonly at: "intended" | "committed"
+  readonly key: string
   readonly alone: boolean
   readonly held: unknown
 }
@@ -59,8 +60,8 @@ export interface Played {
   readonly passed: boolean
   /** True if the runtime called the probe. */
   readonly probed: boolean
-  /** True if the last answer of a probe was that the effect did not happen. */
-  readonly denied: boolean
+  /** The keys of the effects that did not happen, according to a probe. */
+  readonly denied: ReadonlyArray<string>
   /** When the stop came: before the gate, during an effect, or afterwards. */
   readonly phase: "before" | "inside" | "after"
   readonly looks: ReadonlyArray<GateLook>
@@ -202,7 +203,9 @@ class Take {
       gate: this.gate,
       passed: this.events.some(({ type }) => type === "effect.committed" || type === "effect.unknown"),
       probed: this.events.some(({ type }) => type === "effect.probed"),
-      denied: this.events.findLast((event) => event.type === "effect.probed")?.happened === "no",
+      denied: this.events.flatMap((event) =>
+        event.type === "effect.probed" && event.happened === "no" ? event.key : []
+      ),
       phase: this.phase,
       looks: this.looks
     }
@@ -244,13 +247,14 @@ class Take {
   /** The runtime waits for this before and after an effect passes the gate, so we can look at the world here. */
   private readonly flush = Effect.suspend(() => {
     const { looks, scene } = this
-    const at = this.events.at(-1)?.type
+    const last = this.events.at(-1)
     if (this.how.watchGate !== true || this.endedAt !== undefined) return Effect.void
-    if (at !== "effect.intended" && at !== "effect.committed") return Effect.void
+    if (last?.type !== "effect.intended" && last?.type !== "effect.committed") return Effect.void
+    const { key, type: at } = last
     const alone = this.underWay === (at === "effect.intended" ? 1 : 0)
     return Effect.orDie(
       Effect.map(scene.look, (held) => {
-        looks.push({ at: at === "effect.intended" ? "intended" : "committed", alone, held })
+        looks.push({ at: at === "effect.intended" ? "intended" : "committed", key, alone, held })
       })
     ) as Effect.Effect<void>
   })

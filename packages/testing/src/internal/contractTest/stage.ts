@@ -167,7 +167,8 @@ const copyOf = (seen: unknown): Snapshot => {
   const parts = new Set([seen])
   for (const part of parts) {
     if (typeof part !== "object" || part === null || ArrayBuffer.isView(part)) continue
-    if (/\bthis\.#/.test(String(part.constructor))) throw new Error(`${part.constructor.name} has private fields`)
+    for (let type: unknown = part.constructor; typeof type === "function"; type = Object.getPrototypeOf(type))
+      if (/\bthis\.#\w+\b(?!\()/.test(String(type))) throw new Error(`${type.name} has private fields`)
     for (const inner of part instanceof Map || part instanceof Set ? part : Object.values(part)) parts.add(inner)
   }
   return structuredClone(seen)

@@ -74,7 +74,8 @@ export class Play {
     const { isAlive, log } = dyingLog(stored, fate.kind === "crashes" ? fate.afterTicks : Infinity)
     const { advance, clock, hasTimers } = virtualTime(ends.length * 100_000)
     const tools = toolsOf(world, isAlive)
-    const options = { id: scenario.session, log, tools: Object.values(tools), onInterrupt: "handOver" } as const
+    const drain = fate.kind === "handsOver" ? fate.drain : 0
+    const options = { id: scenario.session, log, tools: Object.values(tools), drain, onInterrupt: "handOver" } as const
     const fiber = Session.run(programOf(scenario, tools, world), options).pipe(
       Effect.provideService(Clock.Clock, clock),
       withSeed(ends.length),
@@ -119,7 +120,7 @@ export class Play {
 
   private async judgeLog(value: ReadonlyArray<string>): Promise<void> {
     const { log, scenario } = this
-    const { booked, bookers, faults } = this.world
+    const { atomics, booked, bookers, faults } = this.world
     const runs = await Effect.runPromise(Session.runs(log, scenario.session))
     // reading the journal must not fail
     await Effect.runPromise(Session.journal(log, scenario.session))
@@ -142,6 +143,11 @@ export class Play {
       // only a keyed tool promises that undoing a repetition undoes the first booking too
       const maySeemToRemain = booker?.isRetried === true && booker.tool !== "keyed"
       if (state === "committed" && !booked.has(key) && !maySeemToRemain) faults.push(`${key} is gone, and is committed`)
+    }
+    const paths = [...booked].map((key) => bookers.get(key)!.path)
+    for (const [at, { children, mustFail }] of atomics) {
+      const isWhole = !mustFail && children.every((child) => paths.includes(child))
+      if (!isWhole && paths.some((path) => path.startsWith(at))) faults.push(`${at} is left half done`)
     }
     if (scenario.shape.kind === "atomic" && value[0] !== "succeeded")
       for (const key of booked) faults.push(`${key} outlives its atomic`)

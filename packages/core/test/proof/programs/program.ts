@@ -41,6 +41,8 @@ const policyOf = ({ ids, kind, millis }: Policy, first: AnyPlan, second: AnyPlan
   }
 }
 
+const readers = ["reads", "fails", "flaky"]
+
 const ask = Question.ask({ prompt: "Go on?", schema: Schema.String })
 
 const callerOf = ({ kind, millis }: Caller, plan: AnyPlan): AnyPlan => {
@@ -68,7 +70,7 @@ const answering = Questions.answering(({ id, kind, prompt }, { answer }) =>
   Effect.andThen(Effect.sleep(4), answer(id, kind === "approval" ? true : prompt))
 )
 
-export const programOf = (scenario: Scenario, tools: Tools, { faults }: World): Program => {
+export const programOf = (scenario: Scenario, tools: Tools, { atomics, faults }: World): Program => {
   const { isAnswered, permits, shape: root } = scenario
   const limits = permits === undefined ? {} : { limits: { concurrency: permits } }
 
@@ -80,6 +82,11 @@ export const programOf = (scenario: Scenario, tools: Tools, { faults }: World): 
     if (isCaller(shape)) {
       const isRetried = at.isRetried || shape.kind === "retriedChild"
       return callerOf(shape, planOf(shape.plan, { path: `${at.path}/${shape.kind}`, isRetried }))
+    }
+    if (shape.kind === "atomic" && !at.isRetried) {
+      const names = shape.plans.map((plan) => (plan.kind === "call" ? plan.tool : "reads"))
+      const children = names.flatMap((tool, i) => (readers.includes(tool) ? [] : `${at.path}/atomic${i}/${tool}`))
+      atomics.set(`${at.path}/atomic`, { children, mustFail: names.includes("fails") })
     }
     return isPlanner(shape)
       ? Plan.effect(Effect.asVoid(plannerOf(shape, at)), Contract.make(caller))

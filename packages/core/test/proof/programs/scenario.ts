@@ -9,6 +9,7 @@ export type Random = ReturnType<typeof prng>
 /** `world.ts` defines these tools. */
 export const toolNames = [
   "gate",
+  "slowGate",
   "atStart",
   "probed",
   "keyed",
@@ -83,7 +84,7 @@ export type Shape = Call | Policy | Caller | Planner
 export type Fate =
   | { readonly kind: "survives" }
   | { readonly kind: "crashes"; readonly afterTicks: number }
-  | { readonly kind: "handsOver"; readonly atStep: number }
+  | { readonly kind: "handsOver"; readonly atStep: number; readonly drain: number }
 
 export interface Scenario {
   readonly session: string
@@ -128,12 +129,22 @@ const fateOf = (random: Random): Fate =>
     { kind: "survives" },
     { kind: "crashes", afterTicks: random.int(8) },
     { kind: "crashes", afterTicks: random.int(45) },
-    { kind: "handsOver", atStep: random.int(5) }
+    { kind: "handsOver", atStep: random.int(5), drain: 2_000 },
+    { kind: "handsOver", atStep: random.int(3), drain: random.pick([0, 4]) }
   ])
+
+/** An `atomic`, perhaps in a child run, beside a call that stops it. Chance alone rarely builds this. */
+const stoppedAtomic = (random: Random): Shape => {
+  const atomic = shapeOf(random, 1, ["atomic"])
+  const plan = random.pick<Shape>([atomic, { kind: random.pick(callers), millis: 0, plan: atomic }])
+  const fails: Call = { kind: "call", tool: "fails", before: 3 + random.int(30), after: 0 }
+  return { kind: random.pick(["all", "deadline"]), ids: ["a", "b"], millis: random.int(20), plans: [plan, fails] }
+}
 
 export const scenarioOf = (random: Random): Scenario => {
   // only a planner at the root tests how a program replays several fan-outs
-  const shape = shapeOf(random, 1 + random.int(3), random.pick([kinds, planners]))
+  const among = random.pick([kinds, planners])
+  const shape = random.int(4) === 0 ? stoppedAtomic(random) : shapeOf(random, 1 + random.int(3), among)
   const slowLogFrom = random.pick([0, 1, 100])
   return {
     session: random.pick(["s", "ann@x.com", "users/1@2"]),

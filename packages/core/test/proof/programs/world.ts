@@ -21,6 +21,8 @@ export class World {
   readonly booked = new Set<string>()
   /** Every key that was ever booked. */
   readonly bookers = new Map<string, Booker & { readonly tool: ToolName }>()
+  /** By the path of each `atomic`: the paths of its direct calls that book, and whether another of its calls always fails. */
+  readonly atomics = new Map<string, { readonly children: ReadonlyArray<string>; readonly mustFail: boolean }>()
   readonly faults: Array<string> = []
   /** How many handlers of tools have started. */
   starts = 0
@@ -54,6 +56,13 @@ export const toolsOf = (world: World, isAlive: () => boolean) => {
   const bookAtStart: Work = (tool, booker) =>
     Effect.flatMap(Attempt.current, ({ idempotencyKey }) => change(() => world.book(idempotencyKey, tool, booker)))
   const bookAtGate: Work = (tool, booker) => Commit.run((key) => change(() => world.book(key, tool, booker)))
+  const bookSlowly: Work = (tool, booker) =>
+    Commit.run((key) =>
+      Effect.andThen(
+        change(() => world.book(key, tool, booker)),
+        Effect.sleep(40)
+      )
+    )
   // far later than any drain ends
   const bookLate: Work = (tool, booker) => Effect.delay(bookAtStart(tool, booker), 5_000)
   const bookAndAsk: Work = (tool, booker) =>
@@ -88,6 +97,7 @@ export const toolsOf = (world: World, isAlive: () => boolean) => {
 
   return {
     gate: tool("gate", marked, bookAtGate),
+    slowGate: tool("slowGate", marked, bookSlowly),
     atStart: tool("atStart", Contract.make(atStart), bookAtStart),
     probed: tool("probed", Contract.make({ ...atStart, probe }), bookAtStart),
     keyed: tool("keyed", Contract.make({ ...atStart, repeat: "keyed" }), bookAtStart),

@@ -215,10 +215,10 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
     }
 
     /** A connection that has gone silent must not hold up every session of this process. */
-    const storeInTime = sql.onDialectOrElse({
+    const storeInTime: (rows: ReadonlyArray<Row>) => Effect.Effect<void, unknown> = sql.onDialectOrElse({
       pg: () => (rows: ReadonlyArray<Row>) => Effect.timeout(Effect.interruptible(store(rows)), "30 seconds"),
       orElse: () => store
-    }) as (rows: ReadonlyArray<Row>) => Effect.Effect<void, unknown>
+    })
 
     /** Stores the waiting ticks, or only those of one owner. If that fails, they keep waiting for the next flush. */
     const storeWaiting = (only?: Owner) =>

@@ -25,6 +25,7 @@ const cases: Record<string, Record<string, string>> = {
   "no-ungated-write": {
     "a handler made by Effect.fn": `Tool.make("t", { contract: Contract.readOnly, handler: Effect.fn("t")(function* () { yield* ${order} }) })`,
     "a contract in a constant": `const own = ${marked}; ${tool("own")}`,
+    "a contract that spreads a preset": tool("{ ...Contract.readOnly, ...extra } as const"),
     "a contract in single quotes": tool("Contract.make({ effect: 'none' })")
   },
   "require-contract": {

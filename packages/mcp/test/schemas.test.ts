@@ -14,6 +14,8 @@ it.each([
   ["has the id of another schema", named("number"), [1], ["a"]],
   ["has a fragment as its id", { $id: "#tool", type: "array", items: { $ref: "#" } }, [[]], [1]],
   ["counts in cents", { multipleOf: 0.01 }, 1_234_567.89, 19.995],
+  ["counts in days", { multipleOf: 86_400 }, 172_800, 86_401],
+  ["refers to itself by a relative id", { ...named("string"), items: { $ref: "tool#/$defs/a" } }, ["a"], [1]],
   ["has an id that is no valid URN", { $id: "urn:tool", type: "string" }, "a", 1],
   ["excludes its minimum as draft 4 does", { minimum: 0, exclusiveMinimum: true }, 1, 0],
   ["includes its maximum as draft 4 does", { maximum: 1, exclusiveMaximum: false }, 1, 2],
@@ -33,9 +35,7 @@ it("the ids inside one schema do not affect another", () => {
 })
 
 it("a schema that needs our repairs is not passed on to hosts", () => {
-  assert.deepStrictEqual([{ minimum: 0, exclusiveMinimum: true }, { $async: true }, {}].map(isPortable), [
-    false,
-    false,
-    true
-  ])
+  for (const schema of [{ minimum: 0, exclusiveMinimum: true }, { $async: true }, { $id: "urn:tool" }])
+    assert.isFalse(isPortable(schema))
+  assert.isTrue(isPortable({ items: { $ref: "#" } }))
 })

@@ -96,9 +96,9 @@ export class Asking {
         return this.sessions.reply({ params: this.params, payload: replies })
       }).pipe(
         Effect.map(() => void this.states.set(id, "replied")),
-        Effect.mapError(({ message: why }) => {
-          // only the next run shows whether the question is still open
-          this.states.set(id, "replied")
+        Effect.mapError(({ _tag, message: why }) => {
+          // the question may have expired or been answered elsewhere, and only the next run shows what followed
+          this.states.set(id, _tag === "Refused" ? "replied" : "done")
           return new QuestionError.QuestionError({ reason: new QuestionError.Withdrawn({ id, why }) })
         })
       )

@@ -240,7 +240,7 @@ export const makesKey = (source: Source, node: Node): boolean =>
     .some(
       (each) =>
         each.type === "Property" &&
-        wordsIn(source, each.key).some((word) => /idempoten/i.test(word)) &&
+        wordsIn(source, each.key).some((word) => /idempoten|dedup/i.test(word)) &&
         each.value.type === "CallExpression" &&
         /^(randomUUID|uuid(v4)?|v4|nanoid)$/i.test(lastName(each.value.callee))
     )

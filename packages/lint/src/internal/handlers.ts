@@ -78,7 +78,9 @@ const ofCall = (
     signal?: string
   ): ReadonlyArray<Definition> => {
     const given = func && valueOf(source, func)
-    const value = (isEffectFn(source, given) ? given.arguments.find(isFunction) : undefined) ?? given
+    const value =
+      (given?.type === "CallExpression" && isEffectFn(source, given) ? given.arguments.find(isFunction) : undefined) ??
+      given
     if (isFunction(value)) return [{ library, func: value, definition: node, options, signal }]
     const isImported = value?.type === "Identifier" || value?.type === "MemberExpression"
     return isImported ? [{ library, func: undefined, definition: node, options, signal }] : []

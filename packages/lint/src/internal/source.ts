@@ -298,8 +298,7 @@ export const wordsIn = (source: Source, node: Node): ReadonlyArray<string> =>
     )
 
 /** Whether the node makes a function with `Effect.fn(…)`, `Effect.fn("name")(…)` or `Effect.fnUntraced(…)`. */
-export const isEffectFn = (source: Source, node: Node | undefined): node is Call => {
-  if (node?.type !== "CallExpression") return false
+export const isEffectFn = (source: Source, node: Call): boolean => {
   const maker = node.callee.type === "CallExpression" ? node.callee.callee : node.callee
   return /^Effect\.fn(Untraced)?$/.test(apiOf(source, maker).name)
 }

@@ -16,9 +16,7 @@ const options = {
   validateFormats: false,
   logger: false,
   ownProperties: true,
-  addUsedSchema: false,
-  // otherwise 19.99 is no multiple of 0.01
-  multipleOfPrecision: 4
+  addUsedSchema: false
 } as const
 
 /** Tried in this order: many patterns are not valid Unicode patterns, and drafts before 2020-12 write tuples differently. */
@@ -28,6 +26,20 @@ const makers = [
   () => new Ajv(options),
   () => new Ajv({ ...options, unicodeRegExp: false })
 ]
+
+/** Allows for rounding: Ajv's own keyword says that 19.99 is no multiple of 0.01. */
+const withDecimals = (ajv: Ajv | Ajv2020) =>
+  ajv.removeKeyword("multipleOf").addKeyword({
+    keyword: "multipleOf",
+    type: "number",
+    errors: false,
+    error: { message: ({ schema }) => `must be multiple of ${String(schema)}` },
+    validate: (step: number, value: number) => {
+      const times = Math.abs(value / step)
+      return Math.abs(times - Math.round(times)) <= times * 4 * Number.EPSILON
+    }
+  })
+
 const instances: Array<Ajv | Ajv2020 | undefined> = []
 
 const maxIssues = 50
@@ -40,8 +52,19 @@ const mayTakeLong = /"(?:pattern|patternProperties|uniqueItems|\$ref|\$dynamicRe
 
 const compile = (schema: object): ValidateFunction | string => {
   const compiled = compileAsItIs(schema)
-  if (typeof compiled !== "string" || !/^(?:"nullable"|schema is invalid:.*exclusiveM)/.test(compiled)) return compiled
-  return compileAsItIs(JSON.parse(JSON.stringify(schema), modernised) as object)
+  if (typeof compiled !== "string" || compiled === tooLong) return compiled
+  try {
+    // with `$async`, Ajv would return a promise that nobody awaits
+    const {
+      $async: _,
+      $id: __,
+      ...repaired
+    } = JSON.parse(JSON.stringify(schema), modernised) as Record<string, unknown>
+    return compileAsItIs(repaired)
+  } catch {
+    // nested too deeply
+    return compiled
+  }
 }
 
 /** Rewrites the keywords of draft 4 and OpenAPI 3.0 that Ajv refuses. */
@@ -56,17 +79,15 @@ const modernised = (_: string, value: unknown): unknown => {
 }
 
 const compileAsItIs = (schema: object): ValidateFunction | string => {
-  // with `$async`, Ajv would return a promise that nobody awaits
-  const { $async: _, $id, $schema, ...rest } = schema as Record<string, unknown>
-  const isNamed =
-    typeof $id === "string" && /^\w+:/.test($id) && JSON.stringify(rest).includes(`"$ref":"${$id.split("#")[0]}`)
+  if ("$async" in schema) return "it is asynchronous"
+  const { $schema, ...rest } = schema as Record<string, unknown>
   // without an id, Ajv cannot resolve a reference to the root
-  const bare = { ...rest, $id: isNamed ? $id : "https://tool.invalid/" }
+  const bare = { $id: "https://tool.invalid/", ...rest }
   const old = typeof $schema === "string" && /draft-0\d/.test($schema)
   let reason = ""
   for (const i of old ? [2, 3] : [0, 1, 2, 3]) {
     try {
-      const compiled = within(maxMillis, () => (instances[i] ??= makers[i]!()).compile(bare as AnySchema))
+      const compiled = within(maxMillis, () => (instances[i] ??= withDecimals(makers[i]!())).compile(bare as AnySchema))
       if (compiled !== undefined) return compiled
       // interrupted in the middle of its work, so its state may be broken
       instances[i] = undefined
@@ -150,8 +171,7 @@ const hasDefault = (schema: unknown): boolean => isSchema(schema) && "default" i
 export const isUsable = (schema: object): boolean => typeof compile(schema) !== "string"
 
 /** Does the schema compile without our repairs? Hosts compile what the gateway lists, and one failure hides all tools. */
-export const isPortable = (schema: object): boolean =>
-  !("$async" in schema) && typeof compileAsItIs(schema) !== "string"
+export const isPortable = (schema: object): boolean => typeof compileAsItIs(schema) !== "string"
 
 /** `absent`: the message for `undefined`, which JSON Schema cannot describe. `shown`: the schema as people and models see it. */
 export const fromJsonSchema = (

@@ -8,7 +8,7 @@ import { messagesOf } from "./nulls.ts"
 const maxErrorBytes = 64 * 1024
 
 /** How servers word an unknown session. A tool's own error, such as "checkout session not found", must not match. */
-const aboutSession = /^(?:not found$|(?:not found: )?(?:(?:no|unknown|invalid|expired|mcp) )*session\b)/i
+const aboutSession = /^(?:[\w ]+: )?(?:(?:no|not|or|such|valid|unknown|invalid|expired|could|find|mcp) )*session\b/i
 
 interface Listener {
   /** Called when the answer to the request with this id is too large or invalid. */

@@ -15,19 +15,19 @@ const isGated = (source: Source, node: Node): boolean =>
 const looksFirst = (source: Source, { func }: Handler, node: Node): boolean =>
   /throwIfAborted\(|\.aborted\b/.test(source.text.slice(func.range[0], node.range[0]))
 
-/** Reads the fields of a contract that is a preset, an object, or a call such as `Contract.make({ … })`. */
-const fieldOf =
-  (source: Source, written: Node | undefined) =>
-  (name: "effect" | "commit"): string | undefined => {
-    const contract = written && valueOf(source, written)
-    if (contract === undefined) return undefined
-    if (name === "effect" && (stringOf(contract) ?? lastName(contract)) === "readOnly") return "none"
-    const fields = contract.type === "CallExpression" ? contract.arguments[0] : contract
-    if (fields?.type !== "ObjectExpression") return undefined
-    const spread = fields.properties.findLast((each) => each.type === "SpreadElement")
-    const isOwn = spread === undefined || spread.argument.type !== "MemberExpression"
-    return stringOf(propertyOf(fields, name)) ?? (isOwn ? undefined : fieldOf(source, spread.argument)(name))
-  }
+/** Reads a field of a contract that is a preset, an object, or a call such as `Contract.make({ … })`. */
+const fieldOf = (source: Source, written: Node | undefined, name: string, depth = 4): string | undefined => {
+  if (written === undefined || depth === 0) return undefined
+  const contract = valueOf(source, written)
+  if (name === "effect" && (stringOf(contract) ?? lastName(contract)) === "readOnly") return "none"
+  if (contract.type === "CallExpression") return fieldOf(source, contract.arguments[0], name, depth - 1)
+  if (contract.type !== "ObjectExpression") return undefined
+  const own = propertyOf(contract, name)
+  if (own !== undefined) return stringOf(valueOf(source, own))
+  return contract.properties
+    .flatMap((each) => (each.type === "SpreadElement" ? (fieldOf(source, each.argument, name, depth - 1) ?? []) : []))
+    .at(-1)
+}
 
 export const noUngatedWrite: Rule = {
   name: "no-ungated-write",
@@ -39,7 +39,7 @@ export const noUngatedWrite: Rule = {
         ({ call, inner = call }) => !isGated(source, call) && !isGated(source, inner)
       )
       if (handler.library === "Toolscope") {
-        const field = fieldOf(source, propertyOf(handler.options, "contract"))
+        const field = (name: string) => fieldOf(source, propertyOf(handler.options, "contract"), name)
         if (field("effect") === "none") {
           return writes.map(({ call, what }) => ({
             node: call,

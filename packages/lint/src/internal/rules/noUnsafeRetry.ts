@@ -15,7 +15,7 @@ const repeatedBy = (source: Source, node: Node): ReadonlyArray<Node> => {
   const retry = node.arguments.findLastIndex((each) => isRetry(source, each))
   const callee = unwrap(node.callee)
   const start = name.endsWith(".pipe") && callee.type === "MemberExpression" ? [callee.object] : []
-  if (start.length > 0 || name === "pipe" || isEffectFn(source, node as Node))
+  if (start.length > 0 || name === "pipe" || isEffectFn(source, node))
     return retry === -1 ? [] : [...start, ...node.arguments.slice(0, retry)]
   const last = name.split(".").at(-1)!
   return retries.test(last) || /^(p-retry|async-retry|exponential-backoff)$/.test(from ?? "") ? first : []
@@ -38,7 +38,7 @@ const repeatedByLoop = (source: Source, loop: Loop): ReadonlyArray<Node> => {
   // `tries`, `maxTries` and `MAX_TRIES`, but not `entries`
   if (!/attempt|retr(y|ies)/i.test(head) && !/\btries|Tries|_TRIES/.test(head)) return []
   // `for (const order of retryQueue)` sends each order once
-  if (loop.type === "ForOfStatement" && !isCounting(loop.right)) return []
+  if (loop.type === "ForOfStatement" && !isCounting(valueOf(source, loop.right))) return []
   const attempt = source.within(loop.body).find((each) => each.type === "TryStatement")
   return attempt?.type === "TryStatement" && attempt.handler !== null ? [attempt.block] : []
 }

@@ -69,7 +69,10 @@ export const gate = (evidence: Evidence): Judgement => {
   const { atGates, provoked, undisturbed } = evidence
   const between = [
     atGates && betweenGates("without a stop", atGates),
-    ...provoked.map(({ run, tag }) => betweenGates(`when it failed with ${tag}`, run))
+    // a tool may roll its own change back before it fails
+    ...provoked
+      .filter(({ run }) => didChange(run))
+      .map(({ run, tag }) => betweenGates(`when it failed with ${tag}`, run))
   ].find((seen) => seen !== undefined)
   if (between !== undefined) return failed(1, outsideOfGate(between))
   if (!undisturbed.played.passed && !didChange(undisturbed)) {

@@ -299,6 +299,19 @@ it("an abort of a replaced process does not stop the new owner", async () => {
   assert.strictEqual(await next, "succeeded")
 })
 
+it("an abort during a replay stops every parallel branch", async () => {
+  const look = agent(() => 1, contract.readOnly, "look")
+  const session = await start({ tools: [asks, look] })
+  const program = async ({ run }: SessionContext) => {
+    const reports = await Promise.all([run(call(asks)), run(call(look)).then(() => run(call(asks)))])
+    return reports.map(({ status }) => status)
+  }
+  await questionsOf(session.run(program))
+  const options = { id: "s", log: session.log, tools: [asks, look], signal: AbortSignal.abort("gone") }
+  assert.strictEqual(await errorOf(runSession(program, options)), "gone")
+  assert.deepStrictEqual(await session.run(program), ["interrupted", "interrupted"])
+})
+
 it("an abort ends a program whose replay never catches up", async () => {
   const session = await start({ drain: 0, signal: AbortSignal.abort("gone") })
   await questionsOf(runSession(({ run }) => run(call(asks)), { id: "s", log: session.log, tools: [asks] }))

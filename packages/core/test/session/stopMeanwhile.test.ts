@@ -8,7 +8,8 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
-import { act, read, runOnce } from "./replays.ts"
+import { untilQuiet } from "../support.ts"
+import { act, read, runOnce, step } from "./replays.ts"
 
 const marked = Contract.make({ effect: "additive", commit: "marked" })
 
@@ -27,7 +28,7 @@ const worldOf = () => {
     options: Partial<Session.ProgramOptions> = {}
   ) {
     const run = yield* Effect.forkChild(Session.run(program, { id: "s", log, ...options }))
-    yield* TestClock.adjust(millis)
+    yield* Effect.all([untilQuiet, TestClock.adjust(millis), untilQuiet])
     const ended = yield* Effect.forkChild(Effect.map(Fiber.interrupt(run), () => [...ledger]))
     for (let i = 0; i < 1_000 && ended.pollUnsafe() === undefined; i++) yield* TestClock.adjust(10)
     return yield* Fiber.join(ended)
@@ -50,6 +51,33 @@ describe("a stop during a handover", () => {
     })
   )
 
+  for (const [where, wrap] of Object.entries<(plan: Plan.Plan<unknown, unknown>) => Plan.Plan<unknown, unknown>>({
+    "its run": (plan) => plan,
+    "a child run": (plan) => Plan.effect(Fanout.run(plan), marked)
+  }))
+    for (const failsAt of [400, 3_000])
+      it.effect(`undoes a call that ${where} has left behind, if its sibling fails after ${failsAt} ms`, () =>
+        Effect.gen(function* () {
+          const { interrupt, log } = worldOf()
+          let isBooked = false
+          const compensate = () => Effect.sync(() => (isBooked = false))
+          const Hotel = Tool.make("hotel", {
+            contract: Contract.make({ effect: "additive", interruption: "never", compensate }),
+            handler: () =>
+              Effect.delay(
+                Effect.sync(() => (isBooked = true)),
+                20_000
+              )
+          })
+          const no = read(Effect.delay(Effect.fail("no visa"), failsAt))
+          const program = Fanout.run(Plan.all([wrap(Plan.atomic(Plan.all([Plan.call(Hotel)]))), no]))
+          yield* interrupt(program, 100, { onInterrupt: "handOver", tools: [Hotel] })
+          yield* interrupt(program, 5_000, { tools: [Hotel] })
+          yield* TestClock.adjust("1 minute")
+          assert.deepStrictEqual([isBooked, yield* Session.status(log, "s")], [false, "failed"])
+        })
+      )
+
   it.effect("leaves the undos of a child run to the next owner", () =>
     Effect.gen(function* () {
       const { book, interrupt, ledger, log } = worldOf()
@@ -64,18 +92,37 @@ describe("a stop during a handover", () => {
   )
 })
 
-it.effect("a stop during a suspension waits for its undos", () =>
-  Effect.gen(function* () {
-    const { book, interrupt, log } = worldOf()
-    const asks = Effect.andThen(
-      Effect.addFinalizer(() => Effect.sleep(400)),
-      Question.ask({ prompt: "Sure?", schema: Schema.Boolean })
+describe("a stop during a suspension", () => {
+  /** Asks a question, and needs `millis` to clean up when it is suspended. */
+  const asks = (millis: number) =>
+    read(Effect.ensuring(Question.ask({ prompt: "Sure?", schema: Schema.Boolean }), Effect.sleep(millis)))
+  type Trip = (millis: number) => Effect.Effect<unknown, unknown>
+  const programs: Record<string, (trip: Trip) => ReturnType<Trip>> = {
+    "the run that is being suspended": (trip) => trip(400),
+    "a child run that is being suspended": (trip) => Fanout.run(Plan.effect(trip(400), marked)),
+    "a child run that is suspended already": (trip) => Fanout.run(Plan.all([asks(400), Plan.effect(trip(0), marked)])),
+    "a parallel run that is suspended already": (trip) =>
+      Effect.all([trip(0), Fanout.run(asks(400))], { concurrency: 2 })
+  }
+  for (const [name, programOf] of Object.entries(programs))
+    it.effect(`undoes ${name}, and waits for that`, () =>
+      Effect.gen(function* () {
+        const { book, interrupt, log } = worldOf()
+        const tools = [book("flight", 0)]
+        const program = programOf((millis) => Fanout.run(Plan.atomic(Plan.all([Plan.call(tools[0]!), asks(millis)]))))
+        assert.deepStrictEqual(yield* interrupt(program, 50, { tools }), ["flight", "undo flight"])
+        assert.strictEqual(yield* Session.status(log, "s"), "interrupted")
+      })
     )
-    const plan = Plan.atomic(Plan.all([Plan.call(book("flight", 0)), read(Effect.scoped(asks))]))
-    assert.deepStrictEqual(yield* interrupt(Fanout.run(plan), 50), ["flight", "undo flight"])
-    assert.strictEqual(yield* Session.status(log, "s"), "interrupted")
-  })
-)
+
+  it.effect("lets the program continue, if it ends the last run that had a question", () =>
+    Effect.gen(function* () {
+      const run = Effect.ignore(Fanout.run(asks(400), { budget: { wallClock: 100 } }))
+      const program = Effect.timeout(Effect.as(run, "done"), "1 hour")
+      assert.strictEqual(yield* runOnce(program, Log.memory()), "done")
+    })
+  )
+})
 
 describe("a stop during a replay", () => {
   /** A program whose process dies under a lock. Its replay takes `millis` before it reaches the open run. */
@@ -97,6 +144,33 @@ describe("a stop during a replay", () => {
     Effect.map(stoppedAfter(500), (end) =>
       assert.deepStrictEqual(end, [["lock", "flight", "undo flight", "unlock"], "interrupted"])
     )
+  )
+
+  /** Waits outside the log, as a request does that is no step. */
+  const slowly = (millis: number) =>
+    TestClock.testClockWith((clock) => Effect.succeed(clock.sleep(Duration.millis(millis))))
+
+  it.effect("keeps a nested program from starting calls meanwhile", () =>
+    Effect.gen(function* () {
+      const { interrupt, ledger, log } = worldOf()
+      const programOf = (wait: Effect.Effect<void>, look: number) => {
+        const nested = Session.run(Effect.andThen(step(look), Fanout.run(act(ledger, "mail"))), { id: "nested", log })
+        return Effect.all([nested, Effect.all([step(0), wait, step(60_000)])], { concurrency: 2 })
+      }
+      yield* interrupt(programOf(Effect.void, 60_000), 50, { onInterrupt: "handOver", drain: 0 })
+      assert.isEmpty(yield* interrupt(programOf(yield* slowly(500), 100), 50))
+    })
+  )
+
+  it.effect("does not stop a pause for good if the replay takes too long", () =>
+    Effect.gen(function* () {
+      const { interrupt, log } = worldOf()
+      const programOf = (wait: Effect.Effect<void>) =>
+        Effect.timeout(Effect.as(Effect.andThen(wait, step(1_000)), "done"), "1 hour")
+      yield* interrupt(programOf(Effect.void), 100, { onInterrupt: "handOver", drain: 0 })
+      yield* interrupt(programOf(yield* slowly(60_000)), 50)
+      assert.strictEqual(yield* runOnce(programOf(Effect.void), log), "done")
+    })
   )
 
   it.effect("leaves the session as it was if the replay takes longer than drain", () =>

@@ -96,19 +96,12 @@ const runOnce = <A>(
 ): Promise<A> => {
   const { id, log, signal } = options
   const identity = {}
-  let isOver = false
-  let isReplaying = true
-  const onEvent: RunSessionOptions["onEvent"] = (event) => {
-    // a replay has no events
-    isReplaying = false
-    return options.onEvent?.(event)
-  }
-  /** Nothing reaches a program that has ended, or that was left because its session does not continue here. */
-  const unlessOver = <B>(promise: () => Promise<B>): Promise<B> =>
-    isOver
-      ? over
-      : handled(promise().finally(() => (isOver || (signal?.aborted === true && !isReplaying) ? over : undefined)))
+  const isHandingOver = () => signal?.aborted === true && onInterrupt() === "handOver"
   const body = Effect.flatMap(Effect.context<Scope.Scope>(), (services) => {
+    let isOver = false
+    /** Nothing reaches a program that has ended, or that was left because its session does not continue here. */
+    const unlessOver = <B>(promise: () => Promise<B>): Promise<B> =>
+      isOver ? over : handled(promise().finally(() => (isOver || isHandingOver() ? over : undefined)))
     const session: SessionContext = {
       run: (plan: unknown, settings: FanoutOptions = {}): Promise<any> => {
         try {
@@ -131,11 +124,7 @@ const runOnce = <A>(
         const answer = fromFunction(async () => {
           const value: unknown = await within({ kind: "step", session: identity }, call)
           return value === undefined ? {} : { value: asJson(value, name) }
-        }).pipe(
-          Effect.tapError(() =>
-            signal?.aborted === true && onInterrupt() === "handOver" ? leaveToNextOwner : Effect.void
-          )
-        )
+        }).pipe(Effect.tapError(() => (isHandingOver() ? leaveToNextOwner : Effect.void)))
         const step = Effect.forkScoped(Core.step(name, answer, { success: StepAnswer }), { startImmediately: true })
         const joined = Effect.mapError(Effect.flatMap(step, Fiber.join), thrown)
         return unlessOver(() => Effect.runPromiseWith(services)(joined).then(({ value }) => value as B))
@@ -167,7 +156,7 @@ const runOnce = <A>(
       return error._tag === "Suspended" ? new SuspendedError(error.questions, error.message) : logError(error)
     }
   )
-  const exited = Effect.runPromiseExit(provideOwner(ran, { ...options, onEvent }), pick({ signal }, ["signal"]))
+  const exited = Effect.runPromiseExit(provideOwner(ran, options), pick({ signal }, ["signal"]))
   const ended = exited.then((exit) => {
     if (Exit.isSuccess(exit)) return exit.value
     throw signal?.aborted === true && Cause.hasInterruptsOnly(exit.cause) ? signal.reason : Cause.squash(exit.cause)

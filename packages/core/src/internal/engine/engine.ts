@@ -28,7 +28,7 @@ import type { Commands } from "../run/facts.ts"
 import { valueOf } from "../run/run.ts"
 import * as attempts from "./attempts.ts"
 import { refuse, withdrawAll } from "./ends.ts"
-import { doneBy } from "./inside.ts"
+import { doneInSuspended } from "./inside.ts"
 import { type BoundUndo, type Caller, type Closed, type Engine, type LiveRun, placeOfAttempt } from "./live.ts"
 import { approve } from "./questions.ts"
 import { recover } from "./recovery.ts"
@@ -364,14 +364,15 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
     const { place } = run.opening
     const done = run.calls
       .values()
-      .flatMap((call) => (isSuspended ? doneBy(live, run, call) : call.effectsForCaller))
+      .flatMap((call) => (isSuspended ? doneInSuspended(live, call) : call.effectsForCaller))
       .filter(({ state }) => state !== "absent")
     // recovery has given the caller an older state of these effects, which this one replaces
     const isRecovered = engine.storage?.past.of(place) !== undefined
     const effects = isRecovered || isSuspended ? done.map((effect) => ({ origin: place, ...effect })) : done
     const { live: parent, own } = caller
     const { index: node } = own.spec
-    if (isSuspended && !own.isOver && engine.storage?.isHandingOver === true) parent.asleep.add(node)
+    const isHandedOver = isSuspended && engine.storage?.isHandingOver === true
+    if (isHandedOver && !own.isOver) parent.asleep.add(node)
     const running = [live.leftBehind, ...[...live.leftByChildren.values()].flat()].filter(({ size }) => size > 0)
     if (running.length > 0) parent.leftByChildren.set(node, [...(parent.leftByChildren.get(node) ?? []), ...running])
     const hasDoubts = isRecovered && parent.callOf(own).history.adopted.some(({ state }) => state === "unknown")
@@ -381,7 +382,8 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
         node,
         effects,
         ...(isRecovered ? { place } : {}),
-        hasLeftBehind: running.length > 0
+        // the next owner cannot wait for these calls, and must undo them anyway
+        hasLeftBehind: running.length > 0 && !isHandedOver
       })
     waiting.childHasClosed(live, () => live.owner?.closed())
     own.onLess?.()

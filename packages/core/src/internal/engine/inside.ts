@@ -109,8 +109,14 @@ const isDiscarded = ({ core }: Run, { spec }: CallFacts): boolean =>
     (scope) => Decision.isDiscarded(core, scope) || Decision.decision(core, scope) === undefined
   )
 
+/** The effects of a suspended child run. If its caller is stopped before it resumes, the caller must undo its leftovers. */
+export const doneInSuspended = (live: LiveRun, call: CallFacts): ReadonlyArray<EffectFact> =>
+  doneBy(live, live.run, call).map((effect) =>
+    isDiscarded(live.run, call) && live.engine.undos.has(effect.order) ? { ...effect, isLeftover: true } : effect
+  )
+
 /** The effects of a call in a run that has not closed. An unfinished attempt that commits at start may have acted. */
-export const doneBy = ({ engine, run: own }: LiveRun, run: Run, call: CallFacts): ReadonlyArray<EffectFact> => {
+const doneBy = ({ engine, run: own }: LiveRun, run: Run, call: CallFacts): ReadonlyArray<EffectFact> => {
   const { effectsForCaller, history, isRunning, spec } = call
   const key = keyOf(run.opening, spec, 0)
   const mayHaveActed = isRunning && history.orphan !== "notBegun" && Contract.actsAtStart(spec.contract)

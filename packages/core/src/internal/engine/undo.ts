@@ -262,7 +262,8 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
   if (orders.length === 0) return
   const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
-  const mustUndo = isDiscarded && storage?.isHandingOver !== true
+  // the next owner replays the program's own runs, but not the child runs of a call that has ended
+  const mustUndo = isDiscarded && (storage?.isHandingOver !== true || live.caller !== undefined)
   // later owners rely on `isDue`, so we set it only once the log has confirmed this owner
   const late: Late = { orders, isDue: false }
   const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])

@@ -80,7 +80,8 @@ export class Overtaken {
     return this.repeating.length === 0 ? Effect.void : Fiber.awaitAll(this.repeating)
   }
 
-  private replaced(): void {
+  /** Called when the session has another owner, or may get one at any time. */
+  replaced(): void {
     if (this.isReplaced) return
     this.isReplaced = true
     for (const acted of this.unconfirmed) this.repeat(acted)

@@ -50,7 +50,10 @@ export type End = Suspended | Diverged | LogError
 /** `stop`: the program replays only to be interrupted once it has caught up. `stopped`: that has happened. */
 type Purpose = { readonly _tag: "continue" | "stopped" } | { readonly _tag: "stop"; readonly interrupt: () => void }
 
-const sessionStopped = { source: "parent", reason: "the session was stopped" } as const
+/** A stopped pause would end the program for good, even if the stop itself is never stored. */
+const stopUnlessPause = (live: LiveRun): void => {
+  if (!isPause(live.run.opening)) live.requestStop({ source: "parent", reason: "the session was stopped" })
+}
 
 export class Program implements Storage<LiveRun>, StoredProgram {
   readonly flush: Opened["flush"]
@@ -67,6 +70,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly open = new Set<LiveRun>()
   /** The runs that resume when the program runs again. */
   private readonly suspended = new Set<LiveRun>()
+  /** How to stop each nested program that is running. */
+  readonly nested = new Set<() => void>()
   readonly mailbox: Mailbox
   readonly overtaken: Overtaken
   private readonly replies: Replies
@@ -176,6 +181,11 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (this.hasAppended || isNews) this.append([], now, { end: status })
   }
 
+  /** Whether a run other than a pause is suspended. Only a replay can stop that run. */
+  get hasSuspended(): boolean {
+    return [...this.suspended].some((live) => !isPause(live.run.opening))
+  }
+
   get hasAppended(): boolean {
     return this.seq > this.log.ticks.length
   }
@@ -193,7 +203,6 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       return Fiber.await(running)
     }
     this.stopAfterReplay(interrupt, false)
-    for (const live of this.open) live.requestStop(sessionStopped)
     return Effect.andThen(bounded(Fiber.await(running), millis), () =>
       this.isStopping && running.pollUnsafe() === undefined ? this.handOver(running, millis) : Fiber.await(running)
     )
@@ -201,7 +210,10 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   /** Interrupts the program once its replay has caught up. Before that, it could not undo its stored runs. */
   stopAfterReplay(interrupt: () => void, isForParent: boolean): void {
+    if (this.purpose._tag === "stopped") return
     this.purpose = { _tag: "stop", interrupt }
+    for (const live of this.open) stopUnlessPause(live)
+    for (const stop of this.nested) stop()
     const status = statusIn(this.log.ticks)
     // a program with a result keeps it, unless it now asks for a new run
     if (status === "succeeded" || status === "failed") return
@@ -373,7 +385,10 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       Effect.andThen(ended),
       Effect.andThen(bounded(Fiber.awaitAll(undos), millis)),
       Effect.andThen(Effect.ignore(closed)),
-      Effect.andThen(() => Effect.asVoid(this.overtaken.ended))
+      Effect.andThen(() => {
+        this.overtaken.replaced()
+        return Effect.asVoid(this.overtaken.ended)
+      })
     )
   }
 
@@ -405,7 +420,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
     this.open.add(live)
     if (!this.isStopping) return
-    live.requestStop(sessionStopped)
+    stopUnlessPause(live)
     if (this.turnsOf(undefined).hasCaughtUp) this.stopSoon()
   }
 

@@ -20,6 +20,7 @@ import { suspension } from "../engine/attempt.ts"
 import { callerOf, IsInRun, type LiveRun, type Placement } from "../engine/live.ts"
 import { execute, placeOfSession, prepare, programOf, tracerOf } from "../engine/open.ts"
 import { CurrentProgram } from "../engine/program.ts"
+import { bounded } from "../engine/timers.ts"
 import { mustBe, notADuration, toMillis } from "../plan/limits.ts"
 import type { Status } from "../log/encode.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
@@ -62,7 +63,7 @@ const runNow = <A, E, R>(
 ): Effect.Effect<A, E | End, R> =>
   Effect.flatMap(Effect.flatMap(log.open(id), withMail), ([opened, mail]) =>
     Effect.withFiber((fiber) =>
-      Effect.callback<A, E | End>((resume) => {
+      Effect.callback<A, E | End, R>((resume) => {
         let running: Fiber.Fiber<A, E> | undefined = undefined
         let end: End | undefined
         const interrupt = () => {
@@ -78,6 +79,11 @@ const runNow = <A, E, R>(
         const caller = callerOf(fiber)
         const parent = fiber.getRef(CurrentProgram)
         if (isStopped || isParentStopping) host.stopAfterReplay(interrupt, !isStopped)
+        const siblings = parent?.engine.storage instanceof Program ? parent.engine.storage.nested : undefined
+        const stopWithParent = () => host.stopAfterReplay(interrupt, true)
+        siblings?.add(stopWithParent)
+        const again = (stop: boolean, how = onInterrupt) =>
+          runNow(program, log, entry, drain, how, isParentStopping, { id, tools, stop })
         // detach from an enclosing handler, which has another log or none
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
@@ -85,10 +91,13 @@ const runNow = <A, E, R>(
         running = Effect.runForkWith(services)(program, { scheduler: host.scheduler })
         if (end !== undefined) interrupt()
         running.addObserver((exit) => {
+          siblings?.delete(stopWithParent)
           if (end === undefined && exit._tag === "Success") host.hasResult()
           host.finished(host.isInterrupted ? "interrupted" : statusOf(exit))
           if (end?._tag === "Suspended") span?.end("suspended", Exit.void)
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
+          // a stop has ended the last run with a question, after the program's pauses were suspended
+          if (end?._tag === "Suspended" && !host.hasSuspended) return resume(Effect.andThen(stored, again(isStopped)))
           resume(
             end === undefined ? Effect.andThen(stored, exit) : Effect.andThen(host.overtaken.ended, Effect.fail(end))
           )
@@ -100,10 +109,18 @@ const runNow = <A, E, R>(
             return Fiber.interrupt(running)
           }
           const stop = () =>
-            Effect.andThen(
-              host.stopWithin(running, () => running.interruptUnsafe(fiber.id), drain),
-              Effect.ignore(stored)
-            )
+            host.hasSuspended && !host.isHalted
+              ? Effect.andThen(
+                  host.handOver(running, drain),
+                  awaitOrInterrupt(
+                    again(true, () => "stop"),
+                    drain
+                  )
+                )
+              : Effect.andThen(
+                  host.stopWithin(running, () => running.interruptUnsafe(fiber.id), drain),
+                  Effect.ignore(stored)
+                )
           // even if `onInterrupt` throws, the program must not outlive its owner
           return Effect.flatMap(Effect.onError(Effect.sync(onInterrupt), stop), (how) =>
             how === "handOver" ? host.handOver(running, drain) : stop()
@@ -111,6 +128,15 @@ const runNow = <A, E, R>(
         })
       })
     )
+  )
+
+/** Gives an effect `millis` to end, then interrupts it and waits for that. Works in an uninterruptible region. */
+const awaitOrInterrupt = <R>(
+  effect: Effect.Effect<unknown, unknown, R>,
+  millis: number
+): Effect.Effect<void, never, R> =>
+  Effect.flatMap(Effect.forkDetach(effect), (fiber) =>
+    Effect.andThen(bounded(Fiber.await(fiber), millis), Fiber.interrupt(fiber))
   )
 
 const statusOf = (exit: Exit.Exit<unknown, unknown>): Status => {

@@ -176,7 +176,7 @@ const tooLarge = (maxBytes: number) =>
   )
 
 /**
- * Ready as long as it listens, because the server closes first at a shutdown. An unreachable database does not make a
+ * A runner is ready whenever it is listening, because shutdown closes the port first. An unreachable database does not make a
  * runner unready, because no other runner could do better.
  */
 const health = Layer.merge(

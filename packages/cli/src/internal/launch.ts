@@ -233,7 +233,7 @@ export const runToEnd = (
     }
   })
 
-/** Adds the end of a run to a journal file that has missed it. Otherwise that file would choose this session for ever. */
+/** Appends `fanout.closed` if the journal file lacks it. Otherwise every later run with that journal would resume this session. */
 export const closeIn = (journal: Journal.Journal, path: string, report: Report.Json): Effect.Effect<void> =>
   Effect.gen(function* () {
     yield* Effect.ignore(journal.flush)

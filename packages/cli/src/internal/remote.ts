@@ -149,7 +149,7 @@ export const runRemote = (
 const unfinishedOn = (sessions: Client["Service"]["sessions"], flags: RunFlags, document: Schema.Json) =>
   Effect.gen(function* () {
     for (const session of [...(yield* fromJournal(flags))].reverse()) {
-      // the server puts the name of the token first
+      // strip the token's name, which the server prefixes to each session id
       const params = { id: session.slice(session.indexOf(".") + 1) }
       if (!isSessionId(params.id)) continue
       // without replies, this request only checks the plan

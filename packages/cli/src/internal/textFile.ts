@@ -1,5 +1,5 @@
 /**
- * Decodes the files that people write. A wrong guess would change their parameters without a trace.
+ * Decodes plan and configuration files strictly, because guessing the wrong encoding would silently corrupt parameters.
  */
 
 /** Reads UTF-8, or UTF-16 with a byte order mark, as Windows PowerShell writes it. Throws for anything else. */

@@ -18,7 +18,7 @@ type Line = typeof Line.Type
 /** Proxies and clients close a connection that is silent for a minute or more. */
 const pulse = "15 seconds"
 
-/** Returns only when the session runs or the request is stored, so that neither a stop nor a disconnect can overtake it. */
+/** Returns only once the session is running or the request is stored, so that a stop cannot arrive first and a disconnect cannot lose the request. */
 export const follow = (
   id: string,
   request: typeof PlanRequest.Type

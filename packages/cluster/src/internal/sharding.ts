@@ -41,7 +41,7 @@ interface Timing {
   readonly drain: Duration.Duration
 }
 
-/** The largest row of PostgreSQL. With the default of 16 MiB, one large request would block all others. */
+/** PostgreSQL's size limit for one value, 1 GiB. With the default of 16 MiB, one large request would block all others. */
 const maxBytes = 2 ** 30
 
 const common = ({ drain }: Pick<Timing, "drain">): Partial<ShardingConfig["Service"]> => ({

@@ -46,7 +46,7 @@ export const whenFree = retryWhile((error) => isSqlError(error) && error.reason.
 /** SQLite: the path names no file that can be opened. */
 export const cannotOpen = (error: unknown): boolean => hasCode(error, new Set([14]))
 
-/** Whether the database restarts or is busy. */
+/** Whether the error is transient: the database is restarting or busy. */
 export const mayPass = (error: unknown): boolean =>
   isSqlError(error) && (error.isRetryable || hasCode(error, busyCodes)) && !cannotOpen(error)
 

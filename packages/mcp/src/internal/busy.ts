@@ -24,6 +24,6 @@ export class Busy {
   }
 }
 
-/** Waits so long, or until the signal aborts. */
+/** Waits for `millis` milliseconds, or until the signal aborts. */
 export const pause = (millis: number, signal: AbortSignal): Promise<void> =>
   sleep(millis, undefined, { signal }).catch(() => {})

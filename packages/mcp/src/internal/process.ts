@@ -158,7 +158,7 @@ export class ServerProcess implements Connection {
     child.stdout!.on("data", (chunk: Buffer) => {
       this.lines.push(chunk)
     })
-    // a server without its output can never answer, but usually it is about to exit anyway
+    // a server that has closed stdout can never answer, so give it 500 ms to exit, then shut it down
     child.stdout!.once("end", () => {
       void this.endsWithin(500).then(() => (this.isUp ? this.close() : undefined))
     })

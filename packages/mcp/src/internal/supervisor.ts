@@ -163,7 +163,7 @@ export class Supervisor {
     return this.restarting
   }
 
-  /** Like {@link ready}, but also waits until the list of tools is current, and through at most `rounds` of the server's pauses. */
+  /** Like {@link ready}, but also waits until the list of tools is current. If the server replies with `Retry-After`, retries up to `rounds` times. */
   readyToCall(rounds = 3): Live | Promise<Live> {
     const live = this.ready()
     if (live instanceof Promise || !this.relisting.isStale) return live

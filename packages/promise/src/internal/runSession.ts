@@ -170,8 +170,8 @@ const runOnce = <A>(
 }
 
 /**
- * The abort may have made a step fail, so a handover must not store that failure. During a handover, any further request
- * ends the step without a result.
+ * The abort may have made a step fail, so a handover must not store that failure. We start an empty step instead:
+ * during a handover, that interrupts the enclosing step before its result is stored.
  */
 const leaveToNextOwner = Effect.exit(Core.step("handover", Effect.void, { success: Schema.Void }))
 

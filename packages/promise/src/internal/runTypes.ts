@@ -45,7 +45,7 @@ export interface RunSessionOptions extends StoredSession, OwnerOptions {
    * A function gets the reason of the signal, and decides.
    */
   readonly onAbort?: OnAbort | ((reason: unknown) => OnAbort)
-  /** How long running calls may take to end before a handover, and a replay to catch up before a stop. Default 2 seconds. */
+  /** How long a handover waits for running calls to end, and how long a stop waits for a replay to catch up. Default 2 seconds. */
   readonly drain?: Duration
 }
 

@@ -274,7 +274,7 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
   }
 }
 
-/** A handover also puts calls to sleep that may have acted. Their next owner must examine them before they end. */
+/** A call suspended by a handover may already have acted, so it must stay open until the next owner has checked it. */
 const waitsAsleep = (live: LiveRun, call: number): boolean =>
   live.asleep.has(call) && live.engine.storage?.isHandingOver !== true
 

@@ -109,7 +109,7 @@ const isDiscarded = ({ core }: Run, { spec }: CallFacts): boolean =>
     (scope) => Decision.isDiscarded(core, scope) || Decision.decision(core, scope) === undefined
   )
 
-/** The effects of a suspended child run. If its caller is stopped before it resumes, the caller must undo its leftovers. */
+/** The effects of a suspended child run. If its caller is stopped before it resumes, the caller must undo the run's discarded calls. */
 export const doneInSuspended = (live: LiveRun, call: CallFacts): ReadonlyArray<EffectFact> =>
   doneBy(live, live.run, call).map((effect) =>
     isDiscarded(live.run, call) && live.engine.undos.has(effect.order) ? { ...effect, isLeftover: true } : effect

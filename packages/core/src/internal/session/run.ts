@@ -96,7 +96,7 @@ const runNow = <A, E, R>(
           host.finished(host.isInterrupted ? "interrupted" : statusOf(exit))
           if (end?._tag === "Suspended") span?.end("suspended", Exit.void)
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
-          // a stop has ended the last run with a question, after the program's pauses were suspended
+          // a stop ended the last run that waited for an answer; only pauses are still suspended, so run the program again
           if (end?._tag === "Suspended" && !host.hasSuspended) return resume(Effect.andThen(stored, again(isStopped)))
           resume(
             end === undefined ? Effect.andThen(stored, exit) : Effect.andThen(host.overtaken.ended, Effect.fail(end))

@@ -84,7 +84,7 @@ export interface ProgramOptions {
    * Default `false`.
    */
   readonly stop?: boolean
-  /** How long running calls may take to end before a handover, and a replay to catch up before a stop. Default 2 seconds. */
+  /** How long a handover waits for running calls to end, and how long a stop waits for a replay to catch up. Default 2 seconds. */
   readonly drain?: Duration.Input
   /**
    * The tools that handlers call in fan-outs of their own. A handler that ended before a crash does not run again, so the contracts of these tools say

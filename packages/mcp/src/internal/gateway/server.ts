@@ -40,7 +40,7 @@ const besideTools = {
   logging: {}
 }
 
-/** `subscribed` receives the resources of this host, if it is one of several. */
+/** If several hosts share the gateway, pass `subscribed` to track the URIs that this host subscribes to. */
 export const serverOf = (
   { info, logs, offer, requests, rest, servers }: Shared,
   era: "legacy" | "modern",

@@ -147,7 +147,7 @@ const observe = (
     if (contract.repeat === "never" || played.call.leftBehind) return { ...run, ...asked }
     // a naturally repeatable tool needs no key
     const repeated = contract.repeat === "natural" ? { key: `${stage.key}-again` } : {}
-    // a key may return in a retry, or in a new call
+    // the same key may be reused by a retry or by a new call
     if (contract.repeat === "keyed") yield* stage.play({ isRetry: true })
     const again = yield* stage.play(repeated)
     yield* stage.settle

@@ -117,7 +117,7 @@ const fixProbe = "look for the key where the change is stored, or remove the pro
 const wronglyDenied = (tag: string, { after, before, played: { denied, looks } }: Run): Contradiction | undefined => {
   for (const key of denied) {
     const at = looks.findIndex((look) => look.key === key)
-    // a tool without a gate has no looks
+    // we take snapshots only at the gate, so for a tool without one we compare `before` and `after`
     if (at === -1 && looks.length > 0) continue
     const [from = { alone: true, held: before }, to = { alone: true, held: after }] = at === -1 ? [] : looks.slice(at)
     if (!from.alone || !to.alone || Equal.equals(from.held, to.held)) continue

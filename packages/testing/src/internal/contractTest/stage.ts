@@ -162,7 +162,7 @@ const withinOf = (contract: Contract.Contract): number =>
 const hung = (during: string, hang: "stuck" | "endless") =>
   Exit.fail(new ContractTestError({ reason: { _tag: "Hung", during, hang } }))
 
-/** A copy would silently omit private fields, so the world would seem unchanged. */
+/** Rejects objects with private fields: `structuredClone` drops those fields, so the world would seem unchanged. */
 const copyOf = (seen: unknown): Snapshot => {
   const parts = new Set([seen])
   for (const part of parts) {

@@ -179,7 +179,7 @@ export const liars: { readonly [name: string]: Liar } = {
   "claims to be safe under one key, but does not pass the key on": {
     tool: (bank) => effect(acting({ repeat: "keyed" }), bank.pay()),
     fails: ["repeat"],
-    seen: /run again with the same key: the world is \[ 'payment 1', 'payment 2'/,
+    seen: /run again with the same key: the world is \[ 'payment 1', 'payment 2' \]/,
     todo: /declare repeat "never", or send the idempotency key/
   },
   "claims to be repeatable, but leaves a lock behind when it is stopped": {

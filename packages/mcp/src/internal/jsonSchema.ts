@@ -28,7 +28,7 @@ const makers = [
 ]
 
 /** Allows for rounding: Ajv's own keyword says that 19.99 is no multiple of 0.01. */
-const withDecimals = (ajv: Ajv | Ajv2020) =>
+const withDecimals = (ajv: Ajv | Ajv2020) => {
   ajv.removeKeyword("multipleOf").addKeyword({
     keyword: "multipleOf",
     type: "number",
@@ -39,6 +39,8 @@ const withDecimals = (ajv: Ajv | Ajv2020) =>
       return Math.abs(times - Math.round(times)) <= times * 4 * Number.EPSILON
     }
   })
+  return ajv
+}
 
 const instances: Array<Ajv | Ajv2020 | undefined> = []
 

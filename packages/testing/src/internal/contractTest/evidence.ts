@@ -145,13 +145,18 @@ const observe = (
     const probed = yield* probe(stage, subject)
     const asked = probed === undefined ? {} : { probed }
     if (contract.repeat === "never" || played.call.leftBehind) return { ...run, ...asked }
+    const repeat = Effect.fnUntraced(function* (how: How) {
+      const played = yield* stage.play(how)
+      yield* stage.settle
+      return { played, after: yield* stage.look }
+    })
     // a naturally repeatable tool needs no key
-    const repeated = contract.repeat === "natural" ? { key: `${stage.key}-again` } : {}
-    // the same key may be reused by a retry or by a new call
-    if (contract.repeat === "keyed") yield* stage.play({ isRetry: true })
-    const again = yield* stage.play(repeated)
-    yield* stage.settle
-    return { ...run, ...asked, repeated: { played: again, after: yield* stage.look } }
+    if (contract.repeat === "natural")
+      return { ...run, ...asked, repeated: yield* repeat({ key: `${stage.key}-again` }) }
+    // a retry or a new call may reuse the key. If the retry has changed the world, we judge that change alone
+    const retried = yield* repeat({ isRetry: true })
+    const hasChanged = didSucceed(played) && !Equal.equals(later, retried.after)
+    return { ...run, ...asked, repeated: hasChanged ? retried : yield* repeat({}) }
   }).pipe(Effect.tap(() => stage.leave))
 
 const stops = (

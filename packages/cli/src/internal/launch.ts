@@ -236,9 +236,10 @@ export const runToEnd = (
 /** Appends `fanout.closed` if the journal file lacks it. Otherwise every later run with that journal would resume this session. */
 export const closeIn = (journal: Journal.Journal, path: string, report: Report.Json): Effect.Effect<void> =>
   Effect.gen(function* () {
+    if (report.status === "suspended") return
     yield* Effect.ignore(journal.flush)
     const opened = (yield* Effect.promise(() => unfinishedIn(path))).find(({ run }) => run === report.runId)
-    if (opened === undefined || report.status === "suspended") return
+    if (opened === undefined) return
     const { epoch, run, session, toolscope } = opened
     journal.write({ toolscope, seq: 0, time: Date.now(), session, epoch, run, type: "fanout.closed", report })
   })

@@ -5,8 +5,8 @@ import { assert, describe, it, vi } from "@effect/vitest"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
-import { createServer, type AddressInfo } from "node:net"
 import { fileURLToPath } from "node:url"
+import { freePort } from "../../../cluster/test/chaos/proxy.ts"
 import {
   call,
   child,
@@ -22,15 +22,6 @@ import {
 
 const bin = fileURLToPath(new URL("../../src/bin.ts", import.meta.url))
 const secret = "0123456789abcdef"
-
-const freePort = async (): Promise<number> => {
-  const server = createServer().listen(0, "127.0.0.1")
-  await once(server, "listening")
-  const { port } = server.address() as AddressInfo
-  server.close()
-  await once(server, "close")
-  return port
-}
 
 interface Server extends AsyncDisposable {
   readonly url: string

@@ -83,7 +83,8 @@ describe("the demo", () => {
     const third = searches.find(({ used }) => !used)!
     assert.include(["Cancelled", "Succeeded"], third.outcome)
     // a search that answers in the same instant as the second one is never stopped
-    if (third.outcome === "Cancelled") assert.strictEqual(third.stoppedBy?.source, "policy")
+    if (third.outcome === "Cancelled" || third.stoppedBy !== undefined)
+      assert.strictEqual(third.stoppedBy?.source, "policy")
 
     const titles = report.calls.filter(({ id }) => id.startsWith("/title/"))
     assert.strictEqual(titles.filter(({ used }) => used).length, 1)

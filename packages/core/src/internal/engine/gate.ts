@@ -22,6 +22,7 @@ import * as Contract from "../../Contract.ts"
 import { notADuration } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
 import type { CommitFailure, EffectFact, EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
+import { hasActed } from "../run/facts.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
 import { type Attempt, suspension } from "./attempt.ts"
 import { compensateOf } from "./ends.ts"
@@ -95,8 +96,7 @@ const pass = (
     if (known.state !== "absent" && !mayRepeat) {
       const refused = Effect.die(new CallError({ reason: new NotRepeated({ key }) }))
       // undo the whole call or nothing, so that a booking is not cancelled while its payment stays
-      const hasUndo = ({ order, state }: EffectFact) =>
-        state === "absent" || state === "compensated" || engine.undos.has(order)
+      const hasUndo = (effect: EffectFact) => !hasActed(effect) || engine.undos.has(effect.order)
       const canUndo = Contract.canUndo(spec.contract) || live.callOf(attempt).effects.every(hasUndo)
       return canUndo ? Effect.andThen(undone(live, attempt), refused) : refused
     }

@@ -122,6 +122,20 @@ describe("a stop during a suspension", () => {
       assert.strictEqual(yield* runOnce(program, Log.memory()), "done")
     })
   )
+
+  it.effect("stores the cost of the attempts that were suspended before it", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const run = Fanout.run(Plan.all([asks(0), asks(400)]), { budget: { calls: 5, wallClock: 100 } })
+      const program = Effect.map(
+        Effect.flip(run),
+        (error) => error._tag === "FanoutError" && error.report.budget["calls"]
+      )
+      const [live, replayed] = [yield* runOnce(program, log), yield* runOnce(program, log)]
+      assert.deepInclude(live, { used: 2 })
+      assert.deepStrictEqual(replayed, live)
+    })
+  )
 })
 
 describe("a stop during a replay", () => {

@@ -50,8 +50,8 @@ interface Ticket {
   need: Need | undefined
   order: number
   reservation: Amounts | undefined
-  /** Whether an orphan may have spent the reservation. If so, it is charged unless the repetition reports a cost. */
-  isOwed: boolean
+  /** What an orphan or a suspended attempt may have spent. We charge it unless a repetition reports its cost. */
+  owed: Amounts | undefined
   /** Has an attempt been granted under this reservation? */
   hasBegun: boolean
   isFirstAttempt: boolean
@@ -122,20 +122,27 @@ export class Member {
         faults.push({ pointer: spec.pointer, _tag: "OverBudget", message })
       }
     }
-    if (faults.length > 0) for (const [call, { isOwed }] of [...this.tickets]) if (!isOwed) this.end(call)
+    if (faults.length > 0) for (const [call, { owed }] of [...this.tickets]) if (owed === undefined) this.end(call)
     return faults
   }
 
   /** Holds the reservation of an orphan until its call ends. A repetition runs under the same reservation. */
   hold(spec: CallSpec, amounts: Amounts, known: Account | undefined): void {
     this.account!.restore(amounts, known)
-    this.tickets.set(spec.index, { ...makeTicket(this, spec, amounts), isOwed: true })
+    this.tickets.set(spec.index, { ...makeTicket(this, spec, amounts), owed: amounts })
   }
 
   /** The cost of a call if no further attempt of it runs. */
   owedBy(call: number): Amounts | undefined {
+    return this.tickets.get(call)?.owed
+  }
+
+  /** Releases the permits of a suspended attempt, and keeps its cost. If a stop then ends the call, the log needs that cost. */
+  suspend(call: number, cost: Amounts | undefined): void {
     const ticket = this.tickets.get(call)
-    return ticket?.isOwed === true ? ticket.reservation : undefined
+    if (ticket === undefined) return
+    this.admission.free(ticket)
+    ticket.owed = cost
   }
 
   /** Queues an attempt that wants to start, or to continue after a pause. */
@@ -370,7 +377,7 @@ const isBefore = (a: Ticket, b: Ticket): boolean =>
 
 const makeTicket = (member: Member, spec: CallSpec, reservation: Amounts | undefined): Ticket => ({
   ...{ member, spec, reservation, phase: "paused", need: undefined, order: 0 },
-  ...{ isOwed: false, hasBegun: false, isFirstAttempt: true, isCounted: false }
+  ...{ owed: undefined, hasBegun: false, isFirstAttempt: true, isCounted: false }
 })
 
 /** Must this call start, and succeed, for the plan to succeed? */

@@ -393,7 +393,7 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   live.warn(spec, `did not end in time, and was left behind${mayAct ? ": it may still change something" : ""}`)
   if (isSuspended) {
     // the fence keeps the attempt from the gate; its call stays open, and runs again when the run resumes
-    live.member?.end(spec.index, charge(live, attempt, { _tag: "noAnswer" }))
+    live.member?.suspend(spec.index, charge(live, attempt, { _tag: "noAnswer" }))
     live.asleep.add(spec.index)
     if (hasDoneNothing(live, attempt)) live.note({ type: "notBegun", node: spec.index })
     live.recorder.writeNow({ type: "attempt.leftBehind", call: spec.id, attempt: number })
@@ -423,7 +423,7 @@ const endedForSuspension = (live: LiveRun, attempt: Attempt, hasBegun: boolean, 
   live.asleep.add(node)
   if (!hasBegun || hasDoneNothing(live, attempt)) live.note({ type: "notBegun", node })
   if (answer?.cleanup !== undefined) live.note({ type: "cleanupFailed", node, cleanup: answer.cleanup })
-  live.member?.end(node, hasBegun ? charge(live, attempt, end) : {})
+  live.member?.suspend(node, hasBegun ? charge(live, attempt, end) : {})
   live.recorder.writeNow(attemptEnded(id, number, end, { reason: suspension }))
   live.engine.hasChanged(live)
 }

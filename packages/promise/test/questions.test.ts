@@ -404,3 +404,18 @@ describe("the questions of a session", () => {
     assert.strictEqual((await reasonOf(session.answer(`${s}.1/?0`, 1)))._tag, "Withdrawn")
   })
 })
+
+describe("a secret answer", () => {
+  const schemas = { zod: z.string().meta({ writeOnly: true }), "JSON Schema": { type: "string", writeOnly: true } }
+  for (const [name, schema] of Object.entries(schemas))
+    it(`reaches its handler, but not the report (${name})`, async () => {
+      const login = agent(async ({ ask }) => (await ask({ prompt: "Password?", schema })) === "hunter2")
+      const report = await run(call(login), {
+        tools: [login],
+        onQuestion: ({ id }, { answer }) => answer(id, "hunter2")
+      })
+      assert.strictEqual(report.value, true)
+      assert.strictEqual(report.questions[0]!.answer, "<redacted>")
+      assert.notInclude(JSON.stringify(report), "hunter2")
+    })
+})

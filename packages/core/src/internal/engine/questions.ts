@@ -64,13 +64,16 @@ const askAt = (
     }
   }
   if (!live.mayPass(attempt)) return Effect.interrupt
+  const schema = { ...answers.jsonSchema(), ...(isSecret(answers) ? { writeOnly: true } : {}) }
   const question = questionOf(live, spec, `?${ordinal}`, options.expires, {
     kind: "question",
     prompt: options.prompt,
-    schema: sanitize({ ...answers.jsonSchema(), ...(isSecret(answers) ? { writeOnly: true } : {}) })
+    schema: sanitize(schema)
   })
+  // other schema libraries have no `Redacted`, so they declare a secret with `writeOnly`
+  const masked = schema.writeOnly === true && !isSecret(answers) ? { ...answers, mask: () => "<redacted>" } : answers
   const { kept } = live.recorder
-  const waited = waitFor(live, attempt, question, ordinal, answers, suspends && isInsideActing(caller))
+  const waited = waitFor(live, attempt, question, ordinal, masked, suspends && isInsideActing(caller))
   // an answer is stored before anything is done with it
   return kept === Effect.void
     ? waited

@@ -7,8 +7,15 @@ import { messagesOf } from "./nulls.ts"
 
 const maxErrorBytes = 64 * 1024
 
-/** How servers word an unknown session. A tool's own error, such as "checkout session not found", must not match. */
-const aboutSession = /^(?:[\w ]+: )?(?:(?:no|not|or|such|valid|unknown|invalid|expired|could|find|mcp) )*session\b/i
+/** The words with which servers report an unknown MCP session. */
+const sessionWords =
+  /^(?:a|bad|been|could|does|ended|error|exist|expired|find|for|found|has|id|invalid|is|mcp|no|not|or|please|provided|reinitialize|request|session|such|terminated|the|unknown|valid|was|with)$/i
+
+/** Any other word, as in "Receipt failed: no such session: cs_1", may come from a tool that has acted. */
+const isAboutSession = (reason: string, session: string): boolean => {
+  const words = reason.replace(session, " ").match(/[\p{L}\d]+/gu) ?? []
+  return /\bsession\b/i.test(reason) && words.every((word) => sessionWords.test(word))
+}
 
 interface Listener {
   /** Called when the answer to the request with this id is too large or invalid. */
@@ -58,7 +65,8 @@ export class Watch {
     const said = words.trim() === "" ? "" : `: ${reasonIn(words)}`
     const isOver = this.noteSession(status, headers, words)
     // if the error has the id of the request, the tool may have run, unless a 404 names the session as the cause
-    const isUnsent = !answers(words, id) || (status === 404 && aboutSession.test(reasonIn(words)))
+    const isUnsent =
+      !answers(words, id) || (status === 404 && isAboutSession(reasonIn(words), headers.get("mcp-session-id") ?? ""))
     if (isOver && isUnsent) throw new NotSent(`its session has ended (HTTP ${status})`)
     throw new Refused(status, `HTTP ${status}${said}`, later)
   }

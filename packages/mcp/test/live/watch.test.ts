@@ -48,11 +48,17 @@ describe("a request over HTTP", () => {
   it("is sent again after an error 404 that answers it only if that speaks of a session", async () => {
     for (const message of [
       "Session not found",
+      "Session abc not found",
       "Invalid or expired session ID",
       "Not Found: Session has been terminated"
     ])
       assert.instanceOf(await post(404, error(7, message)), NotSent)
-    for (const message of ["Not Found", "checkout session cs_1 not found"])
+    for (const message of [
+      "Not Found",
+      "checkout session cs_1 not found",
+      "Receipt failed: No such session: cs_1",
+      "Session cs_1 not found"
+    ])
       assert.instanceOf(await post(404, error(7, message)), Refused)
   })
 

@@ -13,6 +13,7 @@ it.each([
   ["refers to its own id", named("string"), ["a"], [1]],
   ["has the id of another schema", named("number"), [1], ["a"]],
   ["has a fragment as its id", { $id: "#tool", type: "array", items: { $ref: "#" } }, [[]], [1]],
+  ["has an empty id inside", { items: { $id: "#", type: "string" } }, ["a"], [1]],
   ["counts in cents", { multipleOf: 0.01 }, 1_234_567.89, 19.995],
   ["counts in days", { multipleOf: 86_400 }, 172_800, 86_401],
   ["refers to itself by a relative id", { ...named("string"), items: { $ref: "tool#/$defs/a" } }, ["a"], [1]],
@@ -20,6 +21,8 @@ it.each([
   ["excludes its minimum as draft 4 does", { minimum: 0, exclusiveMinimum: true }, 1, 0],
   ["includes its maximum as draft 4 does", { maximum: 1, exclusiveMaximum: false }, 1, 2],
   ["is nullable without a type, as in OpenAPI", { nullable: true, allOf: [{ type: "string" }] }, null, 1],
+  ["is recursive, as TypeBox writes it", { $id: "T0", type: "array", items: { $ref: "T0" } }, [[]], [1]],
+  ["has the id of a draft", { $id: "https://json-schema.org/draft/2020-12/schema", type: "string" }, "a", 1],
   ["calls itself asynchronous", { $async: true, required: ["n"] }, { n: 1 }, {}]
 ])("a schema that %s tells valid from invalid values", (_, schema, valid, invalid) => {
   assert.deepStrictEqual([accepts(schema, valid), accepts(schema, invalid)], [true, false])

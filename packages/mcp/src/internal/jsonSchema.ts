@@ -89,7 +89,12 @@ const compileAsItIs = (schema: object): ValidateFunction | string => {
   let reason = ""
   for (const i of old ? [2, 3] : [0, 1, 2, 3]) {
     try {
-      const compiled = within(maxMillis, () => (instances[i] ??= withDecimals(makers[i]!())).compile(bare as AnySchema))
+      const compiled = within(maxMillis, () => {
+        const ajv = (instances[i] ??= withDecimals(makers[i]!()))
+        // a recursive schema may refer to itself by its id
+        if ("$id" in schema) ajv.addSchema(bare)
+        return ajv.compile(bare as AnySchema)
+      })
       if (compiled !== undefined) return compiled
       // interrupted in the middle of its work, so its state may be broken
       instances[i] = undefined

@@ -23,6 +23,33 @@ it.each([
   ["is nullable without a type, as in OpenAPI", { nullable: true, allOf: [{ type: "string" }] }, null, 1],
   ["is recursive, as TypeBox writes it", { $id: "T0", type: "array", items: { $ref: "T0" } }, [[]], [1]],
   ["has the id of a draft", { $id: "https://json-schema.org/draft/2020-12/schema", type: "string" }, "a", 1],
+  [
+    "has an id as draft 4 writes it",
+    { id: "tool", properties: { id: { id: "#id", type: "string" } } },
+    { id: "a" },
+    { id: 1 }
+  ],
+  [
+    "refers to its id of draft 4",
+    { id: "urn:jsonschema:Node", type: "array", items: { $ref: "urn:jsonschema:Node" } },
+    [[]],
+    [1]
+  ],
+  ["repeats an id of draft 4", { items: [{ id: "a", type: "string" }, { id: "a" }] }, ["a"], [1]],
+  ["needs a repair and refers to its own id", { ...named("string"), minimum: 0, exclusiveMinimum: true }, ["a"], [1]],
+  [
+    "needs a repair and has data like keywords",
+    { id: "t", enum: [{ id: "a", nullable: true }] },
+    { id: "a", nullable: true },
+    {}
+  ],
+  [
+    "has a property named like a keyword",
+    { properties: { enum: { id: "e", type: "string" } } },
+    { enum: "a" },
+    { enum: 1 }
+  ],
+  ["has an asynchronous part", { items: { $async: true, type: "string" } }, ["a"], [1]],
   ["calls itself asynchronous", { $async: true, required: ["n"] }, { n: 1 }, {}]
 ])("a schema that %s tells valid from invalid values", (_, schema, valid, invalid) => {
   assert.deepStrictEqual([accepts(schema, valid), accepts(schema, invalid)], [true, false])
@@ -38,7 +65,7 @@ it("the ids inside one schema do not affect another", () => {
 })
 
 it("a schema that needs our repairs is not passed on to hosts", () => {
-  for (const schema of [{ minimum: 0, exclusiveMinimum: true }, { $async: true }, { $id: "urn:tool" }])
+  for (const schema of [{ minimum: 0, exclusiveMinimum: true }, { $async: true }, { $id: "urn:tool" }, { id: "tool" }])
     assert.isFalse(isPortable(schema))
   assert.isTrue(isPortable({ items: { $ref: "#" } }))
 })

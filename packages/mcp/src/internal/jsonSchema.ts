@@ -6,6 +6,7 @@
  */
 import { Ajv, type AnySchema, type ErrorObject, type ValidateFunction } from "ajv"
 import { Ajv2020 } from "ajv/dist/2020.js"
+import * as Record from "effect/Record"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import { within } from "./within.ts"
 
@@ -53,28 +54,42 @@ const tooLong = `checking takes more than ${maxMillis} ms`
 const mayTakeLong = /"(?:pattern|patternProperties|uniqueItems|\$ref|\$dynamicRef|\$recursiveRef)":/
 
 const compile = (schema: object): ValidateFunction | string => {
-  const compiled = compileAsItIs(schema)
-  if (typeof compiled !== "string" || compiled === tooLong) return compiled
+  let compiled = compileAsItIs(schema)
   try {
-    // with `$async`, Ajv would return a promise that nobody awaits
-    const {
-      $async: _,
-      $id: __,
-      ...repaired
-    } = JSON.parse(JSON.stringify(schema), modernised) as Record<string, unknown>
-    return compileAsItIs(repaired)
+    // references may need the ids, so drop them only as a last resort
+    for (const keepsIds of [true, false]) {
+      if (typeof compiled !== "string" || compiled === tooLong) break
+      const { $id: _, ...anonymous } = schema as Record<string, unknown>
+      compiled = compileAsItIs(modernised(keepsIds ? schema : anonymous, keepsIds) as object)
+    }
   } catch {
     // nested too deeply
-    return compiled
   }
+  return compiled
 }
 
+/** Keywords whose values are data, which a repair must not change. */
+const holdsData = /^(?:const|enum|default|examples)$/
+/** Keywords whose values map names to schemas. Such a name may look like a keyword. */
+const holdsNames = /^(?:properties|patternProperties|dependencies|dependentSchemas|definitions|\$defs)$/
+
 /** Rewrites the keywords of draft 4 and OpenAPI 3.0 that Ajv refuses. */
-const modernised = (_: string, value: unknown): unknown => {
-  if (!isSchema(value) || Array.isArray(value)) return value
-  const schema: Record<string, unknown> = { ...value }
+const modernised = (value: unknown, keepsIds: boolean): unknown => {
+  if (Array.isArray(value)) return value.map((one) => modernised(one, keepsIds))
+  if (!isSchema(value)) return value
+  const schema = Record.map(value as Record<string, unknown>, (one, key) => {
+    if (holdsData.test(key)) return one
+    if (!holdsNames.test(key) || !isSchema(one)) return modernised(one, keepsIds)
+    return Record.map(one as Record<string, unknown>, (named) => modernised(named, keepsIds))
+  })
   for (const [flag, bound] of Object.entries({ exclusiveMinimum: "minimum", exclusiveMaximum: "maximum" }))
     if (typeof schema[flag] === "boolean") schema[flag] = schema[flag] ? schema[bound] : undefined
+  if (typeof schema.id === "string") {
+    if (keepsIds) schema.$id ??= schema.id
+    delete schema.id
+  }
+  // with `$async`, Ajv would return a promise that nobody awaits
+  delete schema.$async
   const { nullable, ...rest } = schema
   if (typeof nullable !== "boolean" || "type" in schema) return schema
   return nullable ? { anyOf: [rest, { type: "null" }] } : rest

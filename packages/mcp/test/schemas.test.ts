@@ -50,6 +50,7 @@ it.each([
     { enum: 1 }
   ],
   ["has an asynchronous part", { items: { $async: true, type: "string" } }, ["a"], [1]],
+  ["counts in microseconds", { multipleOf: 1_000 }, 1_790_000_000_000_000, 1_790_000_000_000_001],
   ["calls itself asynchronous", { $async: true, required: ["n"] }, { n: 1 }, {}]
 ])("a schema that %s tells valid from invalid values", (_, schema, valid, invalid) => {
   assert.deepStrictEqual([accepts(schema, valid), accepts(schema, invalid)], [true, false])

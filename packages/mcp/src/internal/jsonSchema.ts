@@ -36,6 +36,7 @@ const withDecimals = (ajv: Ajv | Ajv2020) => {
     errors: false,
     error: { message: ({ schema }) => `must be multiple of ${String(schema)}` },
     validate: (step: number, value: number) => {
+      if (Number.isSafeInteger(step) && Number.isSafeInteger(value)) return value % step === 0
       const times = Math.abs(value / step)
       return Math.abs(times - Math.round(times)) <= times * 4 * Number.EPSILON
     }

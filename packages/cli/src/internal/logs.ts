@@ -53,7 +53,10 @@ const optionsOf = (target: string, options: typeof encryption): Effect.Effect<Sq
 
 /** Opens a log, and creates it if it is missing. */
 export const openLog = (target: string): Effect.Effect<SqlLog.SqlLog, Refusal, Scope.Scope> =>
-  Effect.flatMap(prepare(target), (options) => open(target, options))
+  // SQLite would keep this log in memory, so a repeated command would run its calls again
+  target === ":memory:"
+    ? Effect.fail(refusalOf(target, "it would be lost when the command ends. Name a file instead"))
+    : Effect.flatMap(prepare(target), (options) => open(target, options))
 
 /** Opens an existing log to read it. Its file may be read-only. */
 export const readLog = (target: string): Effect.Effect<SqlLog.SqlLog, Refusal, Scope.Scope> =>

@@ -89,6 +89,13 @@ describe("a run whose process was killed", () => {
     assert.notStrictEqual(reportOf(await it.run(journal)).runId, runId)
   })
 
+  it("is refused if its log would be in memory, where nothing could continue it", async () => {
+    using it = place(call("plain"))
+    const refused = await it.run(["--json", "--log", ":memory:"], { cwd: it.files.path(".") })
+    assert.deepStrictEqual([refused.code, it.marks(), existsSync(it.files.path(":memory:"))], [2, [], false])
+    assert.include(message(refused), "Name a file")
+  })
+
   it("keeps no approval of a line whose other answer conflicts with an unread one", async () => {
     using it = place({ all: [child("a", "room"), child("m", "mail", { to: "Ada" })] })
     await it.run(["--session", "s", "--approve", "byContract"])

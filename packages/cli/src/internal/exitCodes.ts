@@ -37,6 +37,12 @@ const acts = ({ contract, effects }: Report.Json["calls"][number]): boolean =>
   contract.effect !== "none" &&
   (contract.commit !== "marked" || effects.some(({ state }) => state === "unknown" || state === "compensationFailed"))
 
+/** Finds the signal that stopped a stored run. The command gives its name as the reason of the stop. */
+const signalIn = ({ calls }: Report.Json): Signal | undefined =>
+  (Object.keys(signals) as ReadonlyArray<Signal>).find((signal) =>
+    calls.some(({ stoppedBy }) => stoppedBy?.source === "user" && stoppedBy.reason === signal)
+  )
+
 /** Chooses the exit code for a report. `signal` is the first signal that arrived. */
 export const ofReport = (report: Report.Json, signal: Signal | undefined): number => {
   switch (report.status) {
@@ -47,8 +53,7 @@ export const ofReport = (report: Report.Json, signal: Signal | undefined): numbe
     case "suspended":
       return exitCodes.suspended
     case "interrupted":
-      // a stored report does not name the signal
-      return exitCodes[signal ?? "SIGINT"]
+      return exitCodes[signal ?? signalIn(report) ?? "SIGINT"]
     default:
       return exitCodes.failed
   }

@@ -96,6 +96,19 @@ describe("a run whose process was killed", () => {
     assert.include(message(refused), "Name a file")
   })
 
+  it("repeats the exit code of the signal that stopped it", async () => {
+    using it = place(call("forever"))
+    let isSent = false
+    const stopped = await it.run(["--session", "s"], {
+      onStderr: (text, kill) => {
+        if (isSent || !text.includes("started")) return
+        isSent = true
+        kill("SIGTERM")
+      }
+    })
+    assert.deepStrictEqual([stopped.code, (await it.run(["--session", "s"])).code], [143, 143])
+  })
+
   it("keeps no approval of a line whose other answer conflicts with an unread one", async () => {
     using it = place({ all: [child("a", "room"), child("m", "mail", { to: "Ada" })] })
     await it.run(["--session", "s", "--approve", "byContract"])

@@ -37,6 +37,7 @@ const cases: Record<string, Record<string, string>> = {
     "a gate in a helper": `const send = (commit) => commit(() => ${post}); ${tool(marked, "send(commit)")}`,
     "a fresh request id beside a key": `pRetry(() => fetch("/orders", { method: "POST", idempotencyKey, requestId: randomUUID() }))`,
     "a key in a private field": `class Shop { #idempotencyKey; send = () => pRetry(() => fetch("/orders", { method: "POST", key: this.#idempotencyKey })) }`,
+    "a loop over a queue that starts empty": `const retryQueue = []; for (const body of retryQueue) try { await ${post} } catch {}`,
     "a loop over other attempts": `for (const attempt of quizAttempts) try { await ${post} } catch {}`,
     "a word in an undo": tool('Contract.make({ effect: "additive", compensate: () => Option.none() })'),
     "a comment in a contract": tool('Contract.make({ effect: "additive" /* not readOnly */ })')

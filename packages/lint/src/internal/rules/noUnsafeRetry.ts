@@ -27,6 +27,8 @@ const isLoop = (node: Node): node is Loop => /^(For|ForOf|While|DoWhile)Statemen
 
 const isCounting = (list: Node): boolean =>
   list.type === "ArrayExpression" &&
+  // an empty list is filled later, with anything
+  list.elements.length > 0 &&
   list.elements.every((each) => each?.type === "Literal" && typeof each.value === "number")
 
 const isRetry = (source: Source, node: Node): boolean =>

@@ -190,6 +190,26 @@ describe("spans", () => {
     })
   )
 
+  it.effect("show the undo and the outcome of a call that started before a suspension", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const contract = Contract.compensable({ compensate: () => Effect.fail({ message: "gone" }) })
+      const book = Plan.effect(Effect.void, contract as never, { name: "book" })
+      const room = Plan.effect(Question.ask({ prompt: "Which room?", schema: Schema.Number }), Contract.readOnly)
+      const trip = Session.run(Fanout.run(Plan.atomic(Plan.all({ book, room }))), { id: "trip", log })
+      yield* spansIn(trip)
+      yield* Session.deny(log, "trip", "trip.1/room?0")
+      const spans = yield* spansIn(trip)
+      assert.include(lines(spans), "fanout > execute_tool book: ok")
+      const { attributes, events } = named(spans, "execute_tool book")
+      assert.strictEqual(attributes.get("toolscope.outcome"), "Succeeded")
+      assert.deepStrictEqual(
+        events.map(([name]) => name),
+        ["effect.compensationFailed"]
+      )
+    })
+  )
+
   it.effect("are not made without a tracer, which leaves nothing to pay for", () =>
     Effect.gen(function* () {
       const made = vi.spyOn(Tracer.nativeTracer, "span")

@@ -24,6 +24,11 @@ import type { CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { attributes, countLate, countQueued, countRun, operation, spans } from "./metrics.ts"
 
+interface OpenCall {
+  readonly span: Tracer.Span
+  readonly facts: CallFacts
+}
+
 export class Telemetry {
   private readonly run: Run
   private readonly clock: Clock
@@ -32,7 +37,7 @@ export class Telemetry {
   /** Guards every attribute that holds arguments or results (Y3). */
   private readonly recordsContent: boolean
   private root: Tracer.Span | undefined
-  private readonly calls = new Map<string, { readonly span: Tracer.Span; readonly facts: CallFacts }>()
+  private readonly calls = new Map<string, OpenCall>()
   /** The running attempt of each call. */
   private readonly attempts = new Map<string, Tracer.Span>()
   private readonly queued = new Map<string, number>()
@@ -135,20 +140,29 @@ export class Telemetry {
     this.facts = new Map([...this.run.calls.values()].map((facts) => [facts.spec.id, facts]))
   }
 
+  private openCall(call: string): OpenCall {
+    const facts = this.facts!.get(call)!
+    const { name } = facts.spec.tool
+    const span = this.span(spans.call(name), this.root, {
+      [attributes.operation]: operation,
+      [attributes.tool]: name,
+      [attributes.toolType]: "function",
+      [attributes.call]: call
+    })
+    if (this.recordsContent) span.attribute(attributes.arguments, JSON.stringify(sanitize(facts.spec.params)))
+    const known = { span, facts }
+    this.calls.set(call, known)
+    return known
+  }
+
+  /** A call that started before the run resumed may be stopped, undone or settled without another attempt. */
+  private continueCall(call: string): OpenCall | undefined {
+    const hasStarted = this.root?.status._tag === "Started" && this.facts!.get(call)!.attempts > 0
+    return this.calls.get(call) ?? (hasStarted ? this.openCall(call) : undefined)
+  }
+
   private start({ attempt, call, key, time }: Extract<Draft, { readonly type: "attempt.started" }>): void {
-    let known = this.calls.get(call)
-    if (known === undefined) {
-      const facts = this.facts!.get(call)!
-      const { name } = facts.spec.tool
-      const span = this.span(spans.call(name), this.root, {
-        [attributes.operation]: operation,
-        [attributes.tool]: name,
-        [attributes.toolType]: "function",
-        [attributes.call]: call
-      })
-      if (this.recordsContent) span.attribute(attributes.arguments, JSON.stringify(sanitize(facts.spec.params)))
-      this.calls.set(call, (known = { span, facts }))
-    }
+    const known = this.calls.get(call) ?? this.openCall(call)
     countQueued(time - (this.queued.get(call) ?? time), this.services)
     const values = { [attributes.attempt]: attempt, [attributes.fence]: key }
     this.attempts.set(call, this.span(spans.attempt(attempt), known.span, values))
@@ -165,11 +179,11 @@ export class Telemetry {
   }
 
   private say(call: string, name: string, values: Record<string, unknown>): void {
-    this.calls.get(call)?.span.event(name, this.now, values)
+    this.continueCall(call)?.span.event(name, this.now, values)
   }
 
   private settle(call: string, outcome: string, verdict: string): void {
-    const known = this.calls.get(call)
+    const known = this.continueCall(call)
     if (known === undefined) return
     const { facts, span } = known
     span.attribute(attributes.outcome, outcome)

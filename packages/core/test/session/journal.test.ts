@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { dyingLog, runProcess } from "./process.ts"
 
 /** Events that only a live journal has. */
 const unknown = new Set(["session.opened", "session.closed"])
@@ -140,4 +141,21 @@ describe("the journal of a log has the same fan-outs as the written one, if the 
         for (const { report } of yield* Session.runs(log, "s")) assert.isTrue(opened.has(report.runId), report.runId)
       })
     )
+})
+
+it("closes a run only after its last call has settled, wherever its process died", async () => {
+  const ask = Effect.delay(Question.ask({ prompt: "Which room?", schema: Schema.Number }), 40)
+  const program = Fanout.run(
+    Plan.all({ mail: Plan.effect(Effect.sleep(300), Contract.irreversible), room: Plan.effect(ask, Contract.readOnly) })
+  )
+  for (let ticks = 1; ticks <= 4; ticks++) {
+    const log = Log.memory()
+    const dying = dyingLog(log, ticks)
+    await runProcess(Session.run(program, { id: "trip", log: dying.log }), dying.isAlive)
+    await runProcess(Session.run(program, { id: "trip", log }))
+    const [run] = await Effect.runPromise(Session.runs(log, "trip"))
+    const outcomes = run!.report.calls.map(({ outcome }) => outcome)
+    assert.deepStrictEqual(outcomes, ["Unknown", "Cancelled"], `after ${ticks} ticks`)
+    assert.strictEqual((await Effect.runPromise(Session.journal(log, "trip"))).at(-1)?.type, "fanout.closed")
+  }
 })

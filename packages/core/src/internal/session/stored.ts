@@ -159,7 +159,7 @@ const replayAll = (
       const replayed = part.opened === undefined ? runs.get(part.run)! : open(part.run, part.opened, age)
       replayPart(replayed.run, { ...part, age, time })
       for (const amounts of costsIn([part]).charged) replayed.account.settle({}, amounts)
-      if (replayed.run.isClosed && replayed.state === "unfinished") close(replayed, questionsIn(replayed.run))
+      if (replayed.state === "unfinished" && hasSettled(replayed.run)) close(replayed, questionsIn(replayed.run))
     }
   }
   for (const replayed of runs.values()) {
@@ -167,11 +167,15 @@ const replayAll = (
     if (state !== "unfinished") continue
     const asked = questionsIn(run)
     const waits = Decision.isIdle(run.core, 0) && asked.some(({ state }) => state === "open")
-    if (waits) close(replayed, asked)
+    if (waits || run.isClosed) close(replayed, asked)
     else replayed.report = reportIn(replayed, asked)
   }
   return [...runs.values()]
 }
+
+/** A stopped call settles only once its questions are withdrawn, which may be a tick after its run has closed. */
+const hasSettled = (run: Run): boolean =>
+  run.isClosed && run.calls.values().every(({ conclusion }) => conclusion !== undefined)
 
 /** The attempt that began a child run. */
 const callerOf = (

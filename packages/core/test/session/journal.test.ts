@@ -159,3 +159,13 @@ it("closes a run only after its last call has settled, wherever its process died
     assert.strictEqual((await Effect.runPromise(Session.journal(log, "trip"))).at(-1)?.type, "fanout.closed")
   }
 })
+
+it("suspends a child run together with the run around it", async () => {
+  const room = Plan.effect(Question.ask({ prompt: "Which room?", schema: Schema.Number }), Contract.readOnly)
+  const program = Fanout.run(Plan.all({ agent: Plan.effect(Fanout.run(Plan.all({ room })), Contract.readOnly) }))
+  const [log, written] = [Log.memory(), Journal.memory()]
+  await runProcess(Effect.provideService(Session.run(program, { id: "trip", log }), Journal.Current, written))
+  const closed = (events: ReadonlyArray<Journal.Event>) =>
+    events.flatMap((event) => (event.type === "fanout.closed" ? [`${event.run} ${event.report.status}`] : [])).sort()
+  assert.deepStrictEqual(closed(await Effect.runPromise(Session.journal(log, "trip"))), closed(written.events))
+})

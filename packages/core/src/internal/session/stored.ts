@@ -166,7 +166,9 @@ const replayAll = (
     const { run, state } = replayed
     if (state !== "unfinished") continue
     const asked = questionsIn(run)
-    const waits = Decision.isIdle(run.core, 0) && asked.some(({ state }) => state === "open")
+    // the outermost run comes first, and its child runs are suspended with it
+    const isAsked = asked.some(({ state }) => state === "open") || runs.get(run.opening.top)?.state === "suspended"
+    const waits = Decision.isIdle(run.core, 0) && isAsked
     if (waits || run.isClosed) close(replayed, asked)
     else replayed.report = reportIn(replayed, asked)
   }

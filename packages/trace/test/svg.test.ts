@@ -4,8 +4,10 @@
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Svg, Trace } from "@toolscope/trace"
 import { journalOf, mail, many, planner, question, searches, trip, undoFails } from "./runs.ts"
-import { Contract, Plan } from "@toolscope/core"
+import { Contract, Fanout, Journal, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as TestClock from "effect/testing/TestClock"
 
 const draw = (events: Iterable<Trace.Event>): string => Trace.make(events).map(Svg.render).join("")
 
@@ -128,3 +130,21 @@ it("leaves no time of a call blank, wherever its journal ends", async () => {
           }
   }
 })
+
+it.effect("shows no question where a session was handed over", () =>
+  Effect.gen(function* () {
+    const journal = Journal.memory()
+    const program = Fanout.run(Plan.all({ mail: Plan.effect(Effect.sleep(900), Contract.irreversible) }))
+    const run = Session.run(program, { id: "trip", log: Log.memory(), onInterrupt: "handOver", drain: 50 }).pipe(
+      Effect.provideService(Journal.Current, journal)
+    )
+    const first = yield* Effect.forkChild(run)
+    yield* TestClock.adjust(10)
+    yield* Effect.forkChild(Fiber.interrupt(first))
+    yield* TestClock.adjust("1 minute")
+    assert.include(draw(journal.events), ">Waits for its next owner<")
+    yield* Effect.exit(run)
+    assert.notInclude(draw(journal.events), "waits for an answer")
+    assert.include(draw(journal.events), "no process ran")
+  })
+)

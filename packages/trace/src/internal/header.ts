@@ -97,7 +97,7 @@ const countsOf = (lanes: ReadonlyArray<Lane>): Header["counts"] => {
     }))
 }
 
-const verdictOf = ({ status }: Fanout, lanes: ReadonlyArray<Lane>): Header["verdict"] => {
+const verdictOf = ({ hasOpenQuestions, status }: Fanout, lanes: ReadonlyArray<Lane>): Header["verdict"] => {
   const left = lanes.filter((lane) => lane.leftBehind)
   const acting = left.filter(({ mayAct }) => mayAct).length
   const doubts = lanes.filter(({ outcome }) => outcome === "Unknown").length
@@ -109,6 +109,7 @@ const verdictOf = ({ status }: Fanout, lanes: ReadonlyArray<Lane>): Header["verd
     return { text: `Check ${amount(doubts, "call")} before you repeat ${doubts === 1 ? "it" : "them"}`, color: "doubt" }
   if (left.length > 0)
     return { text: `${amount(left.length, "call")} did not end in time, but only read`, color: "alarm" }
-  if (status === "suspended") return { text: "Waits for answers", color: "mark" }
+  if (status === "suspended")
+    return { text: hasOpenQuestions ? "Waits for answers" : "Waits for its next owner", color: "mark" }
   return { text: "Nothing was left running", color: "ok" }
 }

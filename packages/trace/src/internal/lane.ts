@@ -78,7 +78,9 @@ export class LaneBuilder {
         else this.close(time)
         return
       case "call.suspended":
-        this.begin("question", time, "waits for an answer, suspended")
+        // a handover suspends calls that have asked nothing, and so does the question of another call
+        if (event.questions.length === 0) this.close(time)
+        else this.begin("question", time, "waits for an answer, suspended")
         return
       case "call.settled":
         if (this.open?.kind !== "leftBehind") this.close(time)

@@ -157,6 +157,7 @@ const fanoutOf = (top: Run, nested: Nested): Fanout => {
     epoch: top.epoch,
     status: report?.status ?? "unfinished",
     reason: report?.reason,
+    hasOpenQuestions: report?.questions.some(({ state }) => state === "open") === true,
     startedAt: top.startedAt,
     endedAt: closedAt ?? lastAt,
     lastAt,

@@ -106,6 +106,8 @@ export interface Fanout {
   /** `unfinished`: the journal ends before the fan-out. */
   readonly status: Report["status"] | "unfinished"
   readonly reason: Report["reason"]
+  /** Whether the report lists an open question. A fan-out that was handed over is suspended without one. */
+  readonly hasOpenQuestions: boolean
   readonly startedAt: number
   /** When the fan-out returned, or the last event. */
   readonly endedAt: number

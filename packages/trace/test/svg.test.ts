@@ -4,7 +4,7 @@
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Svg, Trace } from "@toolscope/trace"
 import { journalOf, mail, many, planner, question, searches, trip, undoFails } from "./runs.ts"
-import { Contract, Fanout, Journal, Log, Plan, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Journal, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
@@ -148,3 +148,21 @@ it.effect("shows no question where a session was handed over", () =>
     assert.include(draw(journal.events), "no process ran")
   })
 )
+
+it("does not count a change as in doubt once it has been undone", async () => {
+  const contract = Contract.make({ effect: "additive", commit: "marked", compensate: () => Effect.void })
+  const book = Plan.effect(Commit.run(Effect.uninterruptible(Effect.sleep(900))), contract)
+  const fails = Plan.effect(Effect.delay(Effect.fail("no"), 10), Contract.readOnly)
+  const events = await journalOf(Plan.atomic(Plan.all({ book, fails })), { drain: 50 })
+  assert.include(
+    draw(
+      events.slice(
+        0,
+        events.findIndex(({ type }) => type === "response.late")
+      )
+    ),
+    "1 change in doubt"
+  )
+  assert.include(draw(events), "1 change undone")
+  assert.notInclude(draw(events), "in doubt")
+})

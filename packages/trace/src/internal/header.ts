@@ -75,6 +75,13 @@ const budgetOf = ({ budget }: Fanout): ReadonlyArray<string> =>
     return `${plain(name, 20)} ${show(used)} of ${show(limit)}`
   })
 
+/** Counts the changes whose last known state is `unknown`: an undo or a retry may have settled the doubt since. */
+const doubtsIn = (lanes: ReadonlyArray<Lane>): number => {
+  const marks = lanes.flatMap(({ marks }) => marks).sort((a, b) => a.at - b.at)
+  const last = new Map(marks.flatMap(({ key, kind }) => (key === undefined ? [] : [[key, kind]])))
+  return [...last.values()].filter((kind) => kind === "unknown").length
+}
+
 const countsOf = (lanes: ReadonlyArray<Lane>): Header["counts"] => {
   const many = (of: (lane: Lane) => number) => lanes.reduce((sum, lane) => sum + of(lane), 0)
   const marks = (kind: Lane["marks"][number]["kind"]) => (lane: Lane) =>
@@ -84,7 +91,7 @@ const countsOf = (lanes: ReadonlyArray<Lane>): Header["counts"] => {
       ([outcome, glyph]) => [glyph, many((lane) => +(lane.outcome === outcome)), outcome.toLowerCase()] as const
     ),
     ["none", many((lane) => +(lane.outcome === undefined)), "not ended"],
-    ["unknown", many(marks("unknown")), "in doubt", "change"],
+    ["unknown", doubtsIn(lanes), "in doubt", "change"],
     ["compensated", many(marks("compensated")), "undone", "change"],
     ["compensationFailed", many(marks("compensationFailed")), "not undone", "change"],
     ["late", many(marks("late")), "too late", "answer"]

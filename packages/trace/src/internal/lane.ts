@@ -96,19 +96,19 @@ export class LaneBuilder {
     const { time } = event
     switch (event.type) {
       case "effect.committed":
-        return this.mark("committed", time, "changed something")
+        return this.mark("committed", time, "changed something", event.key)
       case "effect.unknown":
-        return this.mark("unknown", time, "may have changed something")
+        return this.mark("unknown", time, "may have changed something", event.key)
       case "effect.refused":
         return this.mark("refused", time, `changed nothing: ${event.reason}`)
       case "effect.compensating":
         return this.begin("undo", time, "is being undone")
       case "effect.compensated":
         this.close(time)
-        return this.mark("compensated", time, "was undone")
+        return this.mark("compensated", time, "was undone", event.key)
       case "effect.compensationFailed":
         this.close(time)
-        return this.mark("compensationFailed", time, `could not be undone: ${event.error}`)
+        return this.mark("compensationFailed", time, `could not be undone: ${event.error}`, event.key)
     }
   }
 
@@ -183,8 +183,8 @@ export class LaneBuilder {
     this.isRunning = this.isStopping = false
   }
 
-  private mark(kind: Mark["kind"], at: number, text: string): void {
-    this.marks.push({ kind, at, text })
+  private mark(kind: Mark["kind"], at: number, text: string, key?: string): void {
+    this.marks.push({ kind, at, text, ...(key === undefined ? {} : { key }) })
   }
 }
 

@@ -45,6 +45,8 @@ export interface Span {
 export interface Mark {
   readonly kind: "committed" | "compensated" | "compensationFailed" | "unknown" | "refused" | "late"
   readonly at: number
+  /** The idempotency key of the change whose state this mark reports. */
+  readonly key?: string
   readonly text: string
 }
 

@@ -4,9 +4,10 @@
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Svg, Trace } from "@toolscope/trace"
 import { journalOf, mail, many, planner, question, searches, trip, undoFails } from "./runs.ts"
-import { Commit, Contract, Fanout, Journal, Log, Plan, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Journal, Log, Plan, Question, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 
 const draw = (events: Iterable<Trace.Event>): string => Trace.make(events).map(Svg.render).join("")
@@ -166,3 +167,18 @@ it("does not count a change as in doubt once it has been undone", async () => {
   assert.include(draw(events), "1 change undone")
   assert.notInclude(draw(events), "in doubt")
 })
+
+it.effect("ends the calls of a suspended child run with their caller, if the session is stopped", () =>
+  Effect.gen(function* () {
+    const [log, journal] = [Log.memory(), Journal.memory()]
+    const room = Plan.effect(Question.ask({ prompt: "Which room?", schema: Schema.Number }), Contract.readOnly)
+    const program = Fanout.run(Plan.all({ agent: Plan.effect(Fanout.run(Plan.all({ room })), Contract.readOnly) }))
+    for (const stop of [false, true])
+      yield* Session.run(program, { id: "trip", log, stop }).pipe(
+        Effect.provideService(Journal.Current, journal),
+        Effect.exit
+      )
+    for (const events of [journal.events, yield* Session.journal(log, "trip")])
+      assert.include(draw(events), "1 cancelled; 1 ended with caller; Nothing was left running")
+  })
+)

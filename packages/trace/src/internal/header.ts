@@ -90,7 +90,8 @@ const countsOf = (lanes: ReadonlyArray<Lane>): Header["counts"] => {
     ...Object.entries(outcomes).map(
       ([outcome, glyph]) => [glyph, many((lane) => +(lane.outcome === outcome)), outcome.toLowerCase()] as const
     ),
-    ["none", many((lane) => +(lane.outcome === undefined)), "not ended"],
+    ["none", many((lane) => +lane.endedWithCaller), "ended with caller"],
+    ["none", many((lane) => +(lane.outcome === undefined && !lane.endedWithCaller)), "not ended"],
     ["unknown", doubtsIn(lanes), "in doubt", "change"],
     ["compensated", many(marks("compensated")), "undone", "change"],
     ["compensationFailed", many(marks("compensationFailed")), "not undone", "change"],

@@ -121,9 +121,12 @@ export class LaneBuilder {
     if (now > last) this.spans.push({ kind: "gap", from: last, to: now, text: "nothing recorded: no process ran" })
   }
 
-  build(run: string, report: CallReport | undefined, lastAt: number): Lane {
-    if (this.outcome === undefined && this.open === undefined) this.endUnclear(lastAt)
-    this.close(lastAt)
+  /** `callerEndedAt` is given in a child run whose caller has ended. */
+  build(run: string, report: CallReport | undefined, lastAt: number, callerEndedAt: number | undefined): Lane {
+    const outcome = report?.outcome ?? (this.outcome as CallReport["outcome"] | undefined)
+    const endedWithCaller = callerEndedAt !== undefined && (outcome === undefined || outcome === "Suspended")
+    if (this.outcome === undefined && this.open === undefined && !endedWithCaller) this.endUnclear(lastAt)
+    this.close(endedWithCaller ? callerEndedAt : lastAt)
     const { attempts, endedAt, item, leftBehind, marks, spans } = this
     const { contract, tool } = item.call!
     return {
@@ -134,7 +137,8 @@ export class LaneBuilder {
       words: item.words,
       tool: report?.tool ?? tool,
       mayAct: contract.effect !== "none",
-      outcome: report?.outcome ?? (this.outcome as CallReport["outcome"] | undefined),
+      outcome: endedWithCaller ? undefined : outcome,
+      endedWithCaller,
       used: report?.used,
       attempts,
       leftBehind: leftBehind || report?.leftBehind === true,

@@ -80,7 +80,7 @@ const rowOf = (lane: Lane, start: number): string => {
     ...marks.map(({ at, text }) => ({ at, text }))
   ].sort((a, b) => a.at - b.at)
   const story = events.map(({ at, text }) => `${duration(at - start)}: ${safe(text)}`).join("<br>")
-  const ending = `${outcome ?? "not ended"}${outcome === "Succeeded" && used === false ? ", unused" : ""}`
+  const ending = `${outcome ?? (lane.endedWithCaller ? "ended with caller" : "not ended")}${outcome === "Succeeded" && used === false ? ", unused" : ""}`
   const cells = [safe(tool), ending, took, String(attempts), story].map((cell) => `<td>${cell}</td>`).join("")
   return `<tr data-o="${outcome ?? ""}"><th scope="row">${breakable(path)}</th>${cells}</tr>`
 }

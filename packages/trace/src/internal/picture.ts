@@ -135,8 +135,10 @@ const drawName = (canvas: Canvas, name: string, more: string, x: number, base: n
   canvas.raw(`<text x="${x}" y="${base}">${parts.join("")}</text>`)
 }
 
-const endingOf = ({ outcome, used }: Lane): string =>
-  outcome === undefined ? "not ended" : outcome === "Succeeded" && used === false ? "Unused" : outcome
+const endingOf = ({ endedWithCaller, outcome, used }: Lane): string => {
+  if (outcome === undefined) return endedWithCaller ? "ended with caller" : "not ended"
+  return outcome === "Succeeded" && used === false ? "Unused" : outcome
+}
 
 const lastOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1) || "/"
 

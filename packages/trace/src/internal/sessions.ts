@@ -124,14 +124,21 @@ export class Sessions {
 /** The runs inside of handlers, by the run and the path of their callers. */
 type Nested = Map<Run, Map<string, Array<Run>>>
 
+interface Frame {
+  readonly run: Run
+  readonly depth: number
+  readonly reports: ReportsOf
+  /** When the caller of the run ended, unless it was left behind and may still run. */
+  readonly callerEndedAt: number | undefined
+  at: number
+}
+
 const fanoutOf = (top: Run, nested: Nested): Fanout => {
   const rows: Array<Lane | Group> = []
   const all = familyOf(top, nested)
   const lastAt = all.reduce((last, run) => Math.max(last, run.lastAt), top.lastAt)
   // no recursion, because handlers may nest deep
-  const stack: Array<{ readonly run: Run; readonly depth: number; at: number; reports: ReportsOf }> = [
-    { run: top, depth: 0, at: 0, reports: reportsOf(top) }
-  ]
+  const stack: Array<Frame> = [{ run: top, depth: 0, at: 0, reports: reportsOf(top), callerEndedAt: undefined }]
   for (let frame = stack.at(-1); frame !== undefined; frame = stack.at(-1)) {
     const { depth, reports, run } = frame
     const item = run.items[frame.at++]
@@ -143,10 +150,11 @@ const fanoutOf = (top: Run, nested: Nested): Fanout => {
       rows.push(groupOf(run, item, depth))
       continue
     }
-    const lane = run.lanes.get(item.path)!.build(run.id, reports.get(item.path), lastAt)
+    const lane = run.lanes.get(item.path)!.build(run.id, reports.get(item.path), lastAt, frame.callerEndedAt)
+    const callerEndedAt = lane.leftBehind ? undefined : (lane.endedAt ?? frame.callerEndedAt)
     rows.push({ ...lane, depth: lane.depth + depth })
     for (const child of nested.get(run)?.get(item.path)?.toReversed() ?? [])
-      stack.push({ run: child, depth: depth + item.depth + 1, at: 0, reports: reportsOf(child) })
+      stack.push({ run: child, depth: depth + item.depth + 1, at: 0, reports: reportsOf(child), callerEndedAt })
   }
   const [first] = rows
   const root = first?.kind === "policy" ? first : undefined

@@ -65,8 +65,10 @@ export interface Lane {
   readonly tool: string
   /** Whether the tool may change something. */
   readonly mayAct: boolean
-  /** `undefined` if the journal ends before the call has. */
+  /** `undefined` if the journal ends before the call has, or if the call ended with its caller. */
   readonly outcome: CallReport["outcome"] | undefined
+  /** Whether the caller ended without resuming this call's child run. The caller then reports the call's changes. */
+  readonly endedWithCaller: boolean
   /** Whether the call contributed to the result. `undefined` if the journal has no report. */
   readonly used: boolean | undefined
   readonly attempts: number

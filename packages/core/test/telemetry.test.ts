@@ -103,6 +103,19 @@ describe("spans", () => {
     })
   )
 
+  it.effect("show an undo that comes after the span of its call has ended", () =>
+    Effect.gen(function* () {
+      const contract = Contract.make({ effect: "additive", interruption: "never", compensate: () => Effect.void })
+      const book = Plan.effect(Effect.sleep(900), contract, { name: "book" })
+      const spans = yield* spansOf(Plan.deadline(Plan.atomic(book), 10))
+      const late = spans.filter(({ name }) => name === "late effect")
+      assert.deepStrictEqual(
+        late.map((span) => [parentOf(span), errorOf(span), span.events.map(([event]) => event)]),
+        [["execute_tool book", "ok", ["effect.compensated"]]]
+      )
+    })
+  )
+
   it.effect("contain parameters and results only if asked to, and never a secret", () =>
     Effect.gen(function* () {
       const login = Tool.make("login", {
@@ -301,6 +314,18 @@ it.effect("metrics count calls by outcome, what was left behind, waiting times a
     assert.strictEqual(found.get("toolscope.drain.duration")?.sum, 0.05)
     assert.strictEqual(found.get("toolscope.queue.duration")?.count, 2)
     assert.strictEqual(found.get("toolscope.budget.used")?.value, 2)
+  }).pipe(Effect.provideService(Metric.MetricRegistry, new Map()))
+)
+
+it.effect("metrics count a call of a child run that is left behind once, and its change too", () =>
+  Effect.gen(function* () {
+    const mail = Plan.effect(Effect.uninterruptible(Effect.sleep(900)), Contract.irreversible)
+    const child = Fanout.run(Plan.deadline(mail, 10), { drain: 20 })
+    yield* spansOf(Plan.effect(child, Contract.make({ effect: "additive", commit: "marked" })))
+    const counts = new Map(
+      (yield* Metric.snapshot).map(({ id, state }) => [id, "count" in state && Number(state.count)])
+    )
+    assert.deepStrictEqual([counts.get("toolscope.left_behind"), counts.get("toolscope.effects.unknown")], [1, 1])
   }).pipe(Effect.provideService(Metric.MetricRegistry, new Map()))
 )
 

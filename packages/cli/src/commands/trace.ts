@@ -62,7 +62,8 @@ const find = (flags: TraceFlags): Effect.Effect<Trace.Trace, Refusal, Scope.Scop
       : yield* storedIn(log, session)
     const found = session === undefined ? traces.at(-1) : traces.find((trace) => trace.session === session)
     if (found !== undefined) return found
-    if (session === undefined) return yield* refuse(`${name} has no runs`)
+    if (session === undefined)
+      return yield* refuse(`${name} has no runs that begin in it. To draw a run that it only continues, name its log`)
     const others = traces.map((trace) => trace.session)
     return yield* refuse(
       `${name} has no session ${session}${others.length === 0 ? "" : `: it has ${others.slice(-10).join(", ")}`}`

@@ -13,7 +13,8 @@ export const spans = {
   fanout: "fanout",
   call: (tool: string) => `execute_tool ${tool}`,
   attempt: (attempt: number) => `attempt ${attempt}`,
-  late: "late answer"
+  late: "late answer",
+  lateEffect: "late effect"
 }
 
 export const attributes = {
@@ -74,9 +75,18 @@ export const countLate = (services: Services): void => {
   late.updateUnsafe(1, services)
 }
 
+export const countLeftBehind = (services: Services): void => {
+  leftBehind.updateUnsafe(1, services)
+}
+
+export const countUnknown = (calls: Report["calls"], services: Services): void => {
+  for (const { effects } of calls)
+    for (const { state } of effects) if (state === "unknown") unknown.updateUnsafe(1, services)
+}
+
 export const countRun = (report: Report, services: Services): void => {
   const groups = new Map<string, { readonly tool: string; readonly outcome: string; count: number }>()
-  for (const { effects, leftBehind: isLeft, outcome, settledAt, startedAt, tool } of report.calls) {
+  for (const { outcome, settledAt, startedAt, tool } of report.calls) {
     const key = `${outcome} ${tool}`
     const group = groups.get(key)
     if (group === undefined) groups.set(key, { tool, outcome, count: 1 })
@@ -86,8 +96,6 @@ export const countRun = (report: Report, services: Services): void => {
         [attributes.operation]: operation,
         [attributes.tool]: tool
       }).updateUnsafe((settledAt - startedAt) / 1_000, services)
-    if (isLeft) leftBehind.updateUnsafe(1, services)
-    for (const { state } of effects) if (state === "unknown") unknown.updateUnsafe(1, services)
   }
   for (const { count, outcome, tool } of groups.values())
     Metric.withAttributes(calls, { [attributes.outcome]: outcome, [attributes.tool]: tool }).updateUnsafe(

@@ -22,7 +22,16 @@ import { RecordContent } from "../../Telemetry.ts"
 import { describeError, sanitize, text } from "../data/json.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
-import { attributes, countLate, countQueued, countRun, operation, spans } from "./metrics.ts"
+import {
+  attributes,
+  countLate,
+  countLeftBehind,
+  countQueued,
+  countRun,
+  countUnknown,
+  operation,
+  spans
+} from "./metrics.ts"
 
 interface OpenCall {
   readonly span: Tracer.Span
@@ -88,6 +97,7 @@ export class Telemetry {
       case "attempt.ended":
         return this.end(event.call, event.result, event.error)
       case "attempt.leftBehind":
+        countLeftBehind(this.services)
         return this.end(event.call, "leftBehind", "did not end in time")
       case "stop.requested":
         return this.say(event.call, "stop", { source: event.source, reason: event.reason })
@@ -117,7 +127,10 @@ export class Telemetry {
         this.root?.attribute(attributes.drained, drained)
         if (status === "failed") this.root?.attribute(attributes.error, reason?._tag ?? status)
         this.root?.end(this.now, status === "failed" ? Exit.fail(reason?._tag ?? status) : Exit.void)
-        countRun({ ...report, calls: report.calls.filter(({ id }) => this.settled.has(id)) }, this.services)
+        const calls = report.calls.filter(({ id }) => this.settled.has(id))
+        countRun({ ...report, calls }, this.services)
+        // the outermost run lists the effects of its child runs too
+        if (this.run.opening.top === this.run.opening.place) countUnknown(calls, this.services)
       }
     }
   }
@@ -179,7 +192,12 @@ export class Telemetry {
   }
 
   private say(call: string, name: string, values: Record<string, unknown>): void {
-    this.continueCall(call)?.span.event(name, this.now, values)
+    const span = this.continueCall(call)?.span
+    if (span?.status._tag !== "Ended") return span?.event(name, this.now, values)
+    // a call that was left behind may still act or be undone, but an exporter has sent its span already
+    const late = this.span(spans.lateEffect, span, { [attributes.call]: call })
+    late.event(name, this.now, values)
+    late.end(this.now, Exit.void)
   }
 
   private settle(call: string, outcome: string, verdict: string): void {

@@ -90,6 +90,23 @@ describe("a stop during a handover", () => {
       assert.strictEqual(yield* Session.status(log, "s"), "failed")
     })
   )
+
+  for (const depth of [1, 2])
+    it.effect(
+      `keeps the undos of a child run at depth ${depth}, if the handover outlasts the drain of its caller`,
+      () =>
+        Effect.gen(function* () {
+          const { book, interrupt, ledger } = worldOf()
+          const tools = [book("flight", 0)]
+          let trip: Plan.Plan<unknown, unknown> = Plan.atomic(Plan.all([Plan.call(tools[0]!), read(Effect.never)]))
+          for (let i = 0; i < depth; i++) trip = Plan.effect(Fanout.run(trip), marked)
+          const fails = Fanout.run(Plan.all([trip, read(Effect.delay(Effect.fail("no visa"), 400))]))
+          const program = Effect.all([Effect.exit(fails), step(5_000)], { concurrency: 2 })
+          yield* interrupt(program, 100, { onInterrupt: "handOver", drain: "8 seconds", tools })
+          yield* interrupt(program, 10_000, { tools })
+          assert.deepStrictEqual(ledger, ["flight", "undo flight"])
+        })
+    )
 })
 
 describe("a stop during a suspension", () => {

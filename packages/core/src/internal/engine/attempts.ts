@@ -278,10 +278,10 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
 const waitsAsleep = (live: LiveRun, call: number): boolean =>
   live.asleep.has(call) && live.engine.storage?.isHandingOver !== true
 
-/** Whether the call stays open when this attempt ends. Even a stopped call does, if a handover has cut its child run short. */
+/** Whether the call stays open when this attempt ends. Even a stopped call does, if a handover holds up its child run. */
 const staysOpen = (live: LiveRun, attempt: Attempt): boolean =>
   (attempt.signal.reason === suspension && live.callOf(attempt).stop === undefined) ||
-  (live.asleep.has(attempt.spec.index) && live.engine.storage?.isHandingOver === true)
+  (live.engine.storage?.isHandingOver === true && (live.asleep.has(attempt.spec.index) || !isAlone(live, attempt)))
 
 /** Ends the handlers that wait for people, or `all` handlers. They run again when the run resumes. */
 export const suspend = (live: LiveRun, all = false): void => {

@@ -109,10 +109,43 @@ describe("a stop during a handover", () => {
     )
 })
 
+describe("a late undo of a child run", () => {
+  for (const [where, nextLog] of Object.entries({
+    "the same process": (log: Log.Log) => log,
+    "another process": (log: Log.Log) => ({ ...log })
+  }))
+    it.effect(`keeps the next owner in ${where} from retrying its caller`, () =>
+      Effect.gen(function* () {
+        const { interrupt, ledger, log } = worldOf()
+        const note = (line: string) => Effect.sync(() => void ledger.push(line))
+        let tries = 0
+        const Hotel = Tool.make("hotel", {
+          contract: Contract.make({
+            effect: "additive",
+            repeat: "keyed",
+            interruption: "never",
+            compensate: () => note("undo")
+          }),
+          handler: () => Effect.delay(note("book"), ++tries === 1 ? 20_000 : 0)
+        })
+        const visa = read(Effect.suspend(() => (tries === 1 ? Effect.delay(Effect.fail("no"), 400) : Effect.void)))
+        const child = Effect.onError(Fanout.run(Plan.atomic(Plan.all([Plan.call(Hotel), visa]))), () =>
+          Effect.sleep(50)
+        )
+        const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
+        const program = Fanout.run(Plan.effect(child, keyed, { retry: 1 }))
+        yield* interrupt(program, 100, { onInterrupt: "handOver", drain: "10 seconds", tools: [Hotel] })
+        const end = yield* runOnce(program, nextLog(log))
+        yield* TestClock.adjust("1 minute")
+        assert.deepStrictEqual([end, tries, ledger.at(-1)], ["FanoutError", 1, "undo"])
+      })
+    )
+})
+
 describe("a stop during a suspension", () => {
+  const sure = Question.ask({ prompt: "Sure?", schema: Schema.Boolean })
   /** Asks a question, and needs `millis` to clean up when it is suspended. */
-  const asks = (millis: number) =>
-    read(Effect.ensuring(Question.ask({ prompt: "Sure?", schema: Schema.Boolean }), Effect.sleep(millis)))
+  const asks = (millis: number) => read(Effect.ensuring(sure, Effect.sleep(millis)))
   type Trip = (millis: number) => Effect.Effect<unknown, unknown>
   const programs: Record<string, (trip: Trip) => ReturnType<Trip>> = {
     "the run that is being suspended": (trip) => trip(400),
@@ -131,6 +164,45 @@ describe("a stop during a suspension", () => {
         assert.strictEqual(yield* Session.status(log, "s"), "interrupted")
       })
     )
+
+  it.effect("runs the finalizers of a program that is under a timeout, with a slow log", () =>
+    Effect.gen(function* () {
+      const { book, interrupt, ledger, log } = worldOf()
+      const slow: Log.Log = {
+        ...log,
+        open: (id) => Effect.map(log.open(id), (opened) => ({ ...opened, flush: Effect.delay(opened.flush, 1) }))
+      }
+      const tools = [book("flight", 0)]
+      const program = Effect.acquireUseRelease(
+        Fanout.run(act(ledger, "lock")),
+        () => Effect.timeout(Fanout.run(Plan.atomic(Plan.all([Plan.call(tools[0]!), asks(400)]))), "1 hour"),
+        () => Effect.orDie(Fanout.run(act(ledger, "unlock")))
+      )
+      const done = yield* interrupt(program, 50, { log: slow, tools })
+      assert.deepStrictEqual(done, ["lock", "flight", "undo flight", "unlock"])
+      assert.strictEqual(yield* Session.status(log, "s"), "interrupted")
+    })
+  )
+
+  it.effect("does not take the session back from its next owner", () =>
+    Effect.gen(function* () {
+      const { book, ledger, log } = worldOf()
+      const tools = [book("flight", 0)]
+      const trip = Plan.atomic(Plan.all([Plan.call(tools[0]!), read(Effect.andThen(sure, Effect.sleep(3_000)))]))
+      const start = Effect.fn(function* (millis: number) {
+        const program = Effect.all([Fanout.run(trip), Fanout.run(asks(millis))], { concurrency: 2 })
+        const owner = yield* Effect.forkChild(Session.run(program, { id: "s", log, tools }))
+        yield* Effect.all([untilQuiet, TestClock.adjust(50), untilQuiet])
+        return owner
+      })
+      const first = yield* start(400)
+      for (const { id } of yield* Session.questions(log, "s")) yield* Session.answer(log, "s", id, true)
+      yield* start(0)
+      first.interruptUnsafe()
+      for (let i = 0; i < 100; i++) yield* TestClock.adjust(100)
+      assert.deepStrictEqual([ledger, yield* Session.status(log, "s")], [["flight"], "succeeded"])
+    })
+  )
 
   it.effect("lets the program continue, if it ends the last run that had a question", () =>
     Effect.gen(function* () {

@@ -204,7 +204,7 @@ const chooseRetry = (live: LiveRun, call: CallFacts, error: unknown): Choice | u
   const { spec, tries } = call
   const { index: node } = spec
   // a retry would act under the keys that this undo is going to release
-  if (live.lateUndos.some((undo) => undo.node === node && undo.fiber.pollUnsafe() === undefined)) return {}
+  if (live.lateUndos.some((undo) => undo.node === node && undo.fiber?.pollUnsafe() === undefined)) return {}
   let retry = retries.get(node)
   if (retry === undefined) retries.set(node, (retry = Retry.make(spec.retry!)))
   const asked = Effect.runForkWith(context.services)(bounded(retry(error, tries - 1), context.limits.drain))

@@ -259,6 +259,7 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
     for (const { isDue, orders } of earlier) if (isDue) for (const order of orders) undos.delete(order)
   }
   leaveToEarlier()
+  for (const { fiber, isDue } of earlier) if (isDue) preventRetries(live, fiber)
   const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
   if (orders.length === 0) return
   const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
@@ -294,8 +295,15 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   if (!mustUndo) return
   // nothing may begin that the undo would disturb
   keepInQuarantine(live, call, late.fiber)
+  // another process may still run the call, and undo it at any later time
+  const isElsewhere = running.length === 0 && orders.some((order) => order < engine.firstOrder)
+  preventRetries(live, isElsewhere ? undefined : late.fiber)
+}
+
+/** Prevents retries of the callers of a run until a late undo has ended, or for good if we cannot see its end. */
+const preventRetries = (live: LiveRun, fiber: Late["fiber"]): void => {
   for (let { caller } = live; caller !== undefined; caller = caller.live.caller)
-    caller.live.lateUndos.push({ node: caller.own.spec.index, fiber: late.fiber })
+    caller.live.lateUndos.push({ node: caller.own.spec.index, fiber })
 }
 
 const keepInQuarantine = (live: LiveRun, { attempts, spec }: CallFacts, undo: Fiber.Fiber<unknown, unknown>): void =>

@@ -431,6 +431,11 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     // the remaining runs may all be idle
     if (this.open.size > 0) return this.idle()
     if (this.suspended.size === 0) return
+    // a stop has ended every run except the pauses, so the program continues with its finalizers
+    if (this.isInterrupted && !this.hasSuspended) {
+      for (const { owner } of this.suspended) owner?.closed()
+      return this.suspended.clear()
+    }
     // a reply may wait for a question that its handler will ask later
     const questions = this.session.board.listOpen().filter(({ id }) => !this.replies.has(id))
     if (this.phase === "running") this.phase = "ended"

@@ -108,15 +108,18 @@ const runNow = <A, E, R>(
             host.leave("the program around this one continues later")
             return Fiber.interrupt(running)
           }
+          // flush first: it fails if the session has another owner, whom a replay would replace
+          const stopOnReplay = Effect.ignore(
+            Effect.andThen(host.flush, () =>
+              awaitOrInterrupt(
+                again(true, () => "stop"),
+                drain
+              )
+            )
+          )
           const stop = () =>
             host.hasSuspended && !host.isHalted
-              ? Effect.andThen(
-                  host.handOver(running, drain),
-                  awaitOrInterrupt(
-                    again(true, () => "stop"),
-                    drain
-                  )
-                )
+              ? Effect.andThen(host.handOver(running, drain), stopOnReplay)
               : Effect.andThen(
                   host.stopWithin(running, () => running.interruptUnsafe(fiber.id), drain),
                   Effect.ignore(stored)

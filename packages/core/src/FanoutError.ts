@@ -30,7 +30,7 @@ export class EssentialFailed<E> extends Data.TaggedClass("EssentialFailed")<{
 }> {}
 
 /**
- * Fewer children than the quorum needs can still succeed.
+ * Fewer children than the quorum needs can still succeed, or its `agree` threw.
  *
  * @since 0.1.0
  */
@@ -99,7 +99,7 @@ export type Reason<E> =
 
 /**
  * A fan-out did not succeed. Match on `reason._tag`. The report lists everything that happened all the same. `cause` is
- * the error of the first failed call, as its handler made it, with its stack.
+ * the original error, with its stack: the one that an `agree` threw, or else that of the first failed call.
  *
  * @example
  * ```ts
@@ -117,11 +117,13 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
   readonly reason: Reason<E>
   readonly report: Report
 }> {
-  /** `agreeError`: what the `agree` of a failed quorum threw. It is the cause if no call has an error. */
-  constructor(fields: { readonly reason: Reason<E>; readonly report: Report }, agreeError?: unknown) {
+  /** Pass `agree` if the `agree` of a quorum made the fan-out fail by throwing. */
+  constructor(fields: { readonly reason: Reason<E>; readonly report: Report }, agree?: { readonly thrown: unknown }) {
     super(fields)
-    const error = fields.reason.calls.find(({ error }) => error !== undefined)?.error
-    setCause(this, isCallError(error) ? (error.cause ?? error) : (error ?? agreeError))
+    if (agree !== undefined) causedByAgree.add(this)
+    const error =
+      agree === undefined ? fields.reason.calls.find(({ error }) => error !== undefined)?.error : agree.thrown
+    setCause(this, isCallError(error) ? (error.cause ?? error) : error)
   }
   override get message(): string {
     // no call failed: name what stopped the fan-out
@@ -130,11 +132,12 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
     if (this.reason._tag === "Suspended")
       return `Suspended (waiting for answers to ${this.reason.questions.map(({ id, prompt }) => `${id}: ${prompt}`).join("; ")}): to answer later, run the plan under Session.run`
     const calls = this.reason.calls.map(({ error, id }) => `${id}${error === undefined ? "" : `: ${describe(error)}`}`)
-    const threw = this.report.nodes.find(({ decision, error }) => decision === "failed" && error !== undefined)
-    const causes = threw === undefined ? calls : [...calls, `agree threw: ${describe(threw.error)}`]
+    const causes = causedByAgree.has(this) ? [...calls, `agree threw: ${describe(this.cause)}`] : calls
     return `${this.reason._tag}${causes.length === 0 ? "" : ` (${causes.join("; ")})`}`
   }
 }
+
+const causedByAgree = new WeakSet<object>()
 
 const describe = (error: unknown): string => {
   try {

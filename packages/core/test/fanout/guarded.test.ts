@@ -231,7 +231,9 @@ describe("a guard", () => {
 
   it.effect("counts as a refusal if it dies before it lets an attempt through", () =>
     Effect.gen(function* () {
-      const call = yield* callWith(() => Effect.die(new Error("bug")))
+      const bug = new Error("bug")
+      const call = yield* callWith(() => Effect.die(bug))
+      assert.strictEqual((call.outcome as { error: Error }).error.cause, bug)
       assert.deepStrictEqual([call.outcome._tag, reasonOf(call), call.effects], ["Failed", "NotReached", []])
       assert.include((call.outcome as { error: Error }).error.message, "died: Error: bug")
       const thrown = yield* callWith(() => {

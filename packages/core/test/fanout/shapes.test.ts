@@ -128,10 +128,27 @@ describe("the value has the shape of the plan", () => {
       }
       const withFailure = yield* Effect.flip(Fanout.run(Plan.quorum(2, [ok(1), ok(1), no("down")], { agree })))
       assert.strictEqual(withFailure.message, "QuorumFailed (/2: down; agree threw: bug)")
+      assert.strictEqual(withFailure.cause, bug)
+      const unrelated = yield* Effect.flip(Fanout.run(Plan.all([Plan.settled(votes), no("down")])))
+      assert.strictEqual(unrelated.message, "EssentialFailed (/1: down)")
       const report = yield* reportOf(votes)
       assert.strictEqual(report.status, "failed")
       assert.deepInclude(Report.toJson(report).nodes[0]?.error, { _tag: "TypeError", message: "bug" })
       assert.deepStrictEqual(outcomes(report), { "/0": "Succeeded", "/1": "Succeeded" })
+    })
+  )
+
+  it.effect("an Equivalence that throws fails its quorum at once, and is not taken for a disagreement", () =>
+    Effect.gen(function* () {
+      const agree = (a: number, b: number) => {
+        if (a === 0 || b === 0) throw new TypeError("bug")
+        return a === b
+      }
+      for (const need of [2, 3]) {
+        const report = yield* reportOf(Plan.quorum(need, [ok(1), ok(0), ok(1, 500), ok(1, 500)], { agree }))
+        assert.deepStrictEqual([report.status, outcomes(report)["/2"]], ["failed", "Cancelled"])
+        assert.strictEqual(report.calls[2]!.stoppedBy?.reason, "agree threw")
+      }
     })
   )
 })

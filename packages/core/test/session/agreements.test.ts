@@ -28,7 +28,11 @@ const programs = {
   "different values have the same JSON": [votes([NaN, "NaN"], true), votes([NaN, "NaN"], true)],
   "the function has become stricter": [votes([1, 2], () => true), votes([1, 2], () => false)],
   "the function has become laxer": [votes([1, 2], () => false), votes([1, 2], () => true)],
-  "the function no longer throws": [votes([1, 2], broken), votes([1, 2], () => true)]
+  "the function no longer throws": [votes([1, 2], broken), votes([1, 2], () => true)],
+  "the function threw for a later result": [
+    votes([1, 2, 3, 1], (a, b) => (b === 3 ? broken() : a === b)),
+    votes([1, 2, 3, 1], (a, b) => a === b)
+  ]
 } as const
 
 for (const [name, [first, second]] of Object.entries(programs))
@@ -46,18 +50,6 @@ it.effect("a report that is read from the log has the error that agree threw", (
     yield* runOnce(votes([1, 2], broken), log)
     const [run] = yield* Session.runs(log, "s")
     assert.deepInclude(run?.report.nodes[0]?.error, { _tag: "TypeError", message: "a bug" })
-  })
-)
-
-it.effect("a log without stored comparisons keeps its agreement", () =>
-  Effect.gen(function* () {
-    const [log, older] = [Log.memory(), Log.memory()]
-    yield* runOnce(votes([1, 1], true), log)
-    const copy = yield* older.open("s")
-    for (const tick of yield* log.read("s"))
-      copy.append(JSON.parse(JSON.stringify(tick, (key, value: unknown) => (key === "agreed" ? undefined : value))))
-    yield* copy.flush
-    assert.strictEqual(yield* runOnce(votes([1, 1], true), older), "agreed")
   })
 )
 

@@ -220,7 +220,7 @@ export type NodeReport = {
   readonly decision: "succeeded" | "failed" | "some" | "none" | "stopped" | "skipped" | "suspended"
   /** Paths of the children that were counted, or what else decided. */
   readonly decidedBy: ReadonlyArray<string> | "deadline" | "grace" | "stop"
-  /** The error that the `agree` of a quorum threw. Results that it could not compare are not counted together. */
+  /** The error that the `agree` of a quorum threw. The quorum has then failed. */
   readonly error?: Failure
 }
 

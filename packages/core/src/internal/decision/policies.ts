@@ -43,7 +43,10 @@ const advisory: Rule = (state, _commands, node) => {
   return state.good[node]! > 0 ? some : none
 }
 
-/** `quorum` succeeds with the first `need` successes that agree, and fails when fewer can still succeed and agree. */
+/**
+ * `quorum` succeeds with the first `need` successes that agree. The node fails when fewer can still succeed and agree,
+ * or when a comparison fails.
+ */
 const quorum: Rule = (state, _commands, node) => {
   const { agree, children, need } = state.program.nodes[node]!
   const pending = children.length - state.good[node]! - state.bad[node]!
@@ -53,7 +56,7 @@ const quorum: Rule = (state, _commands, node) => {
       return succeeded
     }
     if (state.good[node]! + pending >= need) return active
-  } else {
+  } else if (groupNew(state, node)) {
     const best = largestAgreement(state, node)
     if (best.size >= need) {
       countFirst(state, node, need, (child) => state.agreesWith[child] === best.first)
@@ -84,23 +87,32 @@ const countFirst = (state: State, node: number, need: number, eligible: (child: 
   }
 }
 
-/** Groups the new successes in plan order. Returns the largest group, or the first of several. */
-const largestAgreement = (state: State, node: number): { readonly first: number; readonly size: number } => {
-  for (const child of state.ungrouped.get(node)?.sort((a, b) => a - b) ?? []) join(state, node, child)
+/** Groups the new successes in plan order. Returns `false` as soon as a comparison fails. */
+const groupNew = (state: State, node: number): boolean => {
+  const children = state.ungrouped.get(node)?.sort((a, b) => a - b) ?? []
   state.ungrouped.delete(node)
+  return children.every((child) => join(state, node, child))
+}
+
+/** Returns the largest group, or the first of several. */
+const largestAgreement = (state: State, node: number): { readonly first: number; readonly size: number } => {
   let best = { first: -1, size: 0 }
   for (let first = state.successors[node]!; first !== 0; first = state.nextGroup[first]!)
     if (state.groupSize[first]! > best.size) best = { first, size: state.groupSize[first]! }
   return best
 }
 
-/** Adds a success to the first group that it agrees with, or starts a new group. */
-const join = (state: State, quorum: number, child: number): void => {
+/** Adds a success to the first group that it agrees with, or starts a new group. Returns `false` if a comparison fails. */
+const join = (state: State, quorum: number, child: number): boolean => {
   const { groupSize, nextGroup, successors } = state
   let first = successors[quorum]!
   let before = 0
-  for (; first !== 0 && !state.program.agrees(quorum, first, child); first = nextGroup[first]!)
+  for (; first !== 0; first = nextGroup[first]!) {
+    const agrees = state.program.agrees(quorum, first, child)
+    if (agrees === undefined) return false
+    if (agrees) break
     if (first < child) before = first
+  }
   if (first === 0) {
     const [links, at] = before === 0 ? [successors, quorum] : [nextGroup, before]
     nextGroup[child] = links[at]!
@@ -108,6 +120,7 @@ const join = (state: State, quorum: number, child: number): void => {
   }
   state.agreesWith[child] = first
   groupSize[first] = groupSize[first]! + 1
+  return true
 }
 
 /**

@@ -42,8 +42,11 @@ export interface Program {
   readonly nodes: ReadonlyArray<ProgramNode>
   /** How many attempts may run at the same time; at least 1. */
   readonly concurrency: number
-  /** Whether two successful children of a quorum agree. Called only if `agree` is set. Must not throw. */
-  readonly agrees: (quorum: number, a: number, b: number) => boolean
+  /**
+   * Whether two successful children of a quorum agree. Called only if `agree` is set. Must not throw: return `undefined`
+   * if the comparison fails, and the quorum fails too.
+   */
+  readonly agrees: (quorum: number, a: number, b: number) => boolean | undefined
 }
 
 /**

@@ -162,9 +162,15 @@ export const reasonOf = (run: Run, shortage: () => Shortage | undefined): Reason
   }
 }
 
-/** The error that the `agree` of a failed quorum threw. */
-export const agreeErrorOf = ({ agreements, core }: Run): unknown =>
-  [...agreements.errors].find(([quorum]) => Decision.decision(core, quorum) === "failed")?.[1]
+/** The error that the `agree` of a quorum threw, if that quorum made the root fail. */
+export const agreeErrorOf = ({ agreements, compiled, core }: Run): { readonly thrown: unknown } | undefined => {
+  for (const [quorum, thrown] of agreements.errors) {
+    let node = quorum
+    while (node !== -1 && Decision.decision(core, node) === "failed") node = compiled.nodes[node]!.parent
+    if (node === -1) return { thrown }
+  }
+  return undefined
+}
 
 /** The calls that made the root fail, in plan order. Descends only through failed nodes. */
 const causes = (run: Run): ReadonlyArray<FailedCall<unknown>> => {

@@ -170,7 +170,8 @@ export const stopReason = (
   compiled: Compiled,
   state: Decision.State,
   cause: number,
-  elapsedOf: (call: CallSpec) => number
+  elapsedOf: (call: CallSpec) => number,
+  agreeErrors: ReadonlyMap<number, unknown>
 ): StopReason => {
   const { agree, children, millis, need, policy } = compiled.nodes[cause]!
   const path = compiled.pathAt(cause)
@@ -197,7 +198,9 @@ export const stopReason = (
   }
   const reason = {
     all: `an essential call${inside} failed`,
-    quorum: `fewer than ${need} of ${children.length}${inside} can still ${agree ? "agree" : "succeed"}`,
+    quorum: agreeErrors.has(cause)
+      ? `agree${at} threw`
+      : `fewer than ${need} of ${children.length}${inside} can still ${agree ? "agree" : "succeed"}`,
     firstSuccess: `a call${inside} failed and may have acted`
   }[policy]
   return { source: "sibling", ...from, reason }

@@ -450,30 +450,30 @@ export const asSeen = (effect: KnownEffect): KnownEffect =>
 /** The matches and errors that quorums with `agree` found in one instant. */
 export interface Compared {
   readonly agreed?: ReadonlyArray<readonly [child: number, earlier: number]>
-  readonly agreeErrors?: ReadonlyArray<readonly [quorum: number, error: Json]>
+  readonly agreeErrors?: ReadonlyArray<readonly [quorum: number, error: Json, child: number]>
 }
 
 /** Compares results once (invariant I2). On replay, `agree` may have changed, and some values survive only as JSON. */
 export class Agreements {
-  /** The first error that the `agree` of a quorum threw, by its node. */
+  /** The error that the `agree` of a quorum threw, by its node. */
   readonly errors = new Map<number, unknown>()
-  private fresh: { agreed: Array<[number, number]>; agreeErrors?: Array<[number, Json]> } | undefined
-  /** The stored matches of the instant that is being replayed. */
-  private stored: ReadonlyMap<number, number> | undefined
+  private fresh: { agreed: Array<[number, number]>; agreeErrors?: Array<[number, Json, number]> } | undefined
+  /** For the instant that is being replayed: the earlier child that each child matched, or `"threw"`. */
+  private stored: ReadonlyMap<number, number | "threw"> | undefined
 
-  /** If `compare` throws, the two results count as different. */
-  judge(quorum: number, earlier: number, child: number, compare: () => boolean): boolean {
-    if (this.stored !== undefined) return this.stored.get(child) === earlier
+  /** Returns `undefined` if `compare` throws. */
+  judge(quorum: number, earlier: number, child: number, compare: () => boolean): boolean | undefined {
+    if (this.stored !== undefined)
+      return this.stored.get(child) === "threw" ? undefined : this.stored.get(child) === earlier
     const fresh = (this.fresh ??= { agreed: [] })
     try {
       if (!compare()) return false
       fresh.agreed.push([child, earlier])
       return true
     } catch (error) {
-      if (this.errors.has(quorum)) return false
       this.errors.set(quorum, error)
-      fresh.agreeErrors = [...(fresh.agreeErrors ?? []), [quorum, sanitizeError(error)]]
-      return false
+      fresh.agreeErrors = [...(fresh.agreeErrors ?? []), [quorum, sanitizeError(error), child]]
+      return undefined
     }
   }
 
@@ -485,11 +485,13 @@ export class Agreements {
   }
 
   replay<A>({ agreed, agreeErrors = [] }: Compared, apply: () => A): A {
-    for (const [quorum, error] of agreeErrors) this.errors.set(quorum, thrown(error))
-    // earlier versions did not store every comparison, and a missing one is no disagreement
-    this.stored = agreed && new Map(agreed)
+    const stored = (this.stored = new Map<number, number | "threw">(agreed))
+    for (const [quorum, error, child] of agreeErrors) {
+      this.errors.set(quorum, thrown(error))
+      stored.set(child, "threw")
+    }
     const applied = apply()
-    this.stored = this.fresh = undefined
+    this.stored = undefined
     return applied
   }
 }

@@ -164,7 +164,7 @@ export class Run {
   private readonly elapsedOf = (spec: CallSpec): number =>
     this.calls.get(spec.index)!.history.hasReachedTotal ? spec.terms.totalTimeout! : this.timeoutOf(spec)
 
-  private readonly agrees = (quorum: number, a: number, b: number): boolean =>
+  private readonly agrees = (quorum: number, a: number, b: number): boolean | undefined =>
     this.agreements.judge(quorum, a, b, () => agree(this, quorum, a, b))
 
   /** Turns the output of the decision core into facts and commands. */
@@ -236,7 +236,10 @@ export class Run {
     if (cause === -1) return this.stopped!
     let reason = this.reasons.get(cause)
     if (reason === undefined)
-      this.reasons.set(cause, (reason = stopReason(this.compiled, this.core, cause, this.elapsedOf)))
+      this.reasons.set(
+        cause,
+        (reason = stopReason(this.compiled, this.core, cause, this.elapsedOf, this.agreements.errors))
+      )
     return reason
   }
 

@@ -156,5 +156,6 @@ const reasonOf = (exit: Exit.Exit<unknown, unknown>): NotReached => {
   const fail = reasons.find(Cause.isFailReason)
   if (isNotReached(fail?.error)) return fail.error
   if (Cause.hasInterruptsOnly(exit.cause)) return new NotReached({ why: "stopped while waiting" })
-  return new NotReached({ why: `the guard died: ${String(Cause.squash(exit.cause))}` })
+  const error = Cause.squash(exit.cause)
+  return new NotReached({ why: `the guard died: ${String(error)}`, error })
 }

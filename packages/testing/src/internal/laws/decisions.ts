@@ -114,8 +114,9 @@ const ruling = (
       const inTheWay = node.agree === "no" ? bad : children.filter((child) => standing(child) !== "open")
       if (best === undefined) {
         if (good.length + pending < need) return { decision: "failed", counted: inTheWay }
-        // in the worst case, no two values agree
-        return good.length >= need || 1 + pending < need ? { decision: "unseen", counted: need } : open
+        // in the worst case, no two values agree, or a custom `agree` has thrown
+        const mayFail = 1 + pending < need || (node.agree === "custom" && good.length > 1)
+        return good.length >= need || mayFail ? { decision: "unseen", counted: need } : open
       }
       if (best.length >= need) return { decision: "succeeded", counted: best.length === need ? best : need }
       return best.length + pending < need ? { decision: "failed", counted: inTheWay } : open

@@ -75,7 +75,8 @@ describe.each(places)("an isolated function in a %s", (place) => {
 
   it.live("shows no value of its environment in the message, stack or fields of an error", () =>
     Effect.gen(function* () {
-      const env = { DATABASE_URL: "postgres://app:hunter2@db" }
+      // the first value is part of the second, and must not keep it from being recognised
+      const env = { DRIVER: "postgres", DATABASE_URL: "postgres://app:hunter2@db" }
       const { error } = errorOf(yield* callOf(call("blabs", {}, { env }))).reason
       assert.deepStrictEqual(
         [error.message, error.tried],

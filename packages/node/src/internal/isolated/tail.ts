@@ -37,4 +37,7 @@ export const tailOf = (stream: Readable | undefined, secrets: ReadonlyArray<stri
 
 /** Replaces secrets. Values shorter than 4 characters stay, because replacing them would make any text unreadable. */
 export const redact = (text: string, secrets: ReadonlyArray<string>): string =>
-  secrets.reduce((clean, secret) => (secret.length < 4 ? clean : clean.replaceAll(secret, "[redacted]")), text)
+  // longest first: once a part of a secret is replaced, the whole no longer matches
+  secrets
+    .toSorted((a, b) => b.length - a.length)
+    .reduce((clean, secret) => (secret.length < 4 ? clean : clean.replaceAll(secret, "[redacted]")), text)

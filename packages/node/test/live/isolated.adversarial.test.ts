@@ -5,7 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Contract, Plan } from "@toolscope/core"
 import { IsolatedError } from "@toolscope/node"
 import * as Effect from "effect/Effect"
-import { type ChildProcess, spawn } from "node:child_process"
+import { type ChildProcess, execFileSync, spawn } from "node:child_process"
+import { writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { processHost } from "../../src/internal/isolated/processHost.ts"
 import {
@@ -199,6 +200,15 @@ const parentEnds = (place: string, name: string, params: unknown, prelude?: stri
   })
 
 describe.each(places)("the program that calls a function in a %s", (place) => {
+  it("does not pass on the variables of its --env-file", () => {
+    const file = newFile()
+    writeFileSync(file, "SECRET=hunter2\n")
+    const program = programOf(place, "environment", {}, "functions.ts")
+    const out = execFileSync(process.execPath, [`--env-file=${file}`, ...program], { encoding: "utf8" })
+    assert.include(out, '"PATH"')
+    assert.notInclude(out, "hunter2")
+  })
+
   it.live("prints only its own output, and exits when it is done", () =>
     Effect.gen(function* () {
       const { code, out } = yield* parentEnds(place, "prints", {})

@@ -14,12 +14,13 @@ export const workerHost = (setup: Setup, listener: Listener): Host => {
   const { env, mark, memory, module, name } = setup
   const secrets = Object.values(env)
   const { port1: ours, port2: port } = new MessageChannel()
+  const variables = environment(env, mark)
   let worker: Worker
   try {
     worker = new Worker(entry("workerMain"), {
-      workerData: { module, name, port },
+      workerData: { module, name, port, variables },
       transferList: [port],
-      env: environment(env, mark),
+      env: variables,
       stdin: false,
       stdout: true,
       stderr: true,

@@ -5,11 +5,15 @@ import { type MessagePort, workerData } from "node:worker_threads"
 import { parse, type ToChild } from "./messages.ts"
 import { run } from "./run.ts"
 
-const { module, name, port } = workerData as {
+const { module, name, port, variables } = workerData as {
   readonly module: string
   readonly name: string
   readonly port: MessagePort
+  readonly variables: object
 }
+
+// Node loads the `--env-file` of the program into every worker, whatever `env` says
+for (const key of Object.keys(process.env)) if (!(key in variables)) Reflect.deleteProperty(process.env, key)
 
 await run(module, name, {
   onMessage: (listener) => {

@@ -43,6 +43,24 @@ describe("a request", () => {
     })
   )
 
+  it.live("sends an ArrayBuffer as bytes, and refuses a body that JSON would turn into {}", () =>
+    Effect.gen(function* () {
+      const server = yield* answers(200, "1")
+      const send = (body: unknown) =>
+        callOf(call(post(server.url, { request: () => ({ method: "PUT", url: server.url, body }) })))
+      const { buffer } = new TextEncoder().encode("hello")
+      yield* send(buffer)
+      yield* send(new DataView(buffer, 1, 3))
+      for (const body of [new URLSearchParams("a=b"), new FormData(), new Blob(["a"]), new ReadableStream()]) {
+        assert.deepStrictEqual(said(yield* send(body)), ["Failed", "HttpNotDone", "InvalidRequest"])
+      }
+      assert.deepStrictEqual(
+        server.got.map(({ body }) => body),
+        ["hello", "ell"]
+      )
+    })
+  )
+
   it.live("contains the key as a quoted string if the contract makes it safe to repeat under that key", () =>
     Effect.gen(function* () {
       const server = yield* answers(200, "1")

@@ -57,7 +57,13 @@ const parseUrl = (url: string | URL): URL => {
 /** Text and bytes as they are, everything else as JSON. */
 const encode = (body: unknown): readonly [Uint8Array | undefined, string | undefined] => {
   if (body === undefined) return [undefined, undefined]
-  if (body instanceof Uint8Array) return [body, "application/octet-stream"]
+  if (body instanceof ArrayBuffer) return encode(new Uint8Array(body))
+  if (ArrayBuffer.isView(body)) {
+    return [new Uint8Array(body.buffer, body.byteOffset, body.byteLength), "application/octet-stream"]
+  }
+  // `fetch` accepts these, but their JSON is `{}`
+  const unsupported = [URLSearchParams, FormData, Blob, ReadableStream].find((type) => body instanceof type)
+  if (unsupported !== undefined) throw new Invalid(`a ${unsupported.name} cannot be the body: pass text, bytes or JSON`)
   const utf8 = new TextEncoder()
   if (typeof body === "string") return [utf8.encode(body), "text/plain; charset=utf-8"]
   try {

@@ -225,6 +225,19 @@ describe("a stop", () => {
     })
   )
 
+  it.live("while the request waits for a free connection of its agent means that nothing happened", () =>
+    Effect.gen(function* () {
+      const server = yield* serve(() => {})
+      const agent = new Agent({ maxSockets: 1 })
+      const tool = post(server.url, { agent })
+      yield* Effect.forkChild(callOf(call(tool)))
+      yield* eventually(() => server.got.length > 0)
+      const { there } = yield* stopped(tool, () => Object.keys(agent.requests).length > 0, { drain: "2 seconds" })
+      assert.deepStrictEqual(said(there), ["Cancelled"])
+      assert.isFalse(there.leftBehind)
+    })
+  )
+
   it.live("before the request has been described does not wait for the description, and nothing has happened", () =>
     Effect.gen(function* () {
       let asked = false

@@ -195,6 +195,17 @@ describe("a terminal", () => {
       })
   )
 
+  it.effect("that is not interactive keeps its unused lines, and its end, for the next run", () =>
+    Effect.gen(function* () {
+      const terminal = fake(false)
+      const run = Effect.flatMap(during(ask("Room?", Schema.Finite), terminal.layer), Fiber.join)
+      yield* terminal.type("1\n2\n")
+      yield* terminal.end
+      assert.deepStrictEqual([yield* run, yield* run], [1, 2])
+      assert.deepStrictEqual(suspended(yield* Effect.flip(run)), ["r/?0"])
+    })
+  )
+
   it.effect("that is not interactive is read line by line, and questions after its end stay open", () =>
     Effect.gen(function* () {
       const terminal = fake(false)

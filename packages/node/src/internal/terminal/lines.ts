@@ -60,6 +60,9 @@ const nowhere = (): Writable =>
     }
   })
 
+/** Lines that an earlier layer has read from an input, but has not used. */
+const unused = new WeakMap<Readable, ReadonlyArray<string>>()
+
 const ofPipe = (input: Readable, output: Writable): Effect.Effect<Lines, never, Scope.Scope> =>
   Effect.gen(function* () {
     const queue = yield* Queue.unbounded<string, Cause.Done>()
@@ -70,6 +73,12 @@ const ofPipe = (input: Readable, output: Writable): Effect.Effect<Lines, never, 
         Effect.gen(function* () {
           if (!isOpen) {
             isOpen = true
+            Queue.offerAllUnsafe(queue, unused.get(input) ?? [])
+            unused.delete(input)
+            // `readline` would wait for ever for an input that has already ended
+            if (input.readableEnded) Queue.endUnsafe(queue)
+            const keep = Effect.map(Queue.clear(queue), (rest) => unused.set(input, rest))
+            yield* Scope.addFinalizer(scope, Effect.ignore(keep))
             const reader = yield* Effect.provideService(open(input, output, false), Scope.Scope, scope)
             reader.on("line", (text) => void Queue.offerUnsafe(queue, text))
             reader.on("close", () => void Queue.endUnsafe(queue))

@@ -1,7 +1,7 @@
 /**
  * Commits and undos of handlers on Effect 3.
  */
-import { all, answer, atomic, call, contract, deadline, openLog, run, tool } from "@toolscope/effect3"
+import { all, answer, atomic, call, contract, deadline, deny, openLog, run, tool } from "@toolscope/effect3"
 import type { HandlerContext, Tool } from "@toolscope/effect3"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -106,4 +106,17 @@ it("interrupts a handler whose tool was made in an uninterruptible region", asyn
   const waits = Effect.uninterruptible(tool({ name: "w", contract: contract.readOnly, handler: () => Effect.never }))
   const report = Effect.flatMap(waits, (one) => run(deadline(call(one), "20 millis"), { tools: [one] }))
   assert.isTrue((await Effect.runPromise(report)).drained)
+})
+
+it("reports a denial and a commit that timed out in the same way under a span", async () => {
+  const log = await openLog()
+  const outcomeOf = async (one: Tool<string, {}>, id: string) => {
+    const running = Effect.withSpan(run(call(one), { tools: [one], session: { id, log } }), "request")
+    const { questions } = await Effect.runPromise(running)
+    for (const question of questions) await deny(log, id, question.id)
+    return (await Effect.runPromise(running)).calls[0]!.outcome
+  }
+  const slow = marked(({ commit }) => commit(() => Effect.sleep(100), { timeout: 10 }))
+  assert.strictEqual(await outcomeOf(marked(confirm), "denied"), "Denied")
+  assert.strictEqual(await outcomeOf(slow, "slow"), "Unknown")
 })

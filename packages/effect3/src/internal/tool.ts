@@ -108,7 +108,8 @@ const isInterrupted = (contract: Promised.Contract, isPastGate: boolean): boolea
 const valueOf = <A>(exit: Exit.Exit<A, unknown>, signal: AbortSignal): A => {
   if (Exit.isSuccess(exit)) return exit.value
   if (signal.aborted && Cause.isInterruptedOnly(exit.cause)) throw signal.reason
-  throw Option.getOrElse(Cause.failureOption(exit.cause), () => Cause.squash(exit.cause))
+  // under a span, Effect wraps errors in proxies, but Toolscope recognises denials and stops by their identity
+  throw Cause.originalError(Option.getOrElse(Cause.failureOption(exit.cause), () => Cause.squash(exit.cause)))
 }
 
 /** Runs the Effects that `compensate` and `probe` return. Toolscope would otherwise report an undo that never ran. */

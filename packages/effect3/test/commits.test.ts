@@ -120,3 +120,17 @@ it("reports a denial and a commit that timed out in the same way under a span", 
   assert.strictEqual(await outcomeOf(marked(confirm), "denied"), "Denied")
   assert.strictEqual(await outcomeOf(slow, "slow"), "Unknown")
 })
+
+it("does not believe that nothing happened if a finalizer died after the error", async () => {
+  const rollback = Effect.dieMessage("the rollback failed")
+  const order = Effect.runSync(
+    tool({
+      name: "order",
+      contract: { effect: "additive", failure: { SoldOut: "nothing" } },
+      retry: 2,
+      handler: () => Effect.ensuring(Effect.fail({ _tag: "SoldOut" }), rollback)
+    })
+  )
+  const { attempts, effects } = (await stored(order)).calls[0]!
+  assert.deepStrictEqual([attempts, effects.map(({ state }) => state)], [1, ["unknown"]])
+})

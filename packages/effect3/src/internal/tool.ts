@@ -108,8 +108,10 @@ const isInterrupted = (contract: Promised.Contract, isPastGate: boolean): boolea
 const valueOf = <A>(exit: Exit.Exit<A, unknown>, signal: AbortSignal): A => {
   if (Exit.isSuccess(exit)) return exit.value
   if (signal.aborted && Cause.isInterruptedOnly(exit.cause)) throw signal.reason
+  // a defect wins over a typed error, which may claim that nothing happened
+  const error = Option.getOrElse(Cause.dieOption(exit.cause), () => Cause.squash(exit.cause))
   // under a span, Effect wraps errors in proxies, but Toolscope recognises denials and stops by their identity
-  throw Cause.originalError(Option.getOrElse(Cause.failureOption(exit.cause), () => Cause.squash(exit.cause)))
+  throw Cause.originalError(error)
 }
 
 /** Runs the Effects that `compensate` and `probe` return. Toolscope would otherwise report an undo that never ran. */

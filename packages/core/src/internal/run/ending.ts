@@ -35,8 +35,10 @@ export type AttemptEnd =
 export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): AttemptEnd => {
   if (exit._tag === "Success") return answered(tool, exit.value)
   const { reasons } = exit.cause
-  // a typed error counts, whatever else went wrong
-  const fail = reasons.find(Cause.isFailReason)
+  // a typed error counts, whatever else went wrong; of several, the first that may have changed something
+  const fails = reasons.filter(Cause.isFailReason)
+  const fail =
+    fails.find(({ error }) => !isNotReached(error) && Contract.mayHaveActed(tool.contract, error)) ?? fails[0]
   if (fail !== undefined) {
     if (isNotReached(fail.error)) return { _tag: "notReached", error: fail.error }
     const thrown = isCallError(fail.error) && fail.error.reason._tag === "Threw"

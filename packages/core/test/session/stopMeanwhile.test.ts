@@ -184,6 +184,21 @@ describe("a stop during a suspension", () => {
     })
   )
 
+  type Program = Effect.Effect<unknown, unknown>
+  for (const [where, combine] of Object.entries<(run: Program, unlock: Program) => Program>({
+    "a finalizer": (run, unlock) => Effect.ensuring(Effect.timeout(run, "1 hour"), Effect.orDie(unlock)),
+    "a branch that cannot be interrupted": (run, unlock) =>
+      Effect.all([run, Effect.uninterruptible(unlock)], { concurrency: 2 })
+  }))
+    it.effect(`lets ${where} continue after its pause`, () =>
+      Effect.gen(function* () {
+        const { interrupt, ledger, log } = worldOf()
+        const program = combine(Fanout.run(asks(400)), Effect.delay(Fanout.run(act(ledger, "unlock")), 900))
+        assert.deepStrictEqual(yield* interrupt(program, 50), ["unlock"])
+        assert.strictEqual(yield* Session.status(log, "s"), "interrupted")
+      })
+    )
+
   it.effect("does not take the session back from its next owner", () =>
     Effect.gen(function* () {
       const { book, ledger, log } = worldOf()

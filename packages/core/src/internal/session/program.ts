@@ -428,14 +428,10 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.open.delete(live)
     this.changed()
     if (live.phase === "suspended") this.suspended.add(live)
+    if (this.isInterrupted) this.releasePauses()
     // the remaining runs may all be idle
     if (this.open.size > 0) return this.idle()
     if (this.suspended.size === 0) return
-    // a stop has ended every run except the pauses, so the program continues with its finalizers
-    if (this.isInterrupted && !this.hasSuspended) {
-      for (const { owner } of this.suspended) owner?.closed()
-      return this.suspended.clear()
-    }
     // a reply may wait for a question that its handler will ask later
     const questions = this.session.board.listOpen().filter(({ id }) => !this.replies.has(id))
     if (this.phase === "running") this.phase = "ended"
@@ -443,6 +439,15 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     // the program may be in a region that no interruption reaches
     for (const { owner } of this.suspended) owner?.closed()
     this.turns.get("")?.end()
+  }
+
+  /** Calls off a suspension once a stop has ended every run except the pauses. The program then runs its finalizers. */
+  private releasePauses(): void {
+    if (this.suspended.size === 0 || this.hasSuspended) return
+    if ([...this.open].some(({ phase }) => phase === "suspending")) return
+    const pauses = [...this.suspended]
+    this.suspended.clear()
+    for (const { owner } of pauses) owner?.closed()
   }
 
   /** Checks the mailbox now, so that a reply need not wait until all other calls are idle. */

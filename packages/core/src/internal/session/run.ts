@@ -2,6 +2,7 @@
  * Runs a program that survives its process. The program starts from the top each time, and finds its earlier fan-outs
  * in the log. Steps and pauses are stored too, as runs with one call.
  */
+import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -261,6 +262,12 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
         : Effect.andThen(sleep, () =>
             storage.turnsOf(undefined).hasCaughtUp ? pauseAt(placement, Effect.void) : Effect.void
           )
+    // a stop may call off the suspension of this pause; code that the stop does not interrupt must then continue
+    const paused = Effect.catchCauseIf(
+      pauseAt(program.places.pause(), sleep),
+      (cause) => Cause.hasInterruptsOnly(cause) && storage.isInterrupted && !storage.isEnding,
+      () => sleep
+    )
     // do not trace a pause as a fan-out
-    return Effect.withTracerEnabled(Effect.asVoid(pauseAt(program.places.pause(), sleep)), false)
+    return Effect.withTracerEnabled(Effect.asVoid(paused), false)
   })

@@ -43,20 +43,20 @@ const encryption = async (): Promise<{ readonly encryption?: Encryption.RowCodec
 
 /** Creates the file of a log, and returns the options with which to open it. */
 export const prepare = (target: string): Effect.Effect<SqlLog.Options, Refusal> =>
-  optionsOf(target, () => {
-    if (!isDatabase(target)) createFile(target)
-    return encryption()
-  })
+  // SQLite would keep this log in memory, so a repeated command would run its calls again
+  target === ":memory:"
+    ? Effect.fail(refusalOf(target, "it would be lost when the command ends. Name a file instead"))
+    : optionsOf(target, () => {
+        if (!isDatabase(target)) createFile(target)
+        return encryption()
+      })
 
 const optionsOf = (target: string, options: typeof encryption): Effect.Effect<SqlLog.Options, Refusal> =>
   Effect.tryPromise({ try: options, catch: (error) => refusalOf(target, describe(error)) })
 
 /** Opens a log, and creates it if it is missing. */
 export const openLog = (target: string): Effect.Effect<SqlLog.SqlLog, Refusal, Scope.Scope> =>
-  // SQLite would keep this log in memory, so a repeated command would run its calls again
-  target === ":memory:"
-    ? Effect.fail(refusalOf(target, "it would be lost when the command ends. Name a file instead"))
-    : Effect.flatMap(prepare(target), (options) => open(target, options))
+  Effect.flatMap(prepare(target), (options) => open(target, options))
 
 /** Opens an existing log to read it. Its file may be read-only. */
 export const readLog = (target: string): Effect.Effect<SqlLog.SqlLog, Refusal, Scope.Scope> =>

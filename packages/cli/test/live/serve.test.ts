@@ -357,6 +357,17 @@ describe("a server", () => {
       assert.include(stderr, part)
   })
 
+  it("does not start with a log in memory, which would lose its sessions", async () => {
+    using files = folder()
+    const tools = fileURLToPath(new URL("../fixtures/tools.ts", import.meta.url))
+    const { code, stderr } = await toolscope(["serve", "--tools", tools, "--port", "0", "--log", ":memory:"], {
+      cwd: files.path("."),
+      env: { TOOLSCOPE_TOKENS: `me=${secret}` }
+    })
+    assert.strictEqual(code, 2)
+    assert.include(stderr, "Name a file")
+  })
+
   it("prints the port that the system chose, and says when a port is taken", async () => {
     using files = folder()
     using others = folder()

@@ -406,7 +406,13 @@ describe("the questions of a session", () => {
 })
 
 describe("a secret answer", () => {
-  const schemas = { zod: z.string().meta({ writeOnly: true }), "JSON Schema": { type: "string", writeOnly: true } }
+  const password = { type: "string", writeOnly: true }
+  const schemas = {
+    zod: z.string().meta({ writeOnly: true }),
+    "zod, nullable": z.string().meta({ writeOnly: true }).nullable(),
+    "JSON Schema": password,
+    "JSON Schema, with a name": { $ref: "#/$defs/Password", $defs: { Password: password } }
+  }
   for (const [name, schema] of Object.entries(schemas))
     it(`reaches its handler, but not the report (${name})`, async () => {
       const login = agent(async ({ ask }) => (await ask({ prompt: "Password?", schema })) === "hunter2")

@@ -64,14 +64,15 @@ const askAt = (
     }
   }
   if (!live.mayPass(attempt)) return Effect.interrupt
-  const schema = { ...answers.jsonSchema(), ...(isSecret(answers) ? { writeOnly: true } : {}) }
+  const declared = answers.jsonSchema() ?? {}
+  const isHidden = isSecret(answers) || isWriteOnly(declared)
   const question = questionOf(live, spec, `?${ordinal}`, options.expires, {
     kind: "question",
     prompt: options.prompt,
-    schema: sanitize(schema)
+    schema: sanitize(isHidden ? { ...declared, writeOnly: true } : declared)
   })
   // other schema libraries have no `Redacted`, so they declare a secret with `writeOnly`
-  const masked = schema.writeOnly === true && !isSecret(answers) ? { ...answers, mask: () => "<redacted>" } : answers
+  const masked = isHidden && !isSecret(answers) ? { ...answers, mask: () => "<redacted>" } : answers
   const { kept } = live.recorder
   const waited = waitFor(live, attempt, question, ordinal, masked, suspends && isInsideActing(caller))
   // an answer is stored before anything is done with it
@@ -82,6 +83,20 @@ const askAt = (
 
 /** Is every answer a secret? `writeOnly` says so in JSON Schema, and a terminal then does not show what is typed. */
 const isSecret = ({ mask }: codec.Codec): boolean => mask("") !== ""
+
+interface JsonSchema {
+  readonly writeOnly?: unknown
+  readonly $ref?: unknown
+  readonly $defs?: Readonly<Record<string, JsonSchema | undefined>>
+  readonly anyOf?: unknown
+}
+
+/** Schema libraries move `writeOnly` into a definition if the schema has a name, and into `anyOf` if it is nullable. */
+const isWriteOnly = (root: JsonSchema): boolean =>
+  [root, ...(Array.isArray(root.anyOf) ? (root.anyOf as ReadonlyArray<JsonSchema | null>) : [])].some(
+    (schema) =>
+      schema?.writeOnly === true || root.$defs?.[String(schema?.$ref).replace("#/$defs/", "")]?.writeOnly === true
+  )
 
 const waitFor = (
   live: LiveRun,

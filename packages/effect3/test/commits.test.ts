@@ -3,6 +3,7 @@
  */
 import { all, answer, atomic, call, contract, deadline, deny, openLog, run, tool } from "@toolscope/effect3"
 import type { HandlerContext, Tool } from "@toolscope/effect3"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -121,16 +122,22 @@ it("reports a denial and a commit that timed out in the same way under a span", 
   assert.strictEqual(await outcomeOf(slow, "slow"), "Unknown")
 })
 
-it("does not believe that nothing happened if a finalizer died after the error", async () => {
-  const rollback = Effect.dieMessage("the rollback failed")
-  const order = Effect.runSync(
-    tool({
-      name: "order",
-      contract: { effect: "additive", failure: { SoldOut: "nothing" } },
-      retry: 2,
-      handler: () => Effect.ensuring(Effect.fail({ _tag: "SoldOut" }), rollback)
-    })
+const seconds = { "a defect": Cause.die("the rollback failed"), "another error": Cause.fail({ _tag: "Lost" }) }
+
+for (const commit of ["atStart", "marked"] as const)
+  it.each(Object.entries(seconds))(
+    `does not believe that nothing happened if %s follows (${commit})`,
+    async (_, second) => {
+      const both = Effect.failCause(Cause.parallel(Cause.fail({ _tag: "SoldOut" }), second))
+      const order = Effect.runSync(
+        tool({
+          name: "order",
+          contract: { effect: "additive", commit, failure: { SoldOut: "nothing" } },
+          retry: 2,
+          handler: (_, context) => (commit === "marked" ? context.commit(() => both) : both)
+        })
+      )
+      const { attempts, effects } = (await stored(order)).calls[0]!
+      assert.deepStrictEqual([attempts, effects.map(({ state }) => state)], [1, ["unknown"]])
+    }
   )
-  const { attempts, effects } = (await stored(order)).calls[0]!
-  assert.deepStrictEqual([attempts, effects.map(({ state }) => state)], [1, ["unknown"]])
-})

@@ -1,20 +1,26 @@
 /**
- * A handler with parallel branches can fail with several errors.
+ * A handler with parallel branches or finalizers can fail with several errors. It changed nothing only if all of them say so.
  */
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Plan } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 
-it.effect("does not believe that nothing happened if a second error may have acted", () =>
-  Effect.gen(function* () {
-    const both = Effect.failCause(Cause.combine(Cause.fail({ _tag: "SoldOut" }), Cause.fail({ _tag: "Lost" })))
-    const contract = Contract.make({ effect: "additive", failure: { SoldOut: "nothing" } })
-    const { calls } = yield* (yield* Fanout.start(Plan.effect(both, contract))).report
-    assert.deepStrictEqual(calls[0]!.outcome, { _tag: "Failed", error: { _tag: "Lost" } })
-    assert.deepStrictEqual(
-      calls[0]!.effects.map(({ state }) => state),
-      ["unknown"]
-    )
-  })
-)
+const order = Contract.make({ effect: "additive", failure: { SoldOut: "nothing" } })
+const soldOut = Cause.fail({ _tag: "SoldOut" })
+const bug = Cause.die("the rollback failed")
+
+for (const [name, contract, second, expected] of [
+  ["a second error that may have acted", order, Cause.fail({ _tag: "Lost" }), ["Failed", "Lost", "unknown"]],
+  ["a second error that changed nothing", order, Cause.fail({ _tag: "SoldOut", at: 2 }), ["Failed", "SoldOut"]],
+  ["a defect", order, bug, ["Unknown", "CallError", "unknown"]],
+  ["a defect in a tool that only reads", Contract.readOnly, bug, ["Failed", "SoldOut"]]
+] as const)
+  it.effect(`an error that changed nothing, and ${name}: ${expected.join(", ")}`, () =>
+    Effect.gen(function* () {
+      const both = Effect.failCause(Cause.combine<{ _tag: string }, { _tag: string }>(soldOut, second))
+      const { effects, outcome } = (yield* (yield* Fanout.start(Plan.effect(both, contract))).report).calls[0]!
+      const { _tag } = (outcome as { readonly error: { readonly _tag: string } }).error
+      assert.deepStrictEqual<unknown>([outcome._tag, _tag, ...effects.map(({ state }) => state)], expected)
+    })
+  )

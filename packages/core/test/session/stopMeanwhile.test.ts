@@ -9,7 +9,7 @@ import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 import { untilQuiet } from "../support.ts"
-import { act, read, runOnce, step } from "./replays.ts"
+import { act, finish, read, runOnce, step } from "./replays.ts"
 
 const marked = Contract.make({ effect: "additive", commit: "marked" })
 
@@ -110,11 +110,16 @@ describe("a stop during a handover", () => {
 })
 
 describe("a late undo of a child run", () => {
-  for (const [where, nextLog] of Object.entries({
-    "the same process": (log: Log.Log) => log,
-    "another process": (log: Log.Log) => ({ ...log })
-  }))
-    it.effect(`keeps the next owner in ${where} from retrying its caller`, () =>
+  for (const [where, nextLog, beforeRetry] of [
+    ["the same process", (log: Log.Log) => log, Effect.void],
+    ["another process", (log: Log.Log) => ({ ...log }), Effect.void],
+    [
+      "another process, after a suspension",
+      (log: Log.Log) => ({ ...log }),
+      Question.ask({ prompt: "Again?", schema: Schema.String })
+    ]
+  ] as const)
+    it.effect(`keeps the next owner from retrying its caller: in ${where}`, () =>
       Effect.gen(function* () {
         const { interrupt, ledger, log } = worldOf()
         const note = (line: string) => Effect.sync(() => void ledger.push(line))
@@ -129,13 +134,13 @@ describe("a late undo of a child run", () => {
           handler: () => Effect.delay(note("book"), ++tries === 1 ? 20_000 : 0)
         })
         const visa = read(Effect.suspend(() => (tries === 1 ? Effect.delay(Effect.fail("no"), 400) : Effect.void)))
-        const child = Effect.onError(Fanout.run(Plan.atomic(Plan.all([Plan.call(Hotel), visa]))), () =>
-          Effect.sleep(50)
+        const child = Effect.tapError(Fanout.run(Plan.atomic(Plan.all([Plan.call(Hotel), visa]))), () =>
+          Effect.delay(beforeRetry, 50)
         )
         const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
         const program = Fanout.run(Plan.effect(child, keyed, { retry: 1 }))
         yield* interrupt(program, 100, { onInterrupt: "handOver", drain: "10 seconds", tools: [Hotel] })
-        const end = yield* runOnce(program, nextLog(log))
+        const end = yield* finish(program, nextLog(log))
         yield* TestClock.adjust("1 minute")
         assert.deepStrictEqual([end, tries, ledger.at(-1)], ["FanoutError", 1, "undo"])
       })

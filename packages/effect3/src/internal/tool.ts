@@ -3,6 +3,7 @@
  */
 import * as Promised from "@toolscope/promise"
 import * as Cause from "effect/Cause"
+import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -84,7 +85,7 @@ export const tool = <
           ...others,
           ask: asFiber(ask),
           askResult: asFiber(askResult),
-          commit: commitOf(context, gate),
+          commit: commitOf(context, gate, options.contract),
           fanout: asFiber(fanout)
         }
         const span = spanOf(context.runId)
@@ -93,7 +94,7 @@ export const tool = <
         const traced = span === undefined ? handled : Effect.withParentSpan(handled, span)
         const exit = await Runtime.runPromiseExit(runtime)(traced, { signal: stopped.signal })
         signal.removeEventListener("abort", onStop)
-        return valueOf(exit, signal)
+        return valueOf(exit, signal, options.contract)
       }
     })
   })
@@ -105,13 +106,26 @@ const isInterrupted = (contract: Promised.Contract, isPastGate: boolean): boolea
 }
 
 /** Returns the value, or throws what the promise must reject with. */
-const valueOf = <A>(exit: Exit.Exit<A, unknown>, signal: AbortSignal): A => {
+const valueOf = <A>(exit: Exit.Exit<A, unknown>, signal: AbortSignal, contract?: Promised.Contract): A => {
   if (Exit.isSuccess(exit)) return exit.value
   if (signal.aborted && Cause.isInterruptedOnly(exit.cause)) throw signal.reason
-  // a defect wins over a typed error, which may claim that nothing happened
-  const error = Option.getOrElse(Cause.dieOption(exit.cause), () => Cause.squash(exit.cause))
+  const { cause } = exit
+  const error = Option.getOrElse(
+    Option.orElse(typedError(cause, contract), () => Cause.dieOption(cause)),
+    () => Cause.squash(cause)
+  )
   // under a span, Effect wraps errors in proxies, but Toolscope recognises denials and stops by their identity
   throw Cause.originalError(error)
+}
+
+/** Picks the typed error to report. One that says "nothing happened" must not hide another error or a defect. */
+const typedError = (cause: Cause.Cause<unknown>, contract: Promised.Contract | undefined): Option.Option<unknown> => {
+  const meanings = contract?.effect === "none" || typeof contract?.failure !== "object" ? {} : contract.failure
+  const mayHaveActed = (error: unknown) =>
+    !Object.entries(meanings).some(([tag, meaning]) => meaning === "nothing" && Predicate.isTagged(error, tag))
+  return Option.orElse(Chunk.findFirst(Cause.failures(cause), mayHaveActed), () =>
+    Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)
+  )
 }
 
 /** Runs the Effects that `compensate` and `probe` return. Toolscope would otherwise report an undo that never ran. */
@@ -129,7 +143,11 @@ const withEffects = <T extends object, R>(runtime: Runtime.Runtime<R>, options: 
 }
 
 const commitOf =
-  ({ commit, signal }: Promised.ExecuteContext, gate: { isPassed: boolean }): HandlerContext["commit"] =>
+  (
+    { commit, signal }: Promised.ExecuteContext,
+    gate: { isPassed: boolean },
+    contract: Promised.Contract
+  ): HandlerContext["commit"] =>
   <A, E, R>(effect: (key: string) => Effect.Effect<A, E, R>, options: Promised.CommitOptions<A> = {}) =>
     Effect.flatMap(Effect.runtime<R>(), (runtime) =>
       Effect.uninterruptible(
@@ -141,7 +159,7 @@ const commitOf =
             const exit = await Runtime.runPromiseExit(runtime)(fromHere(Effect.suspend(() => effect(key))))
             if (Exit.isSuccess(exit)) return exit.value
             failure = exit
-            throw Option.getOrElse(Cause.failureOption(exit.cause), () => new Died(exit.cause))
+            throw Option.getOrElse(typedError(exit.cause, contract), () => new Died(exit.cause))
           }
           asFiber(commit)(begin, withEffects(runtime, options)).then(
             (value) => {

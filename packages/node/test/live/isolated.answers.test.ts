@@ -166,6 +166,19 @@ describe.each(places)("an isolated function in a %s", (place) => {
     })
   )
 
+  it.live(
+    "may have acted if its Effect fails with different errors, although the first says that nothing happened",
+    () =>
+      Effect.gen(function* () {
+        const failure = Schema.TaggedStruct("SoldOut", { item: Schema.String })
+        const contract = Contract.make({ effect: "additive", failure: { SoldOut: "nothing" } })
+        const there = yield* callOf(call("failTwiceEffect", {}, { ...effects, contract, failure }))
+        assert.deepStrictEqual([there.outcome._tag, there.effects.length], ["Unknown", 1])
+        const reads = yield* callOf(call("failTwiceEffect", {}, { ...effects, failure }))
+        assert.strictEqual(errorOf(reads)._tag, "SoldOut")
+      })
+  )
+
   it.live("whose answer is not JSON has a malformed result, and the error says where", () =>
     Effect.gen(function* () {
       const { calls } = yield* reportOf(

@@ -254,21 +254,24 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   const { storage, undos } = engine
   const { core } = live.run
   const { index } = call.spec
-  const earlier = storage?.overtaken.earlier(call.effects.filter(({ order }) => order < engine.firstOrder)) ?? []
+  const inherited = call.effects.filter(({ order }) => order < engine.firstOrder)
+  const earlier = storage?.overtaken.earlier(inherited) ?? []
   const leaveToEarlier = () => {
     for (const { isDue, orders } of earlier) if (isDue) for (const order of orders) undos.delete(order)
   }
   leaveToEarlier()
   for (const { fiber, isDue } of earlier) if (isDue) preventRetries(live, fiber)
+  const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
+  const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
+  const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
+  // another process may still run the call, and undo it again at any later time
+  if (isDiscarded && running.length === 0 && inherited.length > 0) preventRetries(live, undefined)
   const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
   if (orders.length === 0) return
-  const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
   // the next owner replays the program's own runs, but not the child runs of a call that has ended
   const mustUndo = isDiscarded && (storage?.isHandingOver !== true || live.caller !== undefined)
   // later owners rely on `isDue`, so we set it only once the log has confirmed this owner
   const late: Late = { orders, isDue: false }
-  const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
-  const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
   // at once if possible, so that a caller does not count on these undos
   const items = mustUndo && running.length === 0 ? take(live, [call]) : undefined
   const stored = Effect.ignore(storage?.flush ?? Effect.void)
@@ -295,9 +298,7 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   if (!mustUndo) return
   // nothing may begin that the undo would disturb
   keepInQuarantine(live, call, late.fiber)
-  // another process may still run the call, and undo it at any later time
-  const isElsewhere = running.length === 0 && orders.some((order) => order < engine.firstOrder)
-  preventRetries(live, isElsewhere ? undefined : late.fiber)
+  preventRetries(live, late.fiber)
 }
 
 /** Prevents retries of the callers of a run until a late undo has ended, or for good if we cannot see its end. */

@@ -35,16 +35,19 @@ export type AttemptEnd =
 export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): AttemptEnd => {
   if (exit._tag === "Success") return answered(tool, exit.value)
   const { reasons } = exit.cause
-  // a typed error counts, whatever else went wrong; of several, the first that may have changed something
+  const die = reasons.find(Cause.isDieReason)
   const fails = reasons.filter(Cause.isFailReason)
+  const { contract } = tool
+  // a typed error counts before a defect, but one that says "nothing happened" must not hide an end that may have acted
+  const doubtful = fails.find(({ error }) => !isNotReached(error) && Contract.mayHaveActed(contract, ownError(error)))
   const fail =
-    fails.find(({ error }) => !isNotReached(error) && Contract.mayHaveActed(tool.contract, error)) ?? fails[0]
+    doubtful ??
+    (die !== undefined && !isNotReached(die.defect) && Contract.actsAtStart(contract) ? undefined : fails[0])
   if (fail !== undefined) {
     if (isNotReached(fail.error)) return { _tag: "notReached", error: fail.error }
     const thrown = isCallError(fail.error) && fail.error.reason._tag === "Threw"
     return thrown ? { _tag: "noAnswer", error: fail.error } : { _tag: "failure", error: fail.error }
   }
-  const die = reasons.find(Cause.isDieReason)
   if (die !== undefined) {
     const { defect } = die
     if (isNotReached(defect)) return { _tag: "notReached", error: defect }

@@ -138,7 +138,9 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
         case "notJson":
           return reject(new NoJson(redact(answer.message, secrets)))
         case "error":
-          return reject(new Answered(answer.error))
+          if (answer.other === undefined || !spec.acts) return reject(new Answered(answer.error))
+          // the first error may say that nothing happened, although the other branch has acted
+          return noAnswer(new EffectDied({ ...output(), defect: Remote.decode(answer.other, secrets) }))
         case "died":
           return noAnswer(new EffectDied({ ...output(), defect: Remote.decode(answer.error, secrets) }))
         case "stopped":

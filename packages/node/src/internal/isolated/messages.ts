@@ -46,7 +46,8 @@ export type ToParent =
 export type Answer =
   | { readonly type: "value"; readonly value?: Json }
   | { readonly type: "notJson"; readonly message: string }
-  | { readonly type: "error"; readonly error: RemoteError }
+  /** `other`: a defect or a different error, with which the Effect has failed as well. */
+  | { readonly type: "error"; readonly error: RemoteError; readonly other?: RemoteError }
   | { readonly type: "died"; readonly error: RemoteError }
   | { readonly type: "stopped" }
 

@@ -84,12 +84,17 @@ const runEffect = async (effect: Effect.Effect<unknown, unknown>, signal: AbortS
   const exit = await runPromiseExit(effect, { signal })
   if (exit._tag === "Success") return valueOf(exit.value)
   const { reasons } = exit.cause
-  const fail = reasons.find(Cause.isFailReason)
-  if (fail !== undefined) return { type: "error", error: encode(fail.error) }
+  const [fail, ...fails] = reasons.filter(Cause.isFailReason)
   const die = reasons.find(Cause.isDieReason)
+  if (fail !== undefined) {
+    const other = fails.find(({ error }) => tagOf(error) !== tagOf(fail.error))?.error ?? die?.defect
+    return { type: "error", error: encode(fail.error), ...(other === undefined ? {} : { other: encode(other) }) }
+  }
   if (die === undefined && signal.aborted) return { type: "stopped" }
   return { type: "died", error: encode(die === undefined ? new Error("the Effect interrupted itself") : die.defect) }
 }
+
+const tagOf = (error: unknown): unknown => (error as { readonly _tag?: unknown } | null | undefined)?._tag
 
 const valueOf = (value: unknown): Answer => {
   if (value === undefined) return { type: "value" }

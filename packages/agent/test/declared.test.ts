@@ -110,6 +110,25 @@ describe("a plan that the model writes", () => {
     })
   )
 
+  it.effect("cannot replace the settings of the application", () =>
+    Effect.gen(function* () {
+      const writes = { all: ["a", "b"].map((id) => ({ id, call: "write" })) }
+      const end = yield* run(
+        [
+          calls(["1", "fanout", plan(writes, { budget: { calls: 100 } })]),
+          calls(["2", "fanout", plan(read("x"), { concurrency: 1 })]),
+          "done"
+        ],
+        { fanout: { budget: { calls: 1 } } }
+      )
+      assert.deepStrictEqual(resultsOf(end)["1"]?.result, {
+        outcome: "Refused",
+        message: "Not run: the application has already set budget. Leave out budget."
+      })
+      assert.strictEqual(resultsOf(end, 2)["2"]?.result.plan, "succeeded")
+    })
+  )
+
   it.effect("may contain null for anything that is absent, as strict mode requires", () =>
     Effect.gen(function* () {
       const node = { call: "read", params: { of: "x", deep: null }, timeout: null, retry: 1, idempotencyKey: null }

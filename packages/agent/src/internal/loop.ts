@@ -207,7 +207,7 @@ const afterAnswer = (run: Run, state: State, answer: Ai.Answer): Effect.Effect<E
     }
     emit?.(state.turns, { _tag: "Called", calls })
     tools.approvalContext.messages = state.history.content
-    const turn = yield* readTurn(tools, calls)
+    const turn = yield* readTurn(tools, calls, run.options.fanout)
     if (!Ai.isComplete(answer)) {
       const why = `your answer was cut off (${finish}), so this call may be incomplete. Make fewer or shorter calls at a time.`
       return yield* addResults(run, state, refuseAll({ ...turn, refused: new Map() }, why))

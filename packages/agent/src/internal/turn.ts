@@ -41,7 +41,12 @@ const isTooDeep = (json: unknown): boolean => {
   return false
 }
 
-export const readTurn = (tools: AgentTools, calls: ReadonlyArray<ModelCall>): Effect.Effect<Turn> =>
+/** `fixed` holds the settings of the application, which a plan of the model must not replace. */
+export const readTurn = (
+  tools: AgentTools,
+  calls: ReadonlyArray<ModelCall>,
+  fixed: PlanDocument.Settings = {}
+): Effect.Effect<Turn> =>
   Effect.gen(function* () {
     const planned: Array<Planned> = []
     const refused = new Map<string, Explanation>()
@@ -54,14 +59,14 @@ export const readTurn = (tools: AgentTools, calls: ReadonlyArray<ModelCall>): Ef
     // Settings apply to the whole fan-out, so they need a turn of their own.
     const kept = planned.filter((call) => {
       const set = call.settings === undefined ? [] : Object.keys(call.settings)
-      if (set.length === 0 || planned.length === 1) return true
+      const taken = set.filter((name) => fixed[name as keyof typeof fixed] !== undefined).join(", ")
+      if (taken === "" && (set.length === 0 || planned.length === 1)) return true
       const names = set.join(", ")
-      refused.set(
-        call.id,
-        notRun(
-          `${names} would apply to all calls of this turn. Leave out ${names}, or make this call in a turn of its own.`
-        )
-      )
+      const why =
+        taken === ""
+          ? `${names} would apply to all calls of this turn. Leave out ${names}, or make this call in a turn of its own.`
+          : `the application has already set ${taken}. Leave out ${taken}.`
+      refused.set(call.id, notRun(why))
       return false
     })
     return { tools: tools.byName, calls, planned: kept, refused }

@@ -123,6 +123,25 @@ for (const [name, run] of both) {
       )
     })
 
+    it("ends two requests with the same approvals if each of them claims one", async () => {
+      const { sent, tools } = world()
+      await using first = await toolscope(tools, { contracts })
+      const asked = await run({ model: modelOf(asks).model, tools: first.tools })
+      const messages = replied(asked.messages, { 1: true, 2: false, 3: true })
+      const shown = await Promise.all(
+        [0, 1].map(async (wins) => {
+          let claims = 0
+          const claim: Claim = async () => claims++ === wins || sleep(50, false)
+          await using ts = await toolscope(tools, { contracts, claim })
+          const { model, shown } = modelOf("done")
+          await run({ model, tools: ts.tools, messages })
+          return Object.fromEntries(toldIn(shown[0]!))
+        })
+      )
+      assert.sameMembers(sent, ["Ada", "Eve"])
+      assert.deepStrictEqual(shown[1], shown[0])
+    })
+
     it("requires approvals by contract if its rule is passed to the AI SDK", async () => {
       const sent: Array<string> = []
       const act = (name: string) => tool({ inputSchema: z.object({}), execute: async () => sent.push(name) })

@@ -46,6 +46,8 @@ interface State {
   readonly approvals: ReadonlyMap<string, Approval>
   /** The calls whose approvals this turn has claimed. */
   readonly claimed: Set<Arrival>
+  /** The calls that wait for the result of another turn, which has claimed their approvals. */
+  readonly repeated: Set<Arrival>
   readonly signal: AbortSignal
   readonly keys: ReadonlyMap<Arrival, string>
   readonly paths: Map<Arrival, string>
@@ -99,8 +101,20 @@ export class Turns {
     const number = ++this.begun
     const keys = this.keysOf(number, inside, arrivals, approvals)
     const claimed = new Set<Arrival>()
+    const repeated = new Set<Arrival>()
     const paths = new Map<Arrival, string>()
-    const state: State = { number, inside, arrivals, approvals, claimed, signal, keys, paths, report: undefined }
+    const state: State = {
+      number,
+      inside,
+      arrivals,
+      approvals,
+      claimed,
+      repeated,
+      signal,
+      keys,
+      paths,
+      report: undefined
+    }
     let refusal: Error | undefined
     try {
       const allowed = await this.claim(state)
@@ -109,7 +123,7 @@ export class Turns {
         await (inside === undefined ? this.alone(messages, allowed, state) : this.fanout(allowed, state))
     } catch (error) {
       refusal = error instanceof Error ? error : new Error(String(error))
-      for (const arrival of arrivals) arrival.refuse(wordingOf(refusal), refusal)
+      for (const arrival of arrivals) if (!repeated.has(arrival)) arrival.refuse(wordingOf(refusal), refusal)
     }
     forget()
     for (const [arrival, key] of keys) {
@@ -117,6 +131,8 @@ export class Turns {
       const approval = approvals.get(arrival.id)
       if (approval !== undefined && claimed.has(arrival) && neverStarted(arrival)) giveBack(approval.id)
     }
+    // Wait only now, because the other turn may be waiting for a call of this one.
+    for (const { result } of repeated) await result
     this.tell(state, refusal)
   }
 
@@ -154,7 +170,7 @@ export class Turns {
   }
 
   /** Returns the calls that may run. If an approval was used before, its call gets the earlier result. */
-  private async claim({ approvals, arrivals, claimed: mine }: State): Promise<ReadonlyArray<Arrival>> {
+  private async claim({ approvals, arrivals, claimed: mine, repeated }: State): Promise<ReadonlyArray<Arrival>> {
     const { claim = claimHere } = this.options
     const claimed = await Promise.all(
       arrivals.map(async (arrival) => {
@@ -173,7 +189,12 @@ export class Turns {
         const before = remembered(id)
         if (before === undefined)
           arrival.refuse("its approval has already been used elsewhere: look for the result there")
-        else arrival.give(await before)
+        else {
+          repeated.add(arrival)
+          void before.then((result) => {
+            arrival.give(result)
+          })
+        }
         return []
       })
     )

@@ -84,6 +84,24 @@ describe("a chat", () => {
     })
   )
 
+  it.effect("treats an option that is undefined or null as absent", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const { payments, tools } = bank()
+      const { run } = chatIn(log, { tools })
+      const post = (message: Tool.ModelOutput, options: object) =>
+        Effect.andThen(Agent.send(log, "chat-1", message, options), run)
+      yield* post("the rent", { key: "request 7", stop: undefined })
+      yield* post("the rent", { key: "request 7", stop: undefined })
+      yield* post("the gardener", { key: null })
+      yield* post([{ type: "text", text: "the cook" }], { key: undefined })
+      assert.deepStrictEqual(
+        payments.map(([, to]) => to),
+        ["the rent", "the gardener", "the cook"]
+      )
+    })
+  )
+
   it.effect("shows files of people to the model, also in later runs, and with other messages", () =>
     Effect.gen(function* () {
       const log = yield* SqliteLog.make(":memory:")

@@ -27,7 +27,9 @@ const Message = Schema.Struct({
 const readMessage = Schema.decodeUnknownOption(Message)
 const writeMessage = Schema.encodeSync(Message)
 
-export const messageOf = (content: Tool.ModelOutput, options: SendOptions): Schema.Json => {
+export const messageOf = (content: Tool.ModelOutput, { key, stop }: SendOptions): Schema.Json => {
+  // `Message` rejects `undefined` and `null`, and the agent would then ignore the other option
+  const options = { ...(stop === true ? { stop } : {}), ...(key == null ? {} : { key }) }
   if (typeof content === "string") return { text: content, ...options }
   const parts = content.map((part) => (part.type === "text" ? Ai.textPart(part.text) : Ai.Prompt.filePart(part)))
   return writeMessage({ text: textOf(parts), parts, ...options }) as unknown as Schema.Json

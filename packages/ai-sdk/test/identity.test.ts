@@ -3,9 +3,10 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { contextOf, toolscope, type Claim } from "@toolscope/ai-sdk"
+import { all, atomic } from "@toolscope/promise"
 import { tool, type ModelMessage } from "ai"
 import * as z from "zod"
-import { both, modelOf, said, toldIn } from "./support.ts"
+import { both, generate, modelOf, said, toldIn } from "./support.ts"
 
 /** The tool itself requires an approval. */
 const asking = { needsApproval: true }
@@ -104,3 +105,18 @@ for (const [name, run] of both) {
     })
   })
 }
+
+it("passes the parameters to an undo, even if one of them is a bigint", async () => {
+  const undone: Array<unknown> = []
+  const inputSchema = z.object({ to: z.string(), cents: z.number().transform(BigInt) })
+  const tools = {
+    pay: tool({ inputSchema, execute: async () => "paid" }),
+    fail: tool({ inputSchema: z.object({}), execute: (): Promise<string> => Promise.reject(new Error("sold out")) })
+  }
+  await using ts = await toolscope(tools, {
+    contracts: { pay: { effect: "additive", compensate: ({ params }) => void undone.push(params) }, fail: "readOnly" },
+    plan: (calls) => atomic(all(calls.map(({ plan }) => plan)))
+  })
+  await generate({ model: modelOf([said("1", "pay", { to: "Ada", cents: 5 }), said("fail")]).model, tools: ts.tools })
+  assert.deepStrictEqual(undone, [{ to: "Ada", cents: "5" }])
+})

@@ -353,10 +353,10 @@ const wordingOf = (error: Error): string => {
 
 const neverStarted = ({ given }: Arrival): boolean => given?._tag === "Error" && given.error.outcome === "Skipped"
 
-/** The parameters as JSON, for journals and budgets. The tool itself gets the original input. */
+/** The parameters as JSON, for journals, budgets and undos. The tool itself gets the original input. */
 const jsonOf = (input: unknown): unknown => {
   try {
-    return JSON.parse(JSON.stringify(input ?? {}))
+    return JSON.parse(JSON.stringify(input ?? {}, (_, u: unknown) => (typeof u === "bigint" ? String(u) : u)))
   } catch {
     return {}
   }

@@ -37,11 +37,13 @@ const [{ Contract, Fanout, Plan, Tool }, Effect] = await Promise.all([
 ])
 const tool = (name, handler) => Tool.make(name, { contract: Contract.readOnly, handler })
 const answer = tool("answer", () => Effect.succeed(1))
+const wait = tool("wait", () => Effect.sleep(1))
 const hang = tool("hang", () => Effect.never)
 const reportOf = (plan) =>
   Effect.runPromise(Effect.scoped(Effect.flatMap(Fanout.start(plan()), (handle) => handle.report)))
 const ways = {
-  "a call that succeeds": () => Plan.call(answer),
+  "a call that succeeds at once": () => Plan.call(answer),
+  "a call that waits": () => Plan.call(wait),
   "a call that is cancelled": () => Plan.firstSuccess({ answer: Plan.call(answer), hang: Plan.call(hang) })
 }
 

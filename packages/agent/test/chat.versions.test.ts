@@ -6,6 +6,7 @@ import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Log, Plan, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { bank, chatIn, contentOf, mortal, said, suspendedBy, textOf } from "./chats.ts"
@@ -45,6 +46,29 @@ describe("an answer that another version of the tools began", () => {
       ])
       assert.deepStrictEqual(contentOf(yield* run), contentOf(second))
       assert.deepStrictEqual([payments, later], [[], ["the gardener"]])
+    }).pipe(Effect.scoped)
+  )
+
+  it.effect("undoes the calls of an unfinished atomic whose own tools still exist", () =>
+    Effect.gen(function* () {
+      const log = yield* SqliteLog.make(":memory:")
+      const undone: Array<unknown> = []
+      const contract = Contract.compensable({
+        compensate: ({ params, value }) => Effect.sync(() => undone.push(params, value))
+      })
+      const Book = Tool.make("book", {
+        parameters: Schema.Struct({ nights: Schema.FiniteFromString }),
+        success: Schema.FiniteFromString,
+        contract,
+        handler: () => Effect.succeed(204)
+      })
+      const Pay = Tool.make("pay", { contract, approval: "always", handler: () => Effect.void })
+      const plan = (all: ReadonlyArray<Agent.Call<never>>) => Plan.atomic(Plan.all(all.map(({ plan }) => plan)))
+      const model = ScriptedModel.make([calls(["a", "book", { nights: "2" }], ["b", "pay", {}]), "Sorry."])
+      yield* Effect.flip(chatIn(log, { tools: [Book, Pay], plan }, model).post("a room"))
+      const { reports } = yield* chatIn(log, { tools: [Book], plan }, model).run
+      assert.deepStrictEqual(undone, [{ nights: 2 }, Option.some(204)])
+      assert.strictEqual(reports[0]!.calls[0]!.effects[0]!.state, "compensated")
     }).pipe(Effect.scoped)
   )
 

@@ -129,6 +129,24 @@ describe("a plan that the model writes", () => {
     })
   )
 
+  it.effect("cannot choose an idempotency key, or lift the totalTimeout of a tool", () =>
+    Effect.gen(function* () {
+      for (const [name, value] of [
+        ["idempotencyKey", "order-7"],
+        ["totalTimeout", "1 hour"]
+      ] as const) {
+        const end = yield* run([
+          calls(["1", "fanout", plan({ all: [{ id: "a", call: "write", [name]: value }] })]),
+          "done"
+        ])
+        assert.strictEqual(
+          resultsOf(end)["1"]?.result.message,
+          `Not run: only the application may set ${name}. Leave it out.`
+        )
+      }
+    })
+  )
+
   it.effect("may contain null for anything that is absent, as strict mode requires", () =>
     Effect.gen(function* () {
       const node = { call: "read", params: { of: "x", deep: null }, timeout: null, retry: 1, idempotencyKey: null }

@@ -123,6 +123,18 @@ for (const [name, run] of both) {
       )
     })
 
+    it("does not show the model why claim failed", async () => {
+      const { sent, tools } = world()
+      const claim: Claim = () => Promise.reject(new Error("cannot reach postgres://app:hunter2@db"))
+      await using ts = await toolscope(tools, { contracts, claim })
+      const asked = await run({ model: modelOf(asks).model, tools: ts.tools })
+      const { model, shown } = modelOf("done")
+      await run({ model, tools: ts.tools, messages: replied(asked.messages, { 1: true, 2: false, 3: true }) })
+      assert.deepStrictEqual(sent, [])
+      assert.include(Object.fromEntries(toldIn(shown[0]!))[1], "an approval could not be checked")
+      assert.notInclude(JSON.stringify(shown), "hunter2")
+    })
+
     it("ends two requests with the same approvals if each of them claims one", async () => {
       const { sent, tools } = world()
       await using first = await toolscope(tools, { contracts })

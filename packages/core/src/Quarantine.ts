@@ -5,6 +5,10 @@
  * Their fence is closed, so their answers change nothing. No fan-out waits for them, and nobody interrupts them again,
  * but you can count them, list them and wait for their end. The journal records how they end (`response.late`).
  *
+ * A quarantine owns only its list of members. The run that leaves a fiber behind adds it, and removes it when it ends.
+ *
+ * - **G1 A quarantine only observes.** The engine never waits for it, and never runs the code of someone who waits.
+ *
  * @since 0.1.0
  */
 import * as Context from "effect/Context"
@@ -60,7 +64,7 @@ export const make = (): Quarantine => {
   const members = new Set<LeftBehind>()
   const waiting = new Set<() => void>()
   const list = () => [...members]
-  // `which` runs in the fiber that waits, so its exceptions cannot reach the engine
+  // `which` runs in the fiber that waits, so its exceptions cannot reach the engine (G1)
   const awaitEmpty: Quarantine["awaitEmpty"] = (which = () => true) =>
     Effect.callback((resume) => {
       if (!list().some(which)) return resume(Effect.void)

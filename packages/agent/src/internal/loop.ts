@@ -227,7 +227,7 @@ const addResults = (run: Run, state: State, all: ReadonlyArray<Ai.Result>): Effe
 const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.End | undefined, RunError, any> =>
   Effect.suspend(() => {
     const plan = turn.planned.length === 0 ? undefined : planOf(run, turn)
-    const begun = run.toolsMayChange ? run.session.begun(plan) : undefined
+    const begun = run.toolsMayChange ? run.session.begun(plan, [...turn.tools.values()]) : undefined
     if (begun !== undefined && !isModelCall(begun.plan)) return giveUp(run, state, turn, begun)
     if (turn.planned.length === 0) return addResults(run, state, refuseAll(turn, "this turn has no valid calls"))
     // the model was called next, so nothing ran

@@ -27,7 +27,7 @@ import type { Arrival, Inside } from "./arrival.ts"
 import type { Gathered } from "./gather.ts"
 import { pathsOf } from "./paths.ts"
 import { wholeOf } from "./signals.ts"
-import type { Call, CallSettings, Options, Turn } from "./types.ts"
+import type { Call, CallSettings, Claim, Options, Turn } from "./types.ts"
 
 /** The turn whose fan-out the session is running. */
 interface Running {
@@ -181,7 +181,7 @@ export class Turns {
           arrival.refuse("the approval is for an earlier call with the same id; this call needs an approval of its own")
           return []
         }
-        if (await claim(id)) {
+        if (await claimQuietly(claim, id)) {
           mine.add(arrival)
           remember(id, arrival.result)
           return [arrival]
@@ -348,6 +348,15 @@ const wordingOf = (error: Error): string => {
       return "the conversation is closed"
     default:
       return error.message
+  }
+}
+
+/** The model reads the message of a refusal, and that of a database may contain credentials. */
+const claimQuietly = async (claim: Claim, id: string): Promise<boolean> => {
+  try {
+    return await claim(id)
+  } catch (cause) {
+    throw new Error("an approval could not be checked: try again later", { cause })
   }
 }
 

@@ -16,9 +16,9 @@ const base = ["run", `${demo}/plan.json`, "--tools", "packages/examples/src/demo
 /** Resolves paths in flags relative to the caller's folder. */
 const withPaths = (flags: ReadonlyArray<string>, from: string): ReadonlyArray<string> =>
   flags.map((flag, i) => {
-    const [, name, path] = /^(--(?:journal|trace|snapshot|tools|mcp))=(.+)$/s.exec(flag) ?? []
+    const [, name, path] = /^(--(?:journal|trace|log|tools|mcp))=(.+)$/s.exec(flag) ?? []
     if (name !== undefined && path !== undefined) return `${name}=${resolve(from, path)}`
-    return /^--(journal|trace|snapshot|tools|mcp)$/.test(flags[i - 1] ?? "") ? resolve(from, flag) : flag
+    return /^--(journal|trace|log|tools|mcp)$/.test(flags[i - 1] ?? "") ? resolve(from, flag) : flag
   })
 
 const flags = withPaths(process.argv.slice(2), process.cwd())

@@ -84,7 +84,7 @@ export interface Encoded {
 
 export const shownOf = ({ json, shown }: Encoded): unknown => shown ?? json
 
-export const noMask: Mask = (json) => json
+const noMask: Mask = (json) => json
 
 export const encodedBy = (mask: Mask, json: unknown): Encoded => {
   const shown = mask(json)

@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
+import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact } from "../run/event.ts"
@@ -52,26 +53,26 @@ export const restoreUndos = (
 /** How to undo the effects of a run whose handler does not run again, by their keys. */
 const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<readonly [string, BoundUndo]> =>
   [...calls.values()].flatMap(({ history, spec }) => {
-    const tool = tools.get(spec.tool.name)
-    const compensate = tool && compensateOf(tool.contract)
     const keys = [keyOf(opening, spec, 0), ...history.own.map(({ key }) => key)]
-    const missing = Contract.canUndo(spec.contract) ? keys.map((key) => [key, lost] as const) : []
-    if (tool === undefined || compensate === undefined) return missing
-    const params = codec.of(tool.parameters).decode(spec.paramsJson)
-    if (Result.isFailure(params)) return missing
-    // the gate stores the raw value of an effect, but the end of an attempt stores the encoded result
-    const read = (value: unknown) =>
-      Contract.actsAtStart(tool.contract) ? codec.restore(tool.success, value) : Result.succeed(value)
-    return keys.map((key) => [
-      key,
-      (value) =>
-        compensate({
-          key,
-          params: params.success,
-          value: Option.flatMap(value, (value) => Result.getSuccess(read(value)))
-        })
-    ])
+    const tool = tools.get(spec.tool.name)
+    return keys.flatMap((key) => {
+      const undo = undoFromJson(tool, key, spec.paramsJson) ?? (Contract.canUndo(spec.contract) ? lost : undefined)
+      return undo === undefined ? [] : [[key, undo] as const]
+    })
   })
+
+/** Binds the undo of a tool to a stored call. Returns `undefined` if the tool has none, or no longer accepts the parameters. */
+export const undoFromJson = (tool: Tool.Any | undefined, key: string, json: unknown): BoundUndo | undefined => {
+  const compensate = tool && compensateOf(tool.contract)
+  if (tool === undefined || compensate === undefined) return undefined
+  const params = codec.of(tool.parameters).decode(json)
+  if (Result.isFailure(params)) return undefined
+  // the gate stores the raw value of an effect, but the end of an attempt stores the encoded result
+  const read = (value: unknown) =>
+    Contract.actsAtStart(tool.contract) ? codec.restore(tool.success, value) : Result.succeed(value)
+  return (value) =>
+    compensate({ key, params: params.success, value: Option.flatMap(value, (value) => Result.getSuccess(read(value))) })
+}
 
 /** Adds what the child runs of an orphan did to the effects of its call. */
 export const adoptInside = (live: LiveRun, call: CallFacts): void => {

@@ -41,7 +41,7 @@ export interface Answered {
 }
 
 /** Facts that most calls lack: a call has them if it acts, asks, fails before it succeeds, or is left behind. */
-export class History {
+class History {
   /** By ordinal. */
   own: ReadonlyArray<KnownEffect> = []
   /** Effects of child runs, in the order in which the runs closed. */

@@ -129,7 +129,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.seq = ticks.length
     // draw even on replay, so that a seeded `Random` gives the program the same numbers
     const salt = newId("", fiber)
-    this.salt = ticks.length === 0 ? salt : (ticks[0]!.salt ?? "")
+    this.salt = ticks.length === 0 ? salt : ticks[0]!.salt!
     this.past = new StoredPast(ticks, tools)
     this.engine = new TheEngine(fiber, this, { age: ticks.at(-1)?.age ?? 0, order: 1 + highestOrder(ticks) })
     const quarantine = callerOf(fiber)?.live.context.quarantine ?? fiber.getRef(Quarantine.Current)

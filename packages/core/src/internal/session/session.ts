@@ -36,6 +36,7 @@ import { Loops } from "./planners.ts"
 import { type Around, enclosed, once, receive, stoppable, storingRefusal, type InputPlace } from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
+import type * as Tool from "../../Tool.ts"
 import { begunIn } from "./stored.ts"
 import type { Begun, FanoutOptions, Message, Session, Settled } from "./types.ts"
 
@@ -90,7 +91,7 @@ export class State {
       receive: this.receive,
       waiting: Effect.suspend(() => this.mailbox?.waiting ?? Effect.succeed([])),
       once: (part, { success }) => this.once(enclosed(part), success),
-      begun: (plan) => this.begun(plan),
+      begun: (plan, tools) => this.begun(plan, tools),
       outcomes: this.outcomes.observe(),
       ...questionsInView({
         context: shared,
@@ -172,13 +173,13 @@ export class State {
       )
   }
 
-  private begun(plan: Plan.Any | undefined): Begun | undefined {
+  private begun(plan: Plan.Any | undefined, tools: ReadonlyArray<Tool.Any> = []): Begun | undefined {
     const past = this.engine.storage?.past
     const [first] = past?.of(this.placement(this.epoch + 1).place) ?? []
     const isRefused = past?.inputs.has(this.refusalAt(this.request(this.requests + 1))) === true
     // the session refuses the plan again
     if (first === undefined || (isRefused && plan !== undefined)) return undefined
-    const begun = begunIn(first, plan)
+    const begun = begunIn(first, plan, [...tools, ...past!.tools.values()])
     if (begun === undefined) return undefined
     const giveUp = (reason: string) =>
       this.traced(this.fanout(Plan.unsafeFromNode(begun.node), {}, { source: "replan", reason })) as never

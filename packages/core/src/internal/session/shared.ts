@@ -1,5 +1,9 @@
 /**
  * Helpers that sessions and stored programs share: journal events, quarantines, and checks on the calling fiber.
+ *
+ * This module owns one process-wide table, of the session quarantines that have members.
+ *
+ * - **G2 A quarantine outlives its run.** While it has members, the next run of the same session gets the same one.
  */
 import type * as Fiber from "effect/Fiber"
 import type { Draft } from "../../Journal.ts"
@@ -54,8 +58,7 @@ export const refusalFor = (
 const occupied = new WeakMap<object, Map<string, Quarantine>>()
 
 /**
- * Makes the quarantine of a session. Its members are in the quarantine of the parent session too. If an earlier run of a stored session left something
- * behind in this process, the next run gets the same quarantine.
+ * Makes the quarantine of a session. Its members are in the quarantine of the parent session too. Reuses one that still has members (G2).
  */
 export const quarantineIn = (
   parent: Quarantine | undefined,

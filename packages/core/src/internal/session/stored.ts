@@ -16,6 +16,7 @@ import * as Tool from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { compile } from "../plan/compile.ts"
 import { readStored } from "../plan/document.ts"
+import { undoFromJson } from "../engine/inside.ts"
 import { isPause } from "../engine/program.ts"
 import { replayPart } from "../engine/recovery.ts"
 import type { Past } from "../engine/storage.ts"
@@ -194,6 +195,7 @@ const callerOf = (
   return { runId: run.id, call, attempt, account, of }
 }
 
+/** Indexes the ticks that a log held when it was opened. The indexes never change afterwards. */
 export class StoredPast implements Past {
   private readonly runs: ReadonlyMap<string, ReadonlyArray<PastPart>>
   private readonly byCaller = new ByCaller()
@@ -265,16 +267,17 @@ const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json): Run 
   return new Run(compile(readStored(plan, around, toolsOf(contracts, names)), new Faults(), around)!, opening)
 }
 
-/** Rebuilds the plan of a stored fan-out with stub tools. Returns `undefined` if `plan` is the same. */
+/** Rebuilds the plan of a stored fan-out with stub tools, which take their undos from `tools`. Returns `undefined` if `plan` is the same. */
 export const begunIn = (
   { opened }: PastPart,
-  plan: Plan.Any | undefined
+  plan: Plan.Any | undefined,
+  tools: ReadonlyArray<Tool.Any>
 ): { readonly node: Node; readonly shown: Schema.Json } | undefined => {
   const { contracts, names, plan: before, shown } = decodeOpening(opened!)
   const compiledOf = (node: Node | undefined) => node && compile(node, new Faults())
   const next = compiledOf(plan && Plan.toNode(plan))
   if (next !== undefined && isSamePlan(next, before)) return undefined
-  const node = readStored(before, "", toolsOf(contracts, names))
+  const node = readStored(before, "", toolsOf(contracts, names, tools))
   const compiled = compiledOf(node)
   return compiled && isSamePlan(compiled, before) ? { node, shown } : undefined
 }
@@ -291,12 +294,12 @@ const reportIn = ({ account, run }: Replayed, questions: Report.Report["question
   })
 }
 
-const toolsOf = (contracts: Opened["contracts"], names: Opened["names"]) => {
+const toolsOf = (contracts: Opened["contracts"], names: Opened["names"], known: ReadonlyArray<Tool.Any> = []) => {
   const tools = new Map<string, Tool.Any>()
   return (name: string, inline: boolean): Tool.Any => {
     let tool = tools.get(name)
     if (tool === undefined) {
-      const contract = contractOf(contracts[name]!)
+      const contract = contractOf(contracts[name]!, inline ? undefined : known.find((tool) => tool.name === name))
       const stub = { parameters: Schema.Unknown, contract, handler: () => Effect.never }
       tools.set(name, (tool = Tool.make(inline ? (names[name] ?? "custom") : name, stub)))
     }
@@ -304,18 +307,20 @@ const toolsOf = (contracts: Opened["contracts"], names: Opened["names"]) => {
   }
 }
 
-/** Only the program that began a call can undo it, or find out whether it acted. */
+/** Without its tool, we can neither undo a call nor find out whether it acted. */
 const lost = () =>
   Effect.die(
     new Error("the program no longer makes this call, so it cannot undo its effects or look them up: do that by hand")
   )
 
-const contractOf = (data: Contract.Data): Contract.Contract => {
+const contractOf = (data: Contract.Data, tool: Tool.Any | undefined): Contract.Contract => {
   if (data.effect === "none") return data as Contract.Contract
   const { compensate, probe } = data
+  const undo = ({ key, params, value }: Parameters<Contract.Compensate>[0]) =>
+    (undoFromJson(tool, key, params) ?? lost)(value)
   return {
     ...data,
-    ...(compensate === "custom" ? { compensate: lost } : {}),
+    ...(compensate === "custom" ? { compensate: undo } : {}),
     ...(probe === undefined ? {} : { probe: lost })
   } as Contract.Contract
 }

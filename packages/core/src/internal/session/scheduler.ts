@@ -2,7 +2,6 @@
  * The scheduler of a stored program. It owns the number of pending tasks of the program and of each handler.
  *
  * - **L1 It only counts.** The parent scheduler still decides when each fiber runs.
- * - **L2 A running task is not pending.** Otherwise a task that asks `hasTasks` would wait for itself.
  */
 import * as Fiber from "effect/Fiber"
 import type { Scheduler, SchedulerDispatcher } from "effect/Scheduler"
@@ -24,6 +23,7 @@ export class CountingScheduler implements Scheduler {
     return this.pending.has(ownerPlace)
   }
 
+  /** Never makes a fiber yield on its own account (L1). */
   shouldYield(fiber: Fiber.Fiber<unknown, unknown>): boolean {
     return this.parent.shouldYield(fiber)
   }
@@ -42,7 +42,6 @@ export class CountingScheduler implements Scheduler {
       scheduleTask: (task, priority) => {
         count(1)
         dispatcher.scheduleTask(() => {
-          // before the task runs (L2)
           count(-1)
           task()
         }, priority)

@@ -206,6 +206,20 @@ describe("a terminal", () => {
     })
   )
 
+  it.effect("that is not interactive uses each line only once, even if two runs overlap", () =>
+    Effect.gen(function* () {
+      const terminal = fake(false)
+      const answered = (line: string, plan: Plan.Plan<unknown, unknown>) =>
+        Effect.tap(during(plan, terminal.layer), () => Effect.andThen(terminal.type(""), terminal.type(line)))
+      const allow = ask("Allow?", Schema.Boolean)
+      const slow = yield* answered("n\n", Plan.all([allow, Plan.effect(Effect.sleep(100), Contract.readOnly)]))
+      assert.isTrue(yield* Fiber.join(yield* answered("y\n", allow)))
+      yield* TestClock.adjust(100)
+      yield* Fiber.join(slow)
+      assert.isFalse(yield* Fiber.join(yield* answered("n\n", allow)))
+    })
+  )
+
   it.effect("that is not interactive is read line by line, and questions after its end stay open", () =>
     Effect.gen(function* () {
       const terminal = fake(false)

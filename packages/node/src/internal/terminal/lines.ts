@@ -29,7 +29,7 @@ const ofTerminal = (input: Readable, output: Writable): Lines => ({
   next: (hasChanged, prompt, isHidden) =>
     Effect.scoped(
       Effect.gen(function* () {
-        const reader = yield* open(input, isHidden ? nowhere() : output, true)
+        const reader = yield* open(input, isHidden ? nowhere() : output)
         const ended = { already: false }
         reader.once("close", () => {
           ended.already = true
@@ -60,40 +60,55 @@ const nowhere = (): Writable =>
     }
   })
 
-/** Lines that an earlier layer has read from an input, but has not used. */
-const unused = new WeakMap<Readable, ReadonlyArray<string>>()
+/** All layers on one input share a reader and a queue, so that each line answers exactly one question. */
+interface Pipe {
+  /** Outlives the reader: the next layer gets the lines that nobody has used. */
+  readonly queue: Queue.Queue<string, Cause.Done>
+  readonly layers: Set<object>
+  close: () => void
+}
+
+const pipes = new WeakMap<Readable, Pipe>()
+
+/** Reads the input into the queue. Returns a function that stops reading, and leaves the queue open. */
+const readInto = (queue: Pipe["queue"], input: Readable): (() => void) => {
+  const end = () => void Queue.endUnsafe(queue)
+  // `readline` would wait for ever for an input that has already ended
+  if (input.readableEnded) end()
+  const reader = createInterface({ input, terminal: false })
+  reader.on("line", (text) => void Queue.offerUnsafe(queue, text)).on("close", end)
+  return () => {
+    reader.off("close", end).close()
+  }
+}
 
 const ofPipe = (input: Readable, output: Writable): Effect.Effect<Lines, never, Scope.Scope> =>
   Effect.gen(function* () {
-    const queue = yield* Queue.unbounded<string, Cause.Done>()
-    const scope = yield* Effect.scope
-    let isOpen = false
-    return {
+    const fresh: Pipe = { queue: yield* Queue.unbounded<string, Cause.Done>(), layers: new Set(), close: () => {} }
+    const pipe = pipes.get(input) ?? fresh
+    pipes.set(input, pipe)
+    const lines: Lines = {
       next: (_, prompt) =>
         Effect.gen(function* () {
-          if (!isOpen) {
-            isOpen = true
-            Queue.offerAllUnsafe(queue, unused.get(input) ?? [])
-            unused.delete(input)
-            // `readline` would wait for ever for an input that has already ended
-            if (input.readableEnded) Queue.endUnsafe(queue)
-            const keep = Effect.map(Queue.clear(queue), (rest) => unused.set(input, rest))
-            yield* Scope.addFinalizer(scope, Effect.ignore(keep))
-            const reader = yield* Effect.provideService(open(input, output, false), Scope.Scope, scope)
-            reader.on("line", (text) => void Queue.offerUnsafe(queue, text))
-            reader.on("close", () => void Queue.endUnsafe(queue))
-          }
+          if (pipe.layers.size === 0) pipe.close = readInto(pipe.queue, input)
+          pipe.layers.add(lines)
           output.write(prompt())
-          const found = yield* Effect.option(Queue.take(queue))
+          const found = yield* Effect.option(Queue.take(pipe.queue))
           output.write("\n")
           return found
         })
     }
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        if (pipe.layers.delete(lines) && pipe.layers.size === 0) pipe.close()
+      })
+    )
+    return lines
   })
 
-const open = (input: Readable, output: Writable, terminal: boolean): Effect.Effect<Interface, never, Scope.Scope> =>
+const open = (input: Readable, output: Writable): Effect.Effect<Interface, never, Scope.Scope> =>
   Effect.acquireRelease(
-    Effect.sync(() => createInterface({ input, output, terminal, historySize: 0, prompt: "" })),
+    Effect.sync(() => createInterface({ input, output, terminal: true, historySize: 0, prompt: "" })),
     (reader) =>
       Effect.sync(() => {
         reader.close()

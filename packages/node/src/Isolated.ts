@@ -10,7 +10,7 @@
  *
  * @since 0.1.0
  */
-import { CallError, Tool } from "@toolscope/core"
+import { CallError, Contract, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -136,9 +136,13 @@ export const tool = <
   const acts = rest.contract.effect !== "none"
   const saysNothing = rest.contract.effect !== "none" && rest.contract.failure === "nothing"
   const contract = saysNothing ? rest.contract : withMeaning(rest.contract, { IsolatedNotStarted: "nothing" })
-  const spec: Spec = { module: href!, name: exported, in: where, env, memory, acts }
   const encode = encoderOf(parameters)
   const typedOf = failure === undefined ? () => Result.fail("none") : decoderOf(failure)
+  const mayHaveActed: Spec["mayHaveActed"] = (error) => {
+    const typed = typedOf(error.json)
+    return Contract.mayHaveActed(contract, Result.isSuccess(typed) ? typed.success : Remote.decode(error, []))
+  }
+  const spec: Spec = { module: href!, name: exported, in: where, env, memory, acts, mayHaveActed }
 
   const fail = (rejection: unknown): unknown => {
     if (rejection instanceof NotStarted) return rejection

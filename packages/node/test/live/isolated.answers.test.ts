@@ -179,6 +179,17 @@ describe.each(places)("an isolated function in a %s", (place) => {
       })
   )
 
+  it.live("keeps its first typed error if that error hides nothing", () =>
+    Effect.gen(function* () {
+      const failure = Schema.TaggedStruct("SoldOut", { item: Schema.String })
+      for (const meaning of [{ SoldOut: "nothing", Lost: "nothing" }, "nothing", "maybe"] as const) {
+        const contract = Contract.make({ effect: "additive", failure: meaning })
+        const there = yield* callOf(call("failTwiceEffect", {}, { ...effects, contract, failure }))
+        assert.deepStrictEqual([errorOf(there)._tag, there.effects.length], ["SoldOut", meaning === "maybe" ? 1 : 0])
+      }
+    })
+  )
+
   it.live("whose answer is not JSON has a malformed result, and the error says where", () =>
     Effect.gen(function* () {
       const { calls } = yield* reportOf(

@@ -39,6 +39,8 @@ export interface Spec extends Omit<Setup, "mark"> {
   readonly in: Where
   /** True if the tool acts. If it is stopped before its start, the error then says that nothing happened. */
   readonly acts: boolean
+  /** False if the contract says that this error means "nothing happened". */
+  readonly mayHaveActed: (error: RemoteError) => boolean
 }
 
 /** Rejects the promise if the function answered with an error. */
@@ -137,10 +139,13 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
           return resolve(answer.value)
         case "notJson":
           return reject(new NoJson(redact(answer.message, secrets)))
-        case "error":
-          if (answer.other === undefined || !spec.acts) return reject(new Answered(answer.error))
-          // the first error may say that nothing happened, although the other branch has acted
-          return noAnswer(new EffectDied({ ...output(), defect: Remote.decode(answer.other, secrets) }))
+        case "error": {
+          const { defect, error, others = [] } = answer
+          // an error that says "nothing happened" must not hide another error or a defect
+          const hidden = spec.acts && !spec.mayHaveActed(error) ? (others.find(spec.mayHaveActed) ?? defect) : undefined
+          if (hidden === undefined) return reject(new Answered(error))
+          return noAnswer(new EffectDied({ ...output(), defect: Remote.decode(hidden, secrets) }))
+        }
         case "died":
           return noAnswer(new EffectDied({ ...output(), defect: Remote.decode(answer.error, secrets) }))
         case "stopped":

@@ -46,8 +46,13 @@ export type ToParent =
 export type Answer =
   | { readonly type: "value"; readonly value?: Json }
   | { readonly type: "notJson"; readonly message: string }
-  /** `other`: a defect or a different error, with which the Effect has failed as well. */
-  | { readonly type: "error"; readonly error: RemoteError; readonly other?: RemoteError }
+  /** An Effect may also have failed with `others`, and may have died with a `defect`. */
+  | {
+      readonly type: "error"
+      readonly error: RemoteError
+      readonly others?: ReadonlyArray<RemoteError>
+      readonly defect?: RemoteError
+    }
   | { readonly type: "died"; readonly error: RemoteError }
   | { readonly type: "stopped" }
 

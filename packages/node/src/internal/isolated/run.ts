@@ -87,8 +87,14 @@ const runEffect = async (effect: Effect.Effect<unknown, unknown>, signal: AbortS
   const [fail, ...fails] = reasons.filter(Cause.isFailReason)
   const die = reasons.find(Cause.isDieReason)
   if (fail !== undefined) {
-    const other = fails.find(({ error }) => tagOf(error) !== tagOf(fail.error))?.error ?? die?.defect
-    return { type: "error", error: encode(fail.error), ...(other === undefined ? {} : { other: encode(other) }) }
+    // a contract judges errors by their tags, so one error for each tag is enough
+    const others = [...new Map(fails.map(({ error }) => [tagOf(error), error])).values()].map((error) => encode(error))
+    return {
+      type: "error",
+      error: encode(fail.error),
+      others,
+      ...(die === undefined ? {} : { defect: encode(die.defect) })
+    }
   }
   if (die === undefined && signal.aborted) return { type: "stopped" }
   return { type: "died", error: encode(die === undefined ? new Error("the Effect interrupted itself") : die.defect) }

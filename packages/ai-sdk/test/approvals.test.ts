@@ -154,6 +154,35 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(shown[1], shown[0])
     })
 
+    it("runs a further approval after the turn whose approval it repeats", async () => {
+      const { sent, tools } = world()
+      let repeat = () => {}
+      let claimed = () => {}
+      const isRepeated = new Promise<void>((resolve) => (repeat = resolve))
+      const isClaimed = new Promise<void>((resolve) => (claimed = resolve))
+      const used = new Set<string>()
+      const claim: Claim = (id) => {
+        if (used.has(id)) repeat()
+        return used.size < used.add(id).size
+      }
+      const execute = async ({ to }: { readonly to: string }) => {
+        claimed()
+        await isRepeated
+        await sleep(10)
+        return `mail ${sent.push(to)}`
+      }
+      await using ts = await toolscope({ ...tools, send: { ...tools.send, execute } }, { contracts, claim })
+      const asked = await run({ model: modelOf(asks).model, tools: ts.tools })
+      const reply = (eve: boolean) =>
+        run({
+          model: modelOf("done").model,
+          tools: ts.tools,
+          messages: replied(asked.messages, { 1: true, 2: false, 3: eve })
+        })
+      await Promise.all([reply(false), isClaimed.then(() => reply(true))])
+      assert.deepStrictEqual(sent, ["Ada", "Eve"])
+    })
+
     it("requires approvals by contract if its rule is passed to the AI SDK", async () => {
       const sent: Array<string> = []
       const act = (name: string) => tool({ inputSchema: z.object({}), execute: async () => sent.push(name) })

@@ -6,6 +6,7 @@
  * | nothing runs | runs |
  * | a call runs that made these calls itself | runs as part of that call |
  * | other calls of the same turn run, or calls of a turn that was stopped | waits for their end, then runs |
+ * | another turn runs, and this one repeats an approval | waits for its end, then runs |
  * | another turn runs | is refused, and none of its calls start |
  *
  * Each call gets its result as soon as it settles, at the latest with the report. No call stays without a result.
@@ -204,7 +205,8 @@ export class Turns {
   /** Runs the turn in the session, which allows one at a time. */
   private async alone(messages: object, arrivals: ReadonlyArray<Arrival>, state: State): Promise<void> {
     for (let before = this.running; before !== undefined; before = this.running) {
-      if (before.messages !== messages && !before.signal.aborted) {
+      // a turn that repeats an approval belongs to the same conversation, although its messages differ
+      if (before.messages !== messages && !before.signal.aborted && state.repeated.size === 0) {
         throw new Error("another turn is still running: call toolscope() once for each conversation")
       }
       await before.ended

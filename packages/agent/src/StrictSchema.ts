@@ -172,6 +172,8 @@ const readPlan = (json: unknown, readParameters: StrictSchema["readParameters"])
   if (!isRecord(json)) return json
   const document = present(json)
   if (isRecord(document.budget)) document.budget = present(document.budget)
+  // a budget without limits must not count as a setting, or it would conflict with the budget of the application
+  if (isRecord(document.budget) && Object.keys(document.budget).length === 0) delete document.budget
   // A list instead of recursion: a model may nest as deeply as it likes.
   const pending: Array<{ readonly parent: Record<string, unknown>; readonly key: string }> = [
     { parent: document, key: "plan" }

@@ -129,6 +129,19 @@ describe("a plan that the model writes", () => {
     })
   )
 
+  it.effect("keeps the budget of the application if its own budget sets no limit", () =>
+    Effect.gen(function* () {
+      const budget = { calls: null, attempts: null, wallClock: null }
+      const reads = { all: ["a", "b"].map((id) => ({ id, ...read(id) })) }
+      const end = yield* run(
+        [calls(["1", "fanout", plan(read("x"), { budget })]), calls(["2", "fanout", plan(reads, { budget })]), "done"],
+        { fanout: { budget: { calls: 1 } } }
+      )
+      assert.strictEqual(resultsOf(end)["1"]?.result.plan, "succeeded")
+      assert.isTrue(resultsOf(end, 2)["2"]?.isFailure)
+    })
+  )
+
   it.effect("cannot choose an idempotency key, or lift the totalTimeout of a tool", () =>
     Effect.gen(function* () {
       for (const [name, value] of [

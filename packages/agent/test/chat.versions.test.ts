@@ -72,6 +72,22 @@ describe("an answer that another version of the tools began", () => {
     }).pipe(Effect.scoped)
   )
 
+  it.effect("does not tell the model that its plan succeeded if only the first call did", () =>
+    Effect.gen(function* () {
+      const log = yield* SqliteLog.make(":memory:")
+      const Book = Tool.make("book", { contract: Contract.irreversible, handler: () => Effect.void })
+      const { tools } = bank({ approval: "always" })
+      const all = [
+        { id: "a", call: "book" },
+        { id: "b", call: "pay", params: { to: "the hotel" } }
+      ]
+      const model = ScriptedModel.make([calls(["1", "fanout", { toolscope: 1, plan: { all } }]), "Sorry."])
+      yield* Effect.flip(chatIn(log, { tools: [Book, ...tools] }, model).post("a room"))
+      const { isFailure, result } = resultsOf(yield* chatIn(log, { tools: [Book] }, model).run)["1"]!
+      assert.deepStrictEqual([isFailure, result.plan], [true, "failed"])
+    }).pipe(Effect.scoped)
+  )
+
   it.effect("continues with each further version, and keeps what was done", () =>
     Effect.gen(function* () {
       const log = yield* SqliteLog.make(":memory:")

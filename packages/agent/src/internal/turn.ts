@@ -240,6 +240,13 @@ const signaturesIn = (node: unknown): ReadonlyArray<string> => {
   return typeof node === "object" && node !== null ? Object.values(node).flatMap(signaturesIn) : []
 }
 
+/** The pointer of a plan that the model wrote, inside a stored {@link declaredPlan}. Returns `""` for other plans. */
+const rootIn = (stored: Schema.Json, path: string): string => {
+  const children: ReadonlyArray<unknown> = isRecord(stored) && Array.isArray(stored["all"]) ? stored["all"] : []
+  const at = children.findIndex((child) => isRecord(child) && child["id"] === path.slice(1) && "settled" in child)
+  return at === -1 ? "" : `/plan/all/${at}/settled`
+}
+
 /** The results of a turn that ran with other tools. We find its calls by their ids, or else by tool and parameters. */
 export const resultsOfBegun = (
   { calls, tools }: Turn,
@@ -279,7 +286,8 @@ export const resultsOfBegun = (
       const { calls } = resultOfPlan("", runs, json, readable, outputs).result as { readonly calls: unknown }
       return { id, name, isFailure: true, result: { outcome: "Unknown", message, calls } }
     }
-    if (runs.length > 1 || name === fanoutName) return { id, name, ...resultOfPlan("", runs, json, readable, outputs) }
+    if (runs.length > 1 || name === fanoutName)
+      return { id, name, ...resultOfPlan(rootIn(plan, paths[i]!), runs, json, readable, outputs) }
     if (!isSuccess(first.call))
       return { id, name, isFailure: true, result: explain(first.call, first.outcome, readable) }
     const { value = null } = first.call

@@ -145,6 +145,48 @@ describe("a late undo of a child run", () => {
         assert.deepStrictEqual([end, tries, ledger.at(-1)], ["FanoutError", 1, "undo"])
       })
     )
+
+  for (const [where, wrap] of Object.entries<(plan: Plan.Plan<unknown, unknown>) => Plan.Plan<unknown, unknown>>({
+    "the child run": (plan) => plan,
+    "a run inside it": (plan) =>
+      Plan.effect(
+        Fanout.run(plan, { drain: 100 }),
+        Contract.make({ effect: "additive", commit: "marked", compensate: () => Effect.void })
+      )
+  }))
+    for (const [state, millis, expected] of [
+      ["has ended", 3_000, 2],
+      ["still runs", 3_600_000, 1]
+    ] as const)
+      it.effect(
+        `${expected === 2 ? "allows" : "prevents"} a retry after a suspension, if a call of ${where} ${state}`,
+        () =>
+          Effect.gen(function* () {
+            const { ledger, log } = worldOf()
+            const note = (line: string) => Effect.sync(() => void ledger.push(line))
+            let tries = 0
+            const Hotel = Tool.make("hotel", {
+              contract: Contract.make({
+                effect: "additive",
+                repeat: "keyed",
+                interruption: "never",
+                compensate: () => note("undo")
+              }),
+              handler: () => Effect.delay(note("book"), ++tries === 1 ? millis : 0)
+            })
+            const again = Effect.delay(Question.ask({ prompt: "Again?", schema: Schema.String }), 5_000)
+            const child = Effect.tapError(
+              Fanout.run(Plan.deadline(Plan.atomic(wrap(Plan.call(Hotel))), 300)),
+              () => again
+            )
+            const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
+            const program = Fanout.run(Plan.effect(child, keyed, { retry: 1 }))
+            yield* runOnce(program, log)
+            yield* finish(program, { ...log })
+            assert.strictEqual(tries, expected)
+            if (expected === 2) assert.deepStrictEqual(ledger, ["book", "undo", "book"])
+          })
+      )
 })
 
 describe("a stop during a suspension", () => {

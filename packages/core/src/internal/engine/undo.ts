@@ -264,8 +264,9 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
   const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
   const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
-  // another process may still run the call, and undo it again at any later time
-  if (isDiscarded && running.length === 0 && inherited.length > 0) preventRetries(live, undefined)
+  // another process may still run the call or its undo, and release its keys at any later time
+  if (isDiscarded && running.length === 0 && inherited.length > 0)
+    if (inherited.some(({ order }) => undos.has(order)) || mayStillRun(live, call)) preventRetries(live, undefined)
   const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
   if (orders.length === 0) return
   // the next owner replays the program's own runs, but not the child runs of a call that has ended
@@ -299,6 +300,12 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   // nothing may begin that the undo would disturb
   keepInQuarantine(live, call, late.fiber)
   preventRetries(live, late.fiber)
+}
+
+/** Whether the log lacks the end of anything that this call or its child runs left behind. */
+const mayStillRun = ({ engine, run }: LiveRun, call: CallFacts): boolean => {
+  const inside = engine.storage!.past.inside(run.opening, call.spec).flatMap(({ calls }) => calls.values())
+  return [call, ...inside].some(({ history }) => history.unended.size > 0)
 }
 
 /** Prevents retries of the callers of a run until a late undo has ended, or for good if we cannot see its end. */

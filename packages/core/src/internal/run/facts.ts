@@ -52,6 +52,8 @@ class History {
   last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
   shortage: Shortage | undefined
   leftBehind = false
+  /** The attempts that were left behind, or whose undo was, and that have no stored end. */
+  readonly unended = new Set<number>()
   /** Attempts that ended after they had been left behind. */
   late: ReadonlyArray<number> = []
   cleanup: string | undefined
@@ -174,6 +176,7 @@ export class CallFacts {
     if (event.type !== "leftBehind") return
     const more = this.writable
     more.leftBehind = true
+    more.unended.add(attempt)
     more.own = more.own.map(asSeen)
     this.setAdopted(adopt(more.adopted, inside ?? []))
   }
@@ -240,12 +243,14 @@ export class CallFacts {
         if (note.hasLeftBehind) this.writable.leftBehind = true
         return
       case "late":
+        this.writable.unended.delete(note.attempt)
         if (note.isUndo !== true && note.isAfterReport !== true)
           this.writable.late = [...this.history.late, note.attempt]
         return
       case "cleanupFailed":
         return this.addCleanup(note.cleanup)
       case "strayed":
+        this.writable.unended.add(this.attempts)
         this.writable.leftBehind = true
         return
       case "notBegun":

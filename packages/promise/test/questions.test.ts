@@ -411,7 +411,12 @@ describe("a secret answer", () => {
     zod: z.string().meta({ writeOnly: true }),
     "zod, nullable": z.string().meta({ writeOnly: true }).nullable(),
     "JSON Schema": password,
-    "JSON Schema, with a name": { $ref: "#/$defs/Password", $defs: { Password: password } }
+    "JSON Schema, with a name": { $ref: "#/$defs/Password", $defs: { Password: password } },
+    "JSON Schema, with an escaped name": { $ref: "#/$defs/auth~1My%20Key", $defs: { "auth/My Key": password } },
+    "JSON Schema, nullable and with a name": {
+      $ref: "#/$defs/Password",
+      $defs: { Password: { oneOf: [password, { type: "null" }] } }
+    }
   }
   for (const [name, schema] of Object.entries(schemas))
     it(`reaches its handler, but not the report (${name})`, async () => {

@@ -89,14 +89,31 @@ interface JsonSchema {
   readonly $ref?: unknown
   readonly $defs?: Readonly<Record<string, JsonSchema | undefined>>
   readonly anyOf?: unknown
+  readonly oneOf?: unknown
+  readonly allOf?: unknown
 }
 
-/** Schema libraries move `writeOnly` into a definition if the schema has a name, and into `anyOf` if it is nullable. */
-const isWriteOnly = (root: JsonSchema): boolean =>
-  [root, ...(Array.isArray(root.anyOf) ? (root.anyOf as ReadonlyArray<JsonSchema | null>) : [])].some(
-    (schema) =>
-      schema?.writeOnly === true || root.$defs?.[String(schema?.$ref).replace("#/$defs/", "")]?.writeOnly === true
+/** Schema libraries move `writeOnly` into a definition if the schema has a name, and into a union if it is nullable. */
+const isWriteOnly = (root: JsonSchema): boolean => {
+  // a set visits each schema once, even if definitions refer to each other
+  const schemas = new Set<JsonSchema | null | undefined>([root])
+  for (const schema of schemas) {
+    if (schema?.writeOnly === true) return true
+    if (typeof schema?.$ref === "string") schemas.add(root.$defs?.[definitionIn(schema.$ref)])
+    for (const member of [schema?.anyOf, schema?.oneOf, schema?.allOf].flat()) schemas.add(member as JsonSchema)
+  }
+  return false
+}
+
+/** A reference escapes the name of its definition as a JSON Pointer, and usually also as a URI. */
+const definitionIn = (ref: string): string =>
+  Result.getOrElse(
+    Result.try(() => decodeURIComponent(ref)),
+    () => ref
   )
+    .replace("#/$defs/", "")
+    .replaceAll("~1", "/")
+    .replaceAll("~0", "~")
 
 const waitFor = (
   live: LiveRun,

@@ -49,7 +49,7 @@ describe("an answer that another version of the tools began", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("undoes the calls of an unfinished atomic whose own tools still exist", () =>
+  it.effect("undoes the calls of an unfinished atomic if their tools still exist", () =>
     Effect.gen(function* () {
       const log = yield* SqliteLog.make(":memory:")
       const undone: Array<unknown> = []

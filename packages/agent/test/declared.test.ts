@@ -110,7 +110,7 @@ describe("a plan that the model writes", () => {
     })
   )
 
-  it.effect("cannot replace the settings of the application", () =>
+  it.effect("cannot override the application's settings", () =>
     Effect.gen(function* () {
       const writes = { all: ["a", "b"].map((id) => ({ id, call: "write" })) }
       const end = yield* run(
@@ -142,7 +142,7 @@ describe("a plan that the model writes", () => {
     })
   )
 
-  it.effect("cannot choose an idempotency key, or lift the totalTimeout of a tool", () =>
+  it.effect("cannot choose an idempotency key, or override a tool's totalTimeout", () =>
     Effect.gen(function* () {
       for (const [name, value] of [
         ["idempotencyKey", "order-7"],

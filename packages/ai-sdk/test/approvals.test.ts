@@ -135,7 +135,7 @@ for (const [name, run] of both) {
       assert.notInclude(JSON.stringify(shown), "hunter2")
     })
 
-    it("ends two requests with the same approvals if each of them claims one", async () => {
+    it("does not deadlock when two requests share two approvals and each claims one", async () => {
       const { sent, tools } = world()
       await using first = await toolscope(tools, { contracts })
       const asked = await run({ model: modelOf(asks).model, tools: first.tools })

@@ -30,7 +30,7 @@ export class EssentialFailed<E> extends Data.TaggedClass("EssentialFailed")<{
 }> {}
 
 /**
- * Fewer children than the quorum needs can still succeed, or its `agree` threw.
+ * Too few children can still succeed to reach the quorum, or the quorum's `agree` function threw.
  *
  * @since 0.1.0
  */
@@ -99,7 +99,8 @@ export type Reason<E> =
 
 /**
  * A fan-out did not succeed. Match on `reason._tag`. The report lists everything that happened all the same. `cause` is
- * the original error, with its stack: the one that an `agree` threw, or else that of the first failed call.
+ * the original error, with its stack. If a quorum's `agree` function made the fan-out fail, `cause` is what it threw.
+ * Otherwise it is the error of the first failed call.
  *
  * @example
  * ```ts
@@ -117,7 +118,7 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
   readonly reason: Reason<E>
   readonly report: Report
 }> {
-  /** Pass `agree` if the `agree` of a quorum made the fan-out fail by throwing. */
+  /** Pass `agree` if the fan-out failed because a quorum's `agree` function threw. */
   constructor(fields: { readonly reason: Reason<E>; readonly report: Report }, agree?: { readonly thrown: unknown }) {
     super(fields)
     if (agree !== undefined) causedByAgree.add(this)

@@ -183,7 +183,7 @@ export const memory = (): Log => {
         return {
           ticks: session.ticks.map(parse),
           append: (tick) => {
-            // `flush` tells a replaced owner that its ticks were dropped (I7)
+            // drop the ticks of a replaced owner, which finds out when it calls `flush` (I7)
             if (owner === session.owner) session.ticks.push(JSON.stringify(tick))
           },
           flush: Effect.suspend(() => (owner === session.owner ? Effect.void : replaced)),

@@ -5,9 +5,11 @@
  * Their fence is closed, so their answers change nothing. No fan-out waits for them, and nobody interrupts them again,
  * but you can count them, list them and wait for their end. The journal records how they end (`response.late`).
  *
- * A quarantine owns only its list of members. The run that leaves a fiber behind adds it, and removes it when it ends.
+ * A quarantine owns only its list of members. A run adds each fiber that it leaves behind, and removes the fiber
+ * when the fiber ends.
  *
- * - **G1 A quarantine only observes.** The engine never waits for it, and never runs the code of someone who waits.
+ * - **G1 A quarantine only observes.** The engine never waits for it. Code that waits for it runs in its own fiber,
+ *   so its exceptions cannot reach the engine.
  *
  * @since 0.1.0
  */

@@ -317,7 +317,7 @@ it.effect("metrics count calls by outcome, what was left behind, waiting times a
   }).pipe(Effect.provideService(Metric.MetricRegistry, new Map()))
 )
 
-it.effect("metrics count a call of a child run that is left behind once, and its change too", () =>
+it.effect("metrics count a left-behind call in a child run, and its change, only once", () =>
   Effect.gen(function* () {
     const mail = Plan.effect(Effect.uninterruptible(Effect.sleep(900)), Contract.irreversible)
     const child = Fanout.run(Plan.deadline(mail, 10), { drain: 20 })

@@ -109,7 +109,7 @@ it("interrupts a handler whose tool was made in an uninterruptible region", asyn
   assert.isTrue((await Effect.runPromise(report)).drained)
 })
 
-it("reports a denial and a commit that timed out in the same way under a span", async () => {
+it("still recognises a denial and a commit timeout under a span", async () => {
   const log = await openLog()
   const outcomeOf = async (one: Tool<string, {}>, id: string) => {
     const running = Effect.withSpan(run(call(one), { tools: [one], session: { id, log } }), "request")
@@ -126,7 +126,7 @@ const seconds = { "a defect": Cause.die("the rollback failed"), "another error":
 
 for (const commit of ["atStart", "marked"] as const)
   it.each(Object.entries(seconds))(
-    `does not believe that nothing happened if %s follows (${commit})`,
+    `reports an unknown change if %s follows a "nothing happened" error (${commit})`,
     async (_, second) => {
       const both = Effect.failCause(Cause.parallel(Cause.fail({ _tag: "SoldOut" }), second))
       const order = Effect.runSync(

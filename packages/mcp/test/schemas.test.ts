@@ -13,7 +13,7 @@ it.each([
   ["refers to its own id", named("string"), ["a"], [1]],
   ["has the id of another schema", named("number"), [1], ["a"]],
   ["has a fragment as its id", { $id: "#tool", type: "array", items: { $ref: "#" } }, [[]], [1]],
-  ["has an empty id inside", { items: { $id: "#", type: "string" } }, ["a"], [1]],
+  ["has a subschema with an empty id", { items: { $id: "#", type: "string" } }, ["a"], [1]],
   ["counts in cents", { multipleOf: 0.01 }, 1_234_567.89, 19.995],
   ["counts in days", { multipleOf: 86_400 }, 172_800, 86_401],
   ["refers to itself by a relative id", { ...named("string"), items: { $ref: "tool#/$defs/a" } }, ["a"], [1]],
@@ -22,23 +22,18 @@ it.each([
   ["includes its maximum as draft 4 does", { maximum: 1, exclusiveMaximum: false }, 1, 2],
   ["is nullable without a type, as in OpenAPI", { nullable: true, allOf: [{ type: "string" }] }, null, 1],
   ["is recursive, as TypeBox writes it", { $id: "T0", type: "array", items: { $ref: "T0" } }, [[]], [1]],
-  ["has the id of a draft", { $id: "https://json-schema.org/draft/2020-12/schema", type: "string" }, "a", 1],
+  ["uses a draft's URL as its id", { $id: "https://json-schema.org/draft/2020-12/schema", type: "string" }, "a", 1],
+  ["has a draft 4 id", { id: "tool", properties: { id: { id: "#id", type: "string" } } }, { id: "a" }, { id: 1 }],
   [
-    "has an id as draft 4 writes it",
-    { id: "tool", properties: { id: { id: "#id", type: "string" } } },
-    { id: "a" },
-    { id: 1 }
-  ],
-  [
-    "refers to its id of draft 4",
+    "refers to its own draft 4 id",
     { id: "urn:jsonschema:Node", type: "array", items: { $ref: "urn:jsonschema:Node" } },
     [[]],
     [1]
   ],
-  ["repeats an id of draft 4", { items: [{ id: "a", type: "string" }, { id: "a" }] }, ["a"], [1]],
+  ["repeats a draft 4 id", { items: [{ id: "a", type: "string" }, { id: "a" }] }, ["a"], [1]],
   ["needs a repair and refers to its own id", { ...named("string"), minimum: 0, exclusiveMinimum: true }, ["a"], [1]],
   [
-    "needs a repair and has data like keywords",
+    "needs a repair and has data that looks like keywords",
     { id: "t", enum: [{ id: "a", nullable: true }] },
     { id: "a", nullable: true },
     {}

@@ -195,7 +195,7 @@ describe("a terminal", () => {
       })
   )
 
-  it.effect("that is not interactive keeps its unused lines, and its end, for the next run", () =>
+  it.effect("that is not interactive passes unused lines and the end of input on to the next run", () =>
     Effect.gen(function* () {
       const terminal = fake(false)
       const run = Effect.flatMap(during(ask("Room?", Schema.Finite), terminal.layer), Fiber.join)

@@ -132,7 +132,7 @@ it("leaves no time of a call blank, wherever its journal ends", async () => {
   }
 })
 
-it.effect("shows no question where a session was handed over", () =>
+it.effect("does not draw a handover as a wait for an answer", () =>
   Effect.gen(function* () {
     const journal = Journal.memory()
     const program = Fanout.run(Plan.all({ mail: Plan.effect(Effect.sleep(900), Contract.irreversible) }))

@@ -28,7 +28,7 @@ const readMessage = Schema.decodeUnknownOption(Message)
 const writeMessage = Schema.encodeSync(Message)
 
 export const messageOf = (content: Tool.ModelOutput, { key, stop }: SendOptions): Schema.Json => {
-  // `Message` rejects `undefined` and `null`, and the agent would then ignore the other option
+  // omit unset options: `undefined` or `null` would make the whole `Message` invalid, so both options would be lost
   const options = { ...(stop === true ? { stop } : {}), ...(key == null ? {} : { key }) }
   if (typeof content === "string") return { text: content, ...options }
   const parts = content.map((part) => (part.type === "text" ? Ai.textPart(part.text) : Ai.Prompt.filePart(part)))

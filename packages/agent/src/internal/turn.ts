@@ -41,7 +41,7 @@ const isTooDeep = (json: unknown): boolean => {
   return false
 }
 
-/** `fixed` holds the settings of the application, which a plan of the model must not replace. */
+/** `fixed` holds the application's settings, which the model's plan must not override. */
 export const readTurn = (
   tools: AgentTools,
   calls: ReadonlyArray<ModelCall>,
@@ -139,7 +139,10 @@ const readPlan = (
   )
 }
 
-/** Finds a setting that we do not offer to the model. With it, a plan could reuse the key of another change, or lift a tool's time limit. */
+/**
+ * Finds a setting that only the application may set. Such a setting would let a plan reuse another change's
+ * idempotency key, or override a tool's time limit.
+ */
 const reservedIn = (node: unknown): string | undefined => {
   if (typeof node !== "object" || node === null) return undefined
   for (const [key, value] of Object.entries(node)) {

@@ -47,7 +47,7 @@ interface State {
   readonly approvals: ReadonlyMap<string, Approval>
   /** The calls whose approvals this turn has claimed. */
   readonly claimed: Set<Arrival>
-  /** The calls that wait for the result of another turn, which has claimed their approvals. */
+  /** The calls whose approvals another turn has claimed. They wait for that turn's results. */
   readonly repeated: Set<Arrival>
   readonly signal: AbortSignal
   readonly keys: ReadonlyMap<Arrival, string>
@@ -132,7 +132,7 @@ export class Turns {
       const approval = approvals.get(arrival.id)
       if (approval !== undefined && claimed.has(arrival) && neverStarted(arrival)) giveBack(approval.id)
     }
-    // Wait only now, because the other turn may be waiting for a call of this one.
+    // Waiting any earlier could deadlock: the other turn may be waiting for one of this turn's calls.
     for (const { result } of repeated) await result
     this.tell(state, refusal)
   }
@@ -353,7 +353,7 @@ const wordingOf = (error: Error): string => {
   }
 }
 
-/** The model reads the message of a refusal, and that of a database may contain credentials. */
+/** Hides the error from `claim`: the model sees refusal messages, and a database error may contain credentials. */
 const claimQuietly = async (claim: Claim, id: string): Promise<boolean> => {
   try {
     return await claim(id)

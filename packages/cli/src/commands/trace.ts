@@ -63,7 +63,9 @@ const find = (flags: TraceFlags): Effect.Effect<Trace.Trace, Refusal, Scope.Scop
     const found = session === undefined ? traces.at(-1) : traces.find((trace) => trace.session === session)
     if (found !== undefined) return found
     if (session === undefined)
-      return yield* refuse(`${name} has no runs that begin in it. To draw a run that it only continues, name its log`)
+      return yield* refuse(
+        `${name} has no runs that start there. If it continues an earlier run, pass the session's log instead`
+      )
     const others = traces.map((trace) => trace.session)
     return yield* refuse(
       `${name} has no session ${session}${others.length === 0 ? "" : `: it has ${others.slice(-10).join(", ")}`}`

@@ -37,7 +37,7 @@ const acts = ({ contract, effects }: Report.Json["calls"][number]): boolean =>
   contract.effect !== "none" &&
   (contract.commit !== "marked" || effects.some(({ state }) => state === "unknown" || state === "compensationFailed"))
 
-/** Finds the signal that stopped a stored run. The command gives its name as the reason of the stop. */
+/** Finds the signal that stopped a stored run. The command records the signal's name as the stop reason. */
 const signalIn = ({ calls }: Report.Json): Signal | undefined =>
   (Object.keys(signals) as ReadonlyArray<Signal>).find((signal) =>
     calls.some(({ stoppedBy }) => stoppedBy?.source === "user" && stoppedBy.reason === signal)

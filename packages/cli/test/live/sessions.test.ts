@@ -89,14 +89,14 @@ describe("a run whose process was killed", () => {
     assert.notStrictEqual(reportOf(await it.run(journal)).runId, runId)
   })
 
-  it("is refused if its log would be in memory, where nothing could continue it", async () => {
+  it("could not be resumed from an in-memory log, so --log :memory: is refused", async () => {
     using it = place(call("plain"))
     const refused = await it.run(["--json", "--log", ":memory:"], { cwd: it.files.path(".") })
     assert.deepStrictEqual([refused.code, it.marks(), existsSync(it.files.path(":memory:"))], [2, [], false])
     assert.include(message(refused), "Name a file")
   })
 
-  it("repeats the exit code of the signal that stopped it", async () => {
+  it("exits with the same code when it is run again after a signal stopped it", async () => {
     using it = place(call("forever"))
     let isSent = false
     const stopped = await it.run(["--session", "s"], {

@@ -1,5 +1,6 @@
 /**
- * A handler with parallel branches or finalizers can fail with several errors. It changed nothing only if all of them say so.
+ * A handler with parallel branches or finalizers can fail with several errors. We assume that it may have acted,
+ * unless every error rules that out.
  */
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Plan } from "@toolscope/core"
@@ -12,11 +13,11 @@ const bug = Cause.die("the rollback failed")
 
 for (const [name, contract, second, expected] of [
   ["a second error that may have acted", order, Cause.fail({ _tag: "Lost" }), ["Failed", "Lost", "unknown"]],
-  ["a second error that changed nothing", order, Cause.fail({ _tag: "SoldOut", at: 2 }), ["Failed", "SoldOut"]],
+  ["another such error", order, Cause.fail({ _tag: "SoldOut", at: 2 }), ["Failed", "SoldOut"]],
   ["a defect", order, bug, ["Unknown", "CallError", "unknown"]],
   ["a defect in a tool that only reads", Contract.readOnly, bug, ["Failed", "SoldOut"]]
 ] as const)
-  it.effect(`an error that changed nothing, and ${name}: ${expected.join(", ")}`, () =>
+  it.effect(`a "nothing happened" error followed by ${name}: ${expected.join(", ")}`, () =>
     Effect.gen(function* () {
       const both = Effect.failCause(Cause.combine<{ _tag: string }, { _tag: string }>(soldOut, second))
       const { effects, outcome } = (yield* (yield* Fanout.start(Plan.effect(both, contract))).report).calls[0]!

@@ -138,7 +138,7 @@ describe("the value has the shape of the plan", () => {
     })
   )
 
-  it.effect("an Equivalence that throws fails its quorum at once, and is not taken for a disagreement", () =>
+  it.effect("an Equivalence that throws fails its quorum at once, and does not count as a disagreement", () =>
     Effect.gen(function* () {
       const agree = (a: number, b: number) => {
         if (a === 0 || b === 0) throw new TypeError("bug")

@@ -143,7 +143,7 @@ describe("the journal of a log has the same fan-outs as the written one, if the 
     )
 })
 
-it("closes a run only after its last call has settled, wherever its process died", async () => {
+it("closes a run only after its last call has settled, no matter when its process died", async () => {
   const ask = Effect.delay(Question.ask({ prompt: "Which room?", schema: Schema.Number }), 40)
   const program = Fanout.run(
     Plan.all({ mail: Plan.effect(Effect.sleep(300), Contract.irreversible), room: Plan.effect(ask, Contract.readOnly) })
@@ -160,7 +160,7 @@ it("closes a run only after its last call has settled, wherever its process died
   }
 })
 
-it("suspends a child run together with the run around it", async () => {
+it("suspends a child run together with its parent run", async () => {
   const room = Plan.effect(Question.ask({ prompt: "Which room?", schema: Schema.Number }), Contract.readOnly)
   const program = Fanout.run(Plan.all({ agent: Plan.effect(Fanout.run(Plan.all({ room })), Contract.readOnly) }))
   const [log, written] = [Log.memory(), Journal.memory()]

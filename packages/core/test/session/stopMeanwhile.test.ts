@@ -119,7 +119,7 @@ describe("a late undo of a child run", () => {
       Question.ask({ prompt: "Again?", schema: Schema.String })
     ]
   ] as const)
-    it.effect(`keeps the next owner from retrying its caller: in ${where}`, () =>
+    it.effect(`keeps the next owner from retrying the calling handler (in ${where})`, () =>
       Effect.gen(function* () {
         const { interrupt, ledger, log } = worldOf()
         const note = (line: string) => Effect.sync(() => void ledger.push(line))
@@ -274,7 +274,7 @@ describe("a stop during a suspension", () => {
     })
   )
 
-  it.effect("stores the cost of the attempts that were suspended before it", () =>
+  it.effect("stores the cost of attempts that were already suspended", () =>
     Effect.gen(function* () {
       const log = Log.memory()
       const run = Fanout.run(Plan.all([asks(0), asks(400)]), { budget: { calls: 5, wallClock: 100 } })

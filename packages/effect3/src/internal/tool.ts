@@ -118,7 +118,7 @@ const valueOf = <A>(exit: Exit.Exit<A, unknown>, signal: AbortSignal, contract?:
   throw Cause.originalError(error)
 }
 
-/** Picks the typed error to report. One that says "nothing happened" must not hide another error or a defect. */
+/** Picks the typed error to report. A "nothing happened" error must not hide another error or a defect. */
 const typedError = (cause: Cause.Cause<unknown>, contract: Promised.Contract | undefined): Option.Option<unknown> => {
   const meanings = contract?.effect === "none" || typeof contract?.failure !== "object" ? {} : contract.failure
   const mayHaveActed = (error: unknown) =>

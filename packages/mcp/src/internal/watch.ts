@@ -7,11 +7,14 @@ import { messagesOf } from "./nulls.ts"
 
 const maxErrorBytes = 64 * 1024
 
-/** The words with which servers report an unknown MCP session. */
+/** The words that servers use to report an unknown MCP session. */
 const sessionWords =
   /^(?:a|bad|been|could|does|ended|error|exist|expired|find|for|found|has|id|invalid|is|mcp|no|not|or|please|provided|reinitialize|request|session|such|terminated|the|unknown|valid|was|with)$/i
 
-/** Any other word, as in "Receipt failed: no such session: cs_1", may come from a tool that has acted. */
+/**
+ * Accepts only messages made up of `sessionWords`. Any other message, such as "Receipt failed: no such session: cs_1",
+ * may come from a tool that has acted.
+ */
 const isAboutSession = (reason: string, session: string): boolean => {
   const words = reason.replace(session, " ").match(/[\p{L}\d]+/gu) ?? []
   return /\bsession\b/i.test(reason) && words.every((word) => sessionWords.test(word))

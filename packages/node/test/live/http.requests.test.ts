@@ -225,7 +225,7 @@ describe("a stop", () => {
     })
   )
 
-  it.live("while the request waits for a free connection of its agent means that nothing happened", () =>
+  it.live("while the request is queued in its HTTP agent means that nothing happened", () =>
     Effect.gen(function* () {
       const server = yield* serve(() => {})
       const agent = new Agent({ maxSockets: 1 })

@@ -75,7 +75,7 @@ describe.each(places)("an isolated function in a %s", (place) => {
 
   it.live("shows no value of its environment in the message, stack or fields of an error", () =>
     Effect.gen(function* () {
-      // the first value is part of the second, and must not keep it from being recognised
+      // the first value is a substring of the second, which must still be redacted in full
       const env = { DRIVER: "postgres", DATABASE_URL: "postgres://app:hunter2@db" }
       const { error } = errorOf(yield* callOf(call("blabs", {}, { env }))).reason
       assert.deepStrictEqual(
@@ -167,7 +167,7 @@ describe.each(places)("an isolated function in a %s", (place) => {
   )
 
   it.live(
-    "may have acted if its Effect fails with different errors, although the first says that nothing happened",
+    "may have acted if its Effect fails with different errors, even if the first says that nothing happened",
     () =>
       Effect.gen(function* () {
         const failure = Schema.TaggedStruct("SoldOut", { item: Schema.String })

@@ -75,7 +75,7 @@ const budgetOf = ({ budget }: Fanout): ReadonlyArray<string> =>
     return `${plain(name, 20)} ${show(used)} of ${show(limit)}`
   })
 
-/** Counts the changes whose last known state is `unknown`: an undo or a retry may have settled the doubt since. */
+/** Counts the changes whose latest state is `unknown`. A later undo or retry can resolve an earlier doubt. */
 const doubtsIn = (lanes: ReadonlyArray<Lane>): number => {
   const marks = lanes.flatMap(({ marks }) => marks).sort((a, b) => a.at - b.at)
   const last = new Map(marks.flatMap(({ key, kind }) => (key === undefined ? [] : [[key, kind]])))

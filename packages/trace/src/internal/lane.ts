@@ -78,7 +78,7 @@ export class LaneBuilder {
         else this.close(time)
         return
       case "call.suspended":
-        // a handover suspends calls that have asked nothing, and so does the question of another call
+        // a call can be suspended without asking anything: by a handover, or by another call's question
         if (event.questions.length === 0) this.close(time)
         else this.begin("question", time, "waits for an answer, suspended")
         return
@@ -121,7 +121,7 @@ export class LaneBuilder {
     if (now > last) this.spans.push({ kind: "gap", from: last, to: now, text: "nothing recorded: no process ran" })
   }
 
-  /** `callerEndedAt` is given in a child run whose caller has ended. */
+  /** `callerEndedAt` is set only for a call in a child run whose caller has ended. */
   build(run: string, report: CallReport | undefined, lastAt: number, callerEndedAt: number | undefined): Lane {
     const outcome = report?.outcome ?? (this.outcome as CallReport["outcome"] | undefined)
     const endedWithCaller = callerEndedAt !== undefined && (outcome === undefined || outcome === "Suspended")

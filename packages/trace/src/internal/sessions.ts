@@ -128,7 +128,7 @@ interface Frame {
   readonly run: Run
   readonly depth: number
   readonly reports: ReportsOf
-  /** When the caller of the run ended, unless it was left behind and may still run. */
+  /** The time at which the run's caller ended. `undefined` if the caller was left behind and may still be running. */
   readonly callerEndedAt: number | undefined
   at: number
 }

@@ -67,7 +67,10 @@ export interface Lane {
   readonly mayAct: boolean
   /** `undefined` if the journal ends before the call has, or if the call ended with its caller. */
   readonly outcome: CallReport["outcome"] | undefined
-  /** Whether the caller ended without resuming this call's child run. The caller then reports the call's changes. */
+  /**
+   * Whether the caller ended without resuming the child run that contains this call. The caller then reports the
+   * call's changes.
+   */
   readonly endedWithCaller: boolean
   /** Whether the call contributed to the result. `undefined` if the journal has no report. */
   readonly used: boolean | undefined

@@ -50,7 +50,7 @@ interface Ticket {
   need: Need | undefined
   order: number
   reservation: Amounts | undefined
-  /** What an orphan or a suspended attempt may have spent. We charge it unless a repetition reports its cost. */
+  /** The amount that an orphan or a suspended attempt may have spent. We charge it unless a rerun reports a cost. */
   owed: Amounts | undefined
   /** Has an attempt been granted under this reservation? */
   hasBegun: boolean
@@ -137,7 +137,7 @@ export class Member {
     return this.tickets.get(call)?.owed
   }
 
-  /** Releases the permits of a suspended attempt, and keeps its cost. If a stop then ends the call, the log needs that cost. */
+  /** Releases a suspended attempt's permits, but remembers its cost, which we must log if a stop ends the call. */
   suspend(call: number, cost: Amounts | undefined): void {
     const ticket = this.tickets.get(call)
     if (ticket === undefined) return

@@ -220,7 +220,7 @@ export type NodeReport = {
   readonly decision: "succeeded" | "failed" | "some" | "none" | "stopped" | "skipped" | "suspended"
   /** Paths of the children that were counted, or what else decided. */
   readonly decidedBy: ReadonlyArray<string> | "deadline" | "grace" | "stop"
-  /** The error that the `agree` of a quorum threw. The quorum has then failed. */
+  /** The error thrown by a quorum's `agree` function. Such an error fails the quorum. */
   readonly error?: Failure
 }
 

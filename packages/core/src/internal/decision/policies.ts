@@ -44,8 +44,8 @@ const advisory: Rule = (state, _commands, node) => {
 }
 
 /**
- * `quorum` succeeds with the first `need` successes that agree. The node fails when fewer can still succeed and agree,
- * or when a comparison fails.
+ * `quorum` succeeds with the first `need` successes that agree. It fails when fewer than `need` children can still
+ * succeed and agree, or when `agree` throws.
  */
 const quorum: Rule = (state, _commands, node) => {
   const { agree, children, need } = state.program.nodes[node]!
@@ -87,14 +87,14 @@ const countFirst = (state: State, node: number, need: number, eligible: (child: 
   }
 }
 
-/** Groups the new successes in plan order. Returns `false` as soon as a comparison fails. */
+/** Groups the new successes in plan order. Returns `false` as soon as `agree` throws. */
 const groupNew = (state: State, node: number): boolean => {
   const children = state.ungrouped.get(node)?.sort((a, b) => a - b) ?? []
   state.ungrouped.delete(node)
   return children.every((child) => join(state, node, child))
 }
 
-/** Returns the largest group, or the first of several. */
+/** Returns the largest group. The first group wins a tie. */
 const largestAgreement = (state: State, node: number): { readonly first: number; readonly size: number } => {
   let best = { first: -1, size: 0 }
   for (let first = state.successors[node]!; first !== 0; first = state.nextGroup[first]!)
@@ -102,7 +102,7 @@ const largestAgreement = (state: State, node: number): { readonly first: number;
   return best
 }
 
-/** Adds a success to the first group that it agrees with, or starts a new group. Returns `false` if a comparison fails. */
+/** Adds a success to the first group it agrees with, or starts a new group. Returns `false` if `agree` throws. */
 const join = (state: State, quorum: number, child: number): boolean => {
   const { groupSize, nextGroup, successors } = state
   let first = successors[quorum]!

@@ -43,8 +43,8 @@ export interface Program {
   /** How many attempts may run at the same time; at least 1. */
   readonly concurrency: number
   /**
-   * Whether two successful children of a quorum agree. Called only if `agree` is set. Must not throw: return `undefined`
-   * if the comparison fails, and the quorum fails too.
+   * Whether two successful children of a quorum agree. Called only if `agree` is set. Must not throw. If the two
+   * cannot be compared, return `undefined`, which fails the quorum.
    */
   readonly agrees: (quorum: number, a: number, b: number) => boolean | undefined
 }

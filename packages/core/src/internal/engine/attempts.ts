@@ -278,7 +278,10 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
 const waitsAsleep = (live: LiveRun, call: number): boolean =>
   live.asleep.has(call) && live.engine.storage?.isHandingOver !== true
 
-/** Whether the call stays open when this attempt ends. Even a stopped call does, if a handover holds up its child run. */
+/**
+ * Whether the call stays open when this attempt ends. Even a stopped call stays open if a handover keeps its child run
+ * from finishing.
+ */
 const staysOpen = (live: LiveRun, attempt: Attempt): boolean =>
   (attempt.signal.reason === suspension && live.callOf(attempt).stop === undefined) ||
   (live.engine.storage?.isHandingOver === true && (live.asleep.has(attempt.spec.index) || !isAlone(live, attempt)))

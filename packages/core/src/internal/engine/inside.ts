@@ -61,7 +61,10 @@ const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<r
     })
   })
 
-/** Binds the undo of a tool to a stored call. Returns `undefined` if the tool has none, or no longer accepts the parameters. */
+/**
+ * Binds a tool's undo to a stored call. Returns `undefined` if the tool is missing, has no undo, or no longer accepts
+ * the parameters.
+ */
 export const undoFromJson = (tool: Tool.Any | undefined, key: string, json: unknown): BoundUndo | undefined => {
   const compensate = tool && compensateOf(tool.contract)
   if (tool === undefined || compensate === undefined) return undefined

@@ -308,7 +308,7 @@ const mayStillRun = ({ engine, run }: LiveRun, call: CallFacts): boolean => {
   return [call, ...inside].some(({ history }) => history.unended.size > 0)
 }
 
-/** Prevents retries of the callers of a run until a late undo has ended, or for good if we cannot see its end. */
+/** Blocks retries of a run's callers until a late undo has ended. Without a fiber to watch, blocks them forever. */
 const preventRetries = (live: LiveRun, fiber: Late["fiber"]): void => {
   for (let { caller } = live; caller !== undefined; caller = caller.live.caller)
     caller.live.lateUndos.push({ node: caller.own.spec.index, fiber })

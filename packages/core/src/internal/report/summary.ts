@@ -162,7 +162,7 @@ export const reasonOf = (run: Run, shortage: () => Shortage | undefined): Reason
   }
 }
 
-/** The error that the `agree` of a quorum threw, if that quorum made the root fail. */
+/** The error thrown by a quorum's `agree` function, if that quorum made the root fail. */
 export const agreeErrorOf = ({ agreements, compiled, core }: Run): { readonly thrown: unknown } | undefined => {
   for (const [quorum, thrown] of agreements.errors) {
     let node = quorum

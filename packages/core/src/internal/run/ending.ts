@@ -38,7 +38,8 @@ export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): Attem
   const die = reasons.find(Cause.isDieReason)
   const fails = reasons.filter(Cause.isFailReason)
   const { contract } = tool
-  // a typed error counts before a defect, but one that says "nothing happened" must not hide an end that may have acted
+  // prefer a typed error to a defect, but never let an error that means "nothing happened" hide an error or defect
+  // that may have left a change behind
   const doubtful = fails.find(({ error }) => !isNotReached(error) && Contract.mayHaveActed(contract, ownError(error)))
   const fail =
     doubtful ??

@@ -460,7 +460,7 @@ export interface Compared {
 
 /** Compares results once (invariant I2). On replay, `agree` may have changed, and some values survive only as JSON. */
 export class Agreements {
-  /** The error that the `agree` of a quorum threw, by its node. */
+  /** The error thrown by each quorum's `agree` function, keyed by the quorum's node. */
   readonly errors = new Map<number, unknown>()
   private fresh: { agreed: Array<[number, number]>; agreeErrors?: Array<[number, Json, number]> } | undefined
   /** For the instant that is being replayed: the earlier child that each child matched, or `"threw"`. */

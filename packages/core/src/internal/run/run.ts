@@ -7,7 +7,8 @@
  *   every tick. The state is updated in place.
  * - **I3 Sorted.** The events of an instant are sorted before they are applied, so the order of their arrival does not count.
  * - **I6 Starts are recorded.** A replay has to derive the same starts.
- * - **I8 Read-only engine.** Only this module and `facts.ts` change the state of a `Run`. The engine only attaches its `trace`.
+ * - **I8 Read-only engine.** Only this module and `facts.ts` change the state of a `Run`. The engine sets nothing
+ *   but the run's `trace` observer.
  */
 import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"

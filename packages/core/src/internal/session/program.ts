@@ -441,7 +441,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.turns.get("")?.end()
   }
 
-  /** Calls off a suspension once a stop has ended every run except the pauses. The program then runs its finalizers. */
+  /** Abandons a suspension once a stop has left only pauses suspended, so that the program can run its finalizers. */
   private releasePauses(): void {
     if (this.suspended.size === 0 || this.hasSuspended) return
     if ([...this.open].some(({ phase }) => phase === "suspending")) return

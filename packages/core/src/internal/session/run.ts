@@ -109,7 +109,7 @@ const runNow = <A, E, R>(
             host.leave("the program around this one continues later")
             return Fiber.interrupt(running)
           }
-          // flush first: it fails if the session has another owner, whom a replay would replace
+          // flush first, which fails if the session has a new owner: a replay would take the session away from it
           const stopOnReplay = Effect.ignore(
             Effect.andThen(host.flush, () =>
               awaitOrInterrupt(
@@ -262,7 +262,8 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
         : Effect.andThen(sleep, () =>
             storage.turnsOf(undefined).hasCaughtUp ? pauseAt(placement, Effect.void) : Effect.void
           )
-    // a stop may call off the suspension of this pause; code that the stop does not interrupt must then continue
+    // a stop can abandon the suspension and so interrupt this pause; code that survives the stop must
+    // still sleep and then continue
     const paused = Effect.catchCauseIf(
       pauseAt(program.places.pause(), sleep),
       (cause) => Cause.hasInterruptsOnly(cause) && storage.isInterrupted && !storage.isEnding,

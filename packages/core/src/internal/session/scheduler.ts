@@ -1,7 +1,7 @@
 /**
- * The scheduler of a stored program. It owns the number of pending tasks of the program and of each handler.
+ * The scheduler of a stored program. It owns a count of pending tasks for the program and for each handler.
  *
- * - **L1 It only counts.** The parent scheduler still decides when each fiber runs.
+ * - **L1 This scheduler only counts.** The parent scheduler still decides when each fiber runs.
  */
 import * as Fiber from "effect/Fiber"
 import type { Scheduler, SchedulerDispatcher } from "effect/Scheduler"
@@ -23,7 +23,7 @@ export class CountingScheduler implements Scheduler {
     return this.pending.has(ownerPlace)
   }
 
-  /** Never makes a fiber yield on its own account (L1). */
+  /** Only the parent scheduler decides when a fiber yields (L1). */
   shouldYield(fiber: Fiber.Fiber<unknown, unknown>): boolean {
     return this.parent.shouldYield(fiber)
   }

@@ -1,9 +1,9 @@
 /**
  * Helpers that sessions and stored programs share: journal events, quarantines, and checks on the calling fiber.
  *
- * This module owns one process-wide table, of the session quarantines that have members.
+ * This module owns the process-wide table of non-empty session quarantines.
  *
- * - **G2 A quarantine outlives its run.** While it has members, the next run of the same session gets the same one.
+ * - **G2 A quarantine outlives its run.** The next run of the session reuses it if it still has members.
  */
 import type * as Fiber from "effect/Fiber"
 import type { Draft } from "../../Journal.ts"
@@ -58,7 +58,8 @@ export const refusalFor = (
 const occupied = new WeakMap<object, Map<string, Quarantine>>()
 
 /**
- * Makes the quarantine of a session. Its members are in the quarantine of the parent session too. Reuses one that still has members (G2).
+ * Makes the quarantine of a session. Its members are also in the parent session's quarantine. If the session's
+ * previous quarantine still has members, returns that one instead (G2).
  */
 export const quarantineIn = (
   parent: Quarantine | undefined,

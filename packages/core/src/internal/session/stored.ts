@@ -167,7 +167,7 @@ const replayAll = (
     const { run, state } = replayed
     if (state !== "unfinished") continue
     const asked = questionsIn(run)
-    // the outermost run comes first, and its child runs are suspended with it
+    // a child run is suspended if its outermost run is, and this loop has already visited that run
     const isAsked = asked.some(({ state }) => state === "open") || runs.get(run.opening.top)?.state === "suspended"
     const waits = Decision.isIdle(run.core, 0) && isAsked
     if (waits || run.isClosed) close(replayed, asked)
@@ -176,7 +176,7 @@ const replayAll = (
   return [...runs.values()]
 }
 
-/** A stopped call settles only once its questions are withdrawn, which may be a tick after its run has closed. */
+/** A stopped call settles only once its questions are withdrawn. That may happen one tick after its run closes. */
 const hasSettled = (run: Run): boolean =>
   run.isClosed && run.calls.values().every(({ conclusion }) => conclusion !== undefined)
 
@@ -267,7 +267,10 @@ const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json): Run 
   return new Run(compile(readStored(plan, around, toolsOf(contracts, names)), new Faults(), around)!, opening)
 }
 
-/** Rebuilds the plan of a stored fan-out with stub tools, which take their undos from `tools`. Returns `undefined` if `plan` is the same. */
+/**
+ * Rebuilds the plan of a stored fan-out with stub tools, which take their undos from `tools`. Returns `undefined` if
+ * `plan` matches the stored plan.
+ */
 export const begunIn = (
   { opened }: PastPart,
   plan: Plan.Any | undefined,
@@ -307,7 +310,7 @@ const toolsOf = (contracts: Opened["contracts"], names: Opened["names"], known: 
   }
 }
 
-/** Without its tool, we can neither undo a call nor find out whether it acted. */
+/** If a call's tool is missing, we can neither undo the call nor find out whether it acted. */
 const lost = () =>
   Effect.die(
     new Error("the program no longer makes this call, so it cannot undo its effects or look them up: do that by hand")

@@ -194,7 +194,7 @@ export class Telemetry {
   private say(call: string, name: string, values: Record<string, unknown>): void {
     const span = this.continueCall(call)?.span
     if (span?.status._tag !== "Ended") return span?.event(name, this.now, values)
-    // a call that was left behind may still act or be undone, but an exporter has sent its span already
+    // a call that was left behind may still act or be undone, but its span has already been exported
     const late = this.span(spans.lateEffect, span, { [attributes.call]: call })
     late.event(name, this.now, values)
     late.end(this.now, Exit.void)

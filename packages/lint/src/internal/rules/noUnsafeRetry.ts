@@ -27,7 +27,7 @@ const isLoop = (node: Node): node is Loop => /^(For|ForOf|While|DoWhile)Statemen
 
 const isCounting = (list: Node): boolean =>
   list.type === "ArrayExpression" &&
-  // an empty list is filled later, with anything
+  // an empty list may be filled with anything later
   list.elements.length > 0 &&
   list.elements.every((each) => each?.type === "Literal" && typeof each.value === "number")
 

@@ -114,7 +114,7 @@ export const exchange = ({ body, headers, method, url }: Prepared, options: Opti
     })
     options.onCut(() => {
       fail(new Cut(connected))
-      // a request in the queue of its agent is never sent now, but emits "close" only when its turn comes
+      // a request still queued in its HTTP agent will never be sent, but emits "close" only when its turn comes
       if (request.socket === null) reject(new Cut(false))
     })
     request.end(body)

@@ -61,7 +61,7 @@ const encode = (body: unknown): readonly [Uint8Array | undefined, string | undef
   if (ArrayBuffer.isView(body)) {
     return [new Uint8Array(body.buffer, body.byteOffset, body.byteLength), "application/octet-stream"]
   }
-  // `fetch` accepts these, but their JSON is `{}`
+  // `fetch` accepts these, but we would send them as the JSON `{}`
   const unsupported = [URLSearchParams, FormData, Blob, ReadableStream].find((type) => body instanceof type)
   if (unsupported !== undefined) throw new Invalid(`a ${unsupported.name} cannot be the body: pass text, bytes or JSON`)
   const utf8 = new TextEncoder()

@@ -12,7 +12,7 @@ const { module, name, port, variables } = workerData as {
   readonly variables: object
 }
 
-// Node loads the `--env-file` of the program into every worker, whatever `env` says
+// Node loads the program's `--env-file` into every worker, regardless of the worker's `env` option
 for (const key of Object.keys(process.env)) if (!(key in variables)) Reflect.deleteProperty(process.env, key)
 
 await run(module, name, {

@@ -73,7 +73,7 @@ const pipes = new WeakMap<Readable, Pipe>()
 /** Reads the input into the queue. Returns a function that stops reading, and leaves the queue open. */
 const readInto = (queue: Pipe["queue"], input: Readable): (() => void) => {
   const end = () => void Queue.endUnsafe(queue)
-  // `readline` would wait for ever for an input that has already ended
+  // `readline` would wait forever on an input that has already ended
   if (input.readableEnded) end()
   const reader = createInterface({ input, terminal: false })
   reader.on("line", (text) => void Queue.offerUnsafe(queue, text)).on("close", end)

@@ -110,6 +110,23 @@ describe("a stop during a handover", () => {
 })
 
 describe("a late undo of a child run", () => {
+  const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
+  /** A tool that ignores its stop. Its first booking takes `millis`, and later ones take no time. */
+  const hotelOf = (ledger: Array<string>, millis: number) => {
+    const note = (line: string) => Effect.sync(() => void ledger.push(line))
+    let tries = 0
+    const Hotel = Tool.make("hotel", {
+      contract: Contract.make({
+        effect: "additive",
+        repeat: "keyed",
+        interruption: "never",
+        compensate: () => note("undo")
+      }),
+      handler: () => Effect.delay(note("book"), ++tries === 1 ? millis : 0)
+    })
+    return { Hotel, tries: () => tries }
+  }
+
   for (const [where, nextLog, beforeRetry] of [
     ["the same process", (log: Log.Log) => log, Effect.void],
     ["another process", (log: Log.Log) => ({ ...log }), Effect.void],
@@ -122,27 +139,16 @@ describe("a late undo of a child run", () => {
     it.effect(`keeps the next owner from retrying the calling handler (in ${where})`, () =>
       Effect.gen(function* () {
         const { interrupt, ledger, log } = worldOf()
-        const note = (line: string) => Effect.sync(() => void ledger.push(line))
-        let tries = 0
-        const Hotel = Tool.make("hotel", {
-          contract: Contract.make({
-            effect: "additive",
-            repeat: "keyed",
-            interruption: "never",
-            compensate: () => note("undo")
-          }),
-          handler: () => Effect.delay(note("book"), ++tries === 1 ? 20_000 : 0)
-        })
-        const visa = read(Effect.suspend(() => (tries === 1 ? Effect.delay(Effect.fail("no"), 400) : Effect.void)))
+        const { Hotel, tries } = hotelOf(ledger, 20_000)
+        const visa = read(Effect.suspend(() => (tries() === 1 ? Effect.delay(Effect.fail("no"), 400) : Effect.void)))
         const child = Effect.tapError(Fanout.run(Plan.atomic(Plan.all([Plan.call(Hotel), visa]))), () =>
           Effect.delay(beforeRetry, 50)
         )
-        const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
         const program = Fanout.run(Plan.effect(child, keyed, { retry: 1 }))
         yield* interrupt(program, 100, { onInterrupt: "handOver", drain: "10 seconds", tools: [Hotel] })
         const end = yield* finish(program, nextLog(log))
         yield* TestClock.adjust("1 minute")
-        assert.deepStrictEqual([end, tries, ledger.at(-1)], ["FanoutError", 1, "undo"])
+        assert.deepStrictEqual([end, tries(), ledger.at(-1)], ["FanoutError", 1, "undo"])
       })
     )
 
@@ -163,27 +169,16 @@ describe("a late undo of a child run", () => {
         () =>
           Effect.gen(function* () {
             const { ledger, log } = worldOf()
-            const note = (line: string) => Effect.sync(() => void ledger.push(line))
-            let tries = 0
-            const Hotel = Tool.make("hotel", {
-              contract: Contract.make({
-                effect: "additive",
-                repeat: "keyed",
-                interruption: "never",
-                compensate: () => note("undo")
-              }),
-              handler: () => Effect.delay(note("book"), ++tries === 1 ? millis : 0)
-            })
+            const { Hotel, tries } = hotelOf(ledger, millis)
             const again = Effect.delay(Question.ask({ prompt: "Again?", schema: Schema.String }), 5_000)
             const child = Effect.tapError(
               Fanout.run(Plan.deadline(Plan.atomic(wrap(Plan.call(Hotel))), 300)),
               () => again
             )
-            const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
             const program = Fanout.run(Plan.effect(child, keyed, { retry: 1 }))
             yield* runOnce(program, log)
             yield* finish(program, { ...log })
-            assert.strictEqual(tries, expected)
+            assert.strictEqual(tries(), expected)
             if (expected === 2) assert.deepStrictEqual(ledger, ["book", "undo", "book"])
           })
       )

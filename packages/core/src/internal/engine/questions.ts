@@ -5,6 +5,7 @@
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as JsonPointer from "effect/JsonPointer"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { CallError, ContractViolation, Denied } from "../../CallError.ts"
@@ -106,14 +107,13 @@ const isWriteOnly = (root: JsonSchema): boolean => {
 }
 
 /** A reference escapes the name of its definition as a JSON Pointer, and usually also as a URI. */
-const definitionIn = (ref: string): string =>
-  Result.getOrElse(
+const definitionIn = (ref: string): string => {
+  const pointer = Result.getOrElse(
     Result.try(() => decodeURIComponent(ref)),
     () => ref
   )
-    .replace("#/$defs/", "")
-    .replaceAll("~1", "/")
-    .replaceAll("~0", "~")
+  return JsonPointer.unescapeToken(pointer.replace("#/$defs/", ""))
+}
 
 const waitFor = (
   live: LiveRun,

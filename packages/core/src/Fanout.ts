@@ -131,7 +131,7 @@ const inBackground = (
     const closed = Deferred.makeUnsafe<Closed>()
     const decided = Deferred.makeUnsafe<void>()
     const report = Effect.map(Deferred.await(closed), (c) => c.report())
-    const result = Effect.flatMap(Deferred.await(closed), (c) => c.exit)
+    const result = Effect.flatMap(Deferred.await(closed), (c) => c.exit())
     let unsettled: Array<number> | undefined
     // called in each tick after the decision
     const succeeded = () => {
@@ -156,7 +156,7 @@ const inBackground = (
       result,
       value: Effect.flatMap(valueComes(live, owner, Deferred.await(decided)), () => {
         // the scope may have closed while the value was being stored
-        if (live.isOver) return live.result!.exit
+        if (live.result !== undefined) return live.result.exit()
         if (live.stopping !== undefined) return result
         if (!live.run.isReceived) live.note({ type: "received" })
         return Effect.succeed(valueOf(live.run, 0))

@@ -247,6 +247,7 @@ export class Admission {
   serve(now: number): Refusal | undefined {
     for (let ticket = this.next(); ticket !== undefined; ticket = this.next()) {
       this.free(ticket)
+      // reserve first, so that a refused attempt takes no permit (A1)
       const reserves = !ticket.hasBegun
       const shortage = reserves ? this.reserve(ticket, now) : undefined
       if (shortage !== undefined) return this.refuse(ticket, shortage)

@@ -3,14 +3,15 @@
  * run knows it (`live.ts`).
  *
  * ```text
- *   starting ──▶ running ──▶ finished ──▶ ended
- *       │           └──────────┴───▶ leftBehind
+ *   starting ──▶ running ──▶ answered ──▶ finished ──▶ ended
+ *       │           └───────────┴───────────┴───▶ leftBehind
  *       └──▶ ended, and its handler never begins
  * ```
  *
  * - **V1 The first reason stays.** A stop is asked for once. Later reasons change nothing.
  * - **V4 One end.** An attempt ends, or is left behind, once. A later answer is only recorded as late.
  */
+import * as Cause from "effect/Cause"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import type { StopReason } from "../../Report.ts"
@@ -107,6 +108,20 @@ export interface Answer {
   probed?: ProbeAnswer
 }
 
+/** The progress of a handler that has begun. */
+type Begun =
+  /** `kept` is the value of an uninterruptible handler that was stopped before it answered. */
+  | { readonly _tag: "running"; readonly kept?: Exit.Exit<unknown> }
+  /** `finished`: the handler's effects, its child runs and its cleanup have ended too. */
+  | { readonly _tag: "answered" | "finished"; readonly answer: Answer }
+
+/** A handler that was left behind keeps running, so it may still answer (V4). */
+type State = { readonly _tag: "starting" | "ended" } | Begun | { readonly _tag: "leftBehind"; readonly handler: Begun }
+
+const starting: State = { _tag: "starting" }
+const running: Begun = { _tag: "running" }
+const ended: State = { _tag: "ended" }
+
 /** A call waits for people, or for child runs that are idle. Replies are held back until the call has its permits again. */
 export interface Waits {
   state: "no" | "waiting" | "returning"
@@ -120,12 +135,8 @@ export class Attempt {
   /** Counted from 1. */
   readonly number: number
   readonly signal = new StopSignal()
-  /** `finished`: the handler, its effects, its child runs and its cleanup have all ended. */
-  phase: "starting" | "running" | "finished" | "ended" | "leftBehind" = "starting"
+  private state = starting
   fiber: Fiber.Fiber<unknown, unknown> | undefined
-  answer: Answer | undefined
-  /** The value of its handler, if that is uninterruptible and was stopped before it answered. */
-  kept: Exit.Exit<unknown> | undefined
   /** How many guards are holding the attempt back. While any is, the tool has done nothing. */
   guards = 0
   /** Whether the tool's own code has begun. It may later wait in the guard of another tool that it calls directly. */
@@ -145,6 +156,20 @@ export class Attempt {
   constructor(spec: CallSpec, number: number) {
     this.spec = spec
     this.number = number
+  }
+
+  get phase(): State["_tag"] {
+    return this.state._tag
+  }
+
+  private get handler(): Exclude<State, { readonly _tag: "leftBehind" }> {
+    return this.state._tag === "leftBehind" ? this.state.handler : this.state
+  }
+
+  /** Absent before the handler has answered, and after the attempt has ended. */
+  get answer(): Answer | undefined {
+    const { handler } = this
+    return handler._tag === "answered" || handler._tag === "finished" ? handler.answer : undefined
   }
 
   get boundAt(): number {
@@ -177,11 +202,51 @@ export class Attempt {
     return isInterruptible(this.spec) && !hasCommitted
   }
 
+  begin(): void {
+    this.state = running
+  }
+
+  /** Fixes the answer of the handler. The first answer stays. */
+  fixAnswer(exit: Exit.Exit<unknown, unknown>): Answer {
+    const { handler } = this
+    if (handler._tag !== "running") return this.answer!
+    const { kept } = handler
+    const isDropped = kept !== undefined && exit._tag === "Failure" && Cause.hasInterruptsOnly(exit.cause)
+    const answer = { exit: isDropped ? kept : exit }
+    this.advance({ _tag: "answered", answer })
+    return answer
+  }
+
+  finish(answer: Answer): void {
+    this.advance({ _tag: "finished", answer })
+  }
+
+  private advance(handler: Begun): void {
+    this.state = this.state._tag === "leftBehind" ? { _tag: "leftBehind", handler } : handler
+  }
+
+  /** Also frees the fiber and the answer, because a timer may still refer to this attempt. */
+  end(): void {
+    this.state = ended
+    this.fiber = undefined
+  }
+
+  /** Gives up on the attempt. If its handler has not begun, the attempt simply ends. */
+  giveUp(): void {
+    const { state } = this
+    if (state._tag === "running" || state._tag === "answered" || state._tag === "finished")
+      this.state = { _tag: "leftBehind", handler: state }
+    else if (state._tag === "starting") this.state = ended
+  }
+
   /** Informs the handler of its stop, and interrupts it where its contract allows. */
   tellToStop(reason: StopReason): void {
     this.signal.close(reason)
     if (this.phase === "ended" || !this.signal.tell()) return
-    if (this.fiber !== undefined) keepValue(this.fiber, (exit) => (this.kept = exit))
+    if (this.fiber !== undefined)
+      keepValue(this.fiber, (kept) => {
+        if (this.handler._tag === "running") this.advance({ _tag: "running", kept })
+      })
     if (this.phase === "starting" || this.canInterruptNow) this.fiber?.interruptUnsafe()
   }
 }

@@ -24,7 +24,7 @@ import { attemptEnded } from "../report/recorder.ts"
 import { type AttemptEnd, mayHaveActed, ofExit } from "../run/ending.ts"
 import type { EffectRefusal } from "../run/event.ts"
 import type { Handle } from "../tool/running.ts"
-import { Attempt, isInterruptible, suspension } from "./attempt.ts"
+import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { charge, endsOf, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks, commit } from "./gate.ts"
 import type { Caller, LiveRun } from "./live.ts"
@@ -80,7 +80,7 @@ const begin = Effect.withFiber((fiber) => {
   const { live, own: attempt } = caller
   attempt.fiber = fiber
   if (live.isPutOff(attempt) || !live.mayPass(attempt)) return Effect.interrupt
-  attempt.phase = "running"
+  attempt.begin()
   if (live.engine.storage !== undefined) newTimeSlice(fiber)
   const handler = attempt.spec.tool.handler as Effect.Effect<Handler>
   const handled = Effect.flatMapEager(handler, (handler) => call(attempt, handler))
@@ -88,19 +88,17 @@ const begin = Effect.withFiber((fiber) => {
 })
 
 /** Fixes the answer of a handler (H2). Returns the cleanup, if there is any. */
-const answered = (caller: InHandler, ended: Exit.Exit<unknown, unknown>): Effect.Effect<void> | undefined => {
+const answered = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> | undefined => {
   const { live, own: attempt } = caller
-  const { kept } = attempt
-  const exit = kept !== undefined && Exit.isFailure(ended) && Cause.hasInterruptsOnly(ended.cause) ? kept : ended
-  attempt.answer ??= { exit }
-  if (attempt.passing > 0 || !isAlone(live, attempt)) return closeWhenQuiet(caller, exit)
+  const answer = attempt.fixAnswer(exit)
+  if (attempt.passing > 0 || !isAlone(live, attempt)) return closeWhenQuiet(caller, answer)
   live.engine.answered(caller)
-  return closeScope(caller, exit)
+  return closeScope(caller, answer)
 }
 
-const closeWhenQuiet = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> => {
+const closeWhenQuiet = (caller: InHandler, answer: Answer): Effect.Effect<void> => {
   bound(caller.live, caller.own)
-  return Effect.flatMap(quiet(caller.live, caller.own), () => closeScope(caller, exit) ?? Effect.void)
+  return Effect.flatMap(quiet(caller.live, caller.own), () => closeScope(caller, answer) ?? Effect.void)
 }
 
 type Handler = ((params: unknown) => Effect.Effect<unknown, unknown>) & Pick<Handle, "isGuard">
@@ -112,7 +110,7 @@ const call = (attempt: Attempt, handler: Handler): Effect.Effect<unknown, unknow
   } catch (defect) {
     const exit = Exit.fail(new CallError({ reason: new Threw({ defect }) }))
     // fix the answer now, because a stop may arrive before the fiber ends
-    attempt.answer = { exit }
+    attempt.fixAnswer(exit)
     return exit
   }
 }
@@ -141,24 +139,17 @@ const stopChildren = (live: LiveRun, attempt: Attempt): void => {
 }
 
 /** Also waits for child runs that a finalizer has begun. */
-const finish = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
-  Effect.suspend(() =>
-    isAlone(live, attempt) ? finished(attempt) : Effect.andThen(quiet(live, attempt), finish(live, attempt))
-  )
+const finish = (live: LiveRun, attempt: Attempt, answer: Answer): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    if (!isAlone(live, attempt)) return Effect.andThen(quiet(live, attempt), finish(live, attempt, answer))
+    attempt.finish(answer)
+    return Effect.void
+  })
 
-const finished = (attempt: Attempt): Effect.Effect<void> => {
-  // an attempt that was left behind keeps that phase
-  if (attempt.phase === "running") attempt.phase = "finished"
-  return Effect.void
-}
-
-const closeScope = (
-  { live, own: attempt, scope }: InHandler,
-  exit: Exit.Exit<unknown, unknown>
-): Effect.Effect<void> | undefined => {
-  const cleanup = Scope.closeUnsafe(scope, exit)
-  const probe = probeOf(live, attempt)
-  if (cleanup === undefined && probe === undefined && isAlone(live, attempt)) return void finished(attempt)
+const closeScope = ({ live, own: attempt, scope }: InHandler, answer: Answer): Effect.Effect<void> | undefined => {
+  const cleanup = Scope.closeUnsafe(scope, answer.exit)
+  const probe = probeOf(live, attempt, answer)
+  if (cleanup === undefined && probe === undefined && isAlone(live, attempt)) return void attempt.finish(answer)
   bound(live, attempt)
   // nobody waits any more for an attempt that was left behind
   if (!attempt.isOver && live.callOf(attempt).stop !== undefined)
@@ -168,21 +159,21 @@ const closeScope = (
       ? Effect.void
       : Effect.catchCause(cleanup, (cause) =>
           Effect.sync(() => {
-            attempt.answer!.cleanup = describeCause(cause)
+            answer.cleanup = describeCause(cause)
           })
         )
-  return Effect.andThen(probe ?? Effect.void, Effect.andThen(cleaned, finish(live, attempt)))
+  return Effect.andThen(probe ?? Effect.void, Effect.andThen(cleaned, finish(live, attempt, answer)))
 }
 
 /** Asks the probe of a tool that commits at start, if the end of the attempt leaves its effect in doubt. */
-const probeOf = (live: LiveRun, { answer, spec }: Attempt): Effect.Effect<void> | undefined => {
+const probeOf = (live: LiveRun, { spec }: Attempt, answer: Answer): Effect.Effect<void> | undefined => {
   const { contract, params, tool } = spec
   if (contract.effect === "none" || contract.probe === undefined || !Contract.actsAtStart(contract)) return undefined
-  const end = ofExit(tool, answer!.exit)
+  const end = ofExit(tool, answer.exit)
   if (end._tag === "success" || !mayHaveActed(contract, end)) return undefined
   const done = { key: keyOf(live.run.opening, spec, 0), params, value: Option.none() }
   return Effect.map(asks(contract.probe, done), (probed) => {
-    answer!.probed = probed
+    answer.probed = probed
   })
 }
 
@@ -290,7 +281,7 @@ const staysOpen = (live: LiveRun, attempt: Attempt): boolean =>
 export const suspend = (live: LiveRun, all = false): void => {
   // this run will never begin, because the calling handler is ending
   if (live.phase === "new") return
-  live.phase = "suspending"
+  live.state = { _tag: "suspending" }
   live.engine.hasChanged(live)
   // refuse replies from now on; the questions stay open until the run resumes
   if (live.caller === undefined) live.context.board.suspend(live.context.top)
@@ -325,24 +316,23 @@ const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown
   offerUndo(live, attempt)
   if (attempt.phase === "leftBehind") return endedLate(live, attempt)
   if (attempt.phase === "ended") return
-  const { spec } = attempt
+  const { answer, spec } = attempt
   const { index: node, tool } = spec
   const hasBegun = attempt.phase !== "starting"
-  attempt.phase = "ended"
+  attempt.end()
   refusePending(attempt, attempt.signal.reason === undefined ? "contract" : "stop")
   const call = live.run.calls.get(node)!
-  const end = ofExit(tool, attempt.answer?.exit ?? exit)
-  if (staysOpen(live, attempt)) return endedForSuspension(live, attempt, hasBegun, end)
+  const end = ofExit(tool, answer?.exit ?? exit)
+  if (staysOpen(live, attempt)) return endedForSuspension(live, attempt, hasBegun, end, answer)
   withdrawAll(live, node, call.stop?.reason.reason ?? "its handler has ended")
   if (!hasBegun) {
     const error = Exit.isFailure(exit) ? Option.getOrUndefined(Cause.findErrorOption(exit.cause)) : undefined
     return refuse(live, spec, error === undefined ? "stop" : "journal", error as CallError | undefined)
   }
   if (end._tag === "noAnswer" && call.stop === undefined) warnOfDefect(live, attempt, end)
-  judge(live, attempt, "ended", end)
-  // free the memory: a large run would retain every attempt, and a timer still refers to this one
+  judge(live, attempt, "ended", end, answer)
+  // a large run would otherwise retain every attempt
   live.attempts[node] = undefined
-  attempt.fiber = attempt.answer = undefined
 }
 
 /** Tells the session how to undo a tool that commits at start, in case another process has taken over meanwhile. */
@@ -383,14 +373,14 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   const isSuspended = staysOpen(live, attempt)
   if (attempt.phase === "starting") {
     // its handler never begins: the fence is closed, and only our own fiber has not ended
-    attempt.phase = "ended"
+    attempt.giveUp()
     return refuse(live, spec, "stop")
   }
   refusePending(attempt, "stop")
   // an attempt that a guard holds back never reaches its tool, because its fence is closed
   const mayAct =
     (guards === 0 && Contract.actsAtStart(spec.contract)) || attempt.passing > 0 || live.childrenOf(attempt).size > 0
-  attempt.phase = "leftBehind"
+  attempt.giveUp()
   live.leftBehind.add(attempt)
   live.keepInQuarantine(spec, { attempt: number, mayAct }, attempt.fiber!)
   live.warn(spec, `did not end in time, and was left behind${mayAct ? ": it may still change something" : ""}`)
@@ -410,7 +400,7 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
     answer === undefined ? { _tag: guards > 0 ? "notReached" : "noAnswer" } : ofExit(spec.tool, answer.exit)
   if (answer !== undefined)
     answer.cleanup = "a finalizer, or something that the handler started, did not end within drain"
-  judge(live, attempt, "leftBehind", end)
+  judge(live, attempt, "leftBehind", end, answer)
   // only after `judge` has read their effects, because a child run may close at once
   stopChildren(live, attempt)
 }
@@ -420,8 +410,14 @@ const hasDoneNothing = (live: LiveRun, attempt: Attempt): boolean =>
   !attempt.hasReached && live.callOf(attempt).effects.length === 0
 
 /** Stores no end for the attempt: its call stays open, and runs again when the run resumes. */
-const endedForSuspension = (live: LiveRun, attempt: Attempt, hasBegun: boolean, end: AttemptEnd): void => {
-  const { answer, number, spec } = attempt
+const endedForSuspension = (
+  live: LiveRun,
+  attempt: Attempt,
+  hasBegun: boolean,
+  end: AttemptEnd,
+  answer?: Answer
+): void => {
+  const { number, spec } = attempt
   const { id, index: node } = spec
   live.asleep.add(node)
   if (!hasBegun || hasDoneNothing(live, attempt)) live.note({ type: "notBegun", node })

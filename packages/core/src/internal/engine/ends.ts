@@ -17,14 +17,14 @@ import { asReplayed, type AttemptEnd, mayHaveActed, timedOut } from "../run/endi
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
 import { actedOf, asSeen, type CallFacts, withImplicit } from "../run/facts.ts"
 import * as Retry from "../run/retry.ts"
-import type { Attempt } from "./attempt.ts"
+import type { Answer, Attempt } from "./attempt.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
 import { bounded } from "./timers.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
-/** Judges the end of an attempt, and tells the policies. */
-export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: AttemptEnd): void => {
+/** Judges the end of an attempt. Its result, effects, cost and retry reach the policies as one event (invariant I9). */
+export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: AttemptEnd, answer?: Answer): void => {
   const { number, spec } = attempt
   const { index: node } = spec
   const call = live.callOf(attempt)
@@ -32,10 +32,10 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   const result = end._tag === "success" && call.stop === undefined ? "success" : "failure"
   const event: Draft = { type, node, attempt: number, end, acted: "no", result }
   if (spec.contract.effect !== "none" || type === "leftBehind" || call.effects.length > 0)
-    addEffects(live, attempt, call, event)
+    addEffects(live, attempt, call, event, answer?.probed)
   // after `addEffects`, so that an undo still gets the handler's own answer
   if (live.engine.storage !== undefined) event.end = asReplayed(spec.tool, end)
-  const cleanup = attempt.answer?.cleanup
+  const cleanup = answer?.cleanup
   if (cleanup !== undefined) event.cleanup = cleanup
   const charged = charge(live, attempt, end)
   if (charged !== undefined) event.charged = charged
@@ -55,9 +55,8 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
 }
 
 /** Adds the effects of the call so far to the event. */
-const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Draft): void => {
+const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Draft, probed?: ProbeAnswer): void => {
   const isLeftBehind = event.type === "leftBehind"
-  const probed = attempt.answer?.probed
   const effect = implicitEffect(live, attempt, event.end, probed)
   const inside = isLeftBehind ? seenInside(live, attempt) : []
   if (probed !== undefined) event.probed = probed

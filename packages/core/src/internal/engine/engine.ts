@@ -143,7 +143,7 @@ export class TheEngine implements Engine {
     const past = this.storage?.past.of(live.run.opening.place)
     // a tick inside this fiber must resume no sibling, or Effect's bounded `forEach` would run an item twice
     const advance = this.open === 0 && this.phase !== "ticking" ? this.tick : this.schedule
-    live.phase = "open"
+    live.state = { _tag: "open" }
     this.opened()
     attempts.enter(live)
     if (caller === undefined) this.storage?.opened(live)
@@ -348,14 +348,18 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
       recorder.writeNow({ type: "call.suspended", call: call.spec.id, questions })
     }
   }
-  live.phase = isSuspended ? "suspended" : "closed"
   live.member?.close()
+  const drained = run.isDrained && live.hasDrained
+  const result = resultOf(live, isSuspended, drained)
+  live.state = { _tag: isSuspended ? "suspended" : "closed", result }
   live.answering?.close()
   engine.closed()
   const leftBehind = [...run.leftBehind].sort((a, b) => a.spec.index - b.spec.index)
-  live.result = resultOf(live, isSuspended)
-  // build the report now, because late ends still change the state of the run
-  if (leftBehind.length > 0 || !live.hasDrained) live.result.report()
+  // if an earlier process closed the run, it has already journaled the close
+  if (run.trace !== undefined) recorder.closed(drained, result.report)
+  // build the result now, because late ends still change the state of the run
+  result.exit()
+  if (leftBehind.length > 0 || !live.hasDrained) result.report()
   // a run that an earlier process closed has no trace yet, and late undos belong in the journal
   if (recorder.isRead) run.trace ??= recorder
   // before the owner is notified, so that it starts nothing that a late undo would disturb
@@ -395,11 +399,10 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   }
 }
 
-const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
+const resultOf = (live: LiveRun, isSuspended: boolean, drained: boolean): Closed => {
   const { caller, context, engine, recorder, run } = live
   const { account, ownAccount, top } = context
   const now = isSuspended ? engine.age() : run.concludedAt
-  const drained = run.isDrained && live.hasDrained
   const reason: Reason<unknown> | undefined =
     isSuspended && caller === undefined
       ? new Suspended({ calls: [], questions: context.board.listOpen(top) })
@@ -416,11 +419,11 @@ const resultOf = (live: LiveRun, isSuspended: boolean): Closed => {
       questions,
       journalRefused: recorder.refusal
     }))
-  // if an earlier process closed the run, it has already journaled the close
-  if (run.trace !== undefined) recorder.closed(drained, report)
-  const exit =
-    reason === undefined
-      ? Exit.succeed(valueOf(run, 0))
-      : Exit.fail(new FanoutError({ reason, report: report() }, agreeErrorOf(run)))
+  let ended: ReturnType<Closed["exit"]> | undefined
+  const exit = () =>
+    (ended ??=
+      reason === undefined
+        ? Exit.succeed(valueOf(run, 0))
+        : Exit.fail(new FanoutError({ reason, report: report() }, agreeErrorOf(run))))
   return { report, exit }
 }

@@ -141,11 +141,20 @@ export interface Owner {
   readonly closed: () => void
 }
 
-/** The result of a run, for its owner. */
+/** The result of a run, for its owner. Each function returns the same object on every call. */
 export interface Closed {
   readonly report: () => Report
-  readonly exit: Exit.Exit<unknown, FanoutError<unknown>>
+  readonly exit: () => Exit.Exit<unknown, FanoutError<unknown>>
 }
+
+/**
+ * ```text
+ *   new ──▶ open ──▶ suspending ──▶ suspended
+ *            └───────────┴────────▶ closed
+ * ```
+ */
+type RunState =
+  { readonly _tag: "new" | "open" | "suspending" } | { readonly _tag: "suspended" | "closed"; readonly result: Closed }
 
 /**
  * Set for all code that a stored run calls: handlers, undos, probes and question callbacks. A replay may skip that code,
@@ -287,7 +296,7 @@ export class LiveRun {
   /** The retry schedules that have been asked. */
   readonly retries = new Map<number, Retries>()
 
-  phase: "new" | "open" | "suspending" | "suspended" | "closed" = "new"
+  state: RunState = { _tag: "new" }
   /** `idle`: only unanswered questions remain. `held`: events wait until the caller has its permits again. */
   inCaller: "busy" | "idle" | "held" = "busy"
   inbox: Array<Event> = []
@@ -302,8 +311,6 @@ export class LiveRun {
   readers = 0
   /** Whether an earlier process has stored the end of this run. */
   wasClosed = false
-  /** The result; set when the run closes. */
-  result: Closed | undefined
 
   constructor(
     engine: Engine,
@@ -412,6 +419,15 @@ export class LiveRun {
   }
 
   // ---- queries
+
+  get phase(): RunState["_tag"] {
+    return this.state._tag
+  }
+
+  /** Absent until the run is over. */
+  get result(): Closed | undefined {
+    return "result" in this.state ? this.state.result : undefined
+  }
 
   get isOver(): boolean {
     return this.phase === "closed" || this.phase === "suspended"

@@ -280,7 +280,7 @@ export const execute = (
   const ended = Effect.onExit(interruptible(came), (exit) =>
     Exit.isSuccess(exit) ? finish : Effect.andThen(left, finish)
   )
-  return Effect.uninterruptible(Effect.flatMap(ended, () => live.result!.exit))
+  return Effect.uninterruptible(Effect.flatMap(ended, () => live.result!.exit()))
 }
 
 /**
@@ -334,7 +334,7 @@ const closes = (live: LiveRun, watch: Watch): Effect.Effect<void> =>
   waitFor(live, watch, (resume) => {
     const { caller, engine, phase, result } = live
     // after a restart, the owner may need the value before the result can come
-    if (Exit.isSuccess(result!.exit)) watch.succeeded?.()
+    if (Exit.isSuccess(result!.exit())) watch.succeeded?.()
     const continuesElsewhere = phase === "suspended" && caller === undefined && engine.storage !== undefined
     resume(continuesElsewhere ? Effect.interrupt : Effect.void)
   })

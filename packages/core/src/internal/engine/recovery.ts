@@ -90,7 +90,7 @@ const takeToken = (pace: Pace, { attempts, history, spec, tries }: CallFacts): v
   else pace.forRetry(spec)
 }
 
-/** Applies one part of a tick. Returns the calls that start, and those that settle. */
+/** Applies one part of a tick, which restores the live state (invariant I1). Returns the calls that start or settle. */
 export const replayPart = (
   run: Run,
   part: PastPart

@@ -108,6 +108,7 @@ export class Overtaken {
     this.nextReads.set(limits.undo, read)
     const repeated = Effect.flatMap(Fiber.join(read), (keys) => (keys.has(key) ? Effect.scoped(undo()) : Effect.void))
     const checked = Effect.map(Effect.exit(bounded(repeated, limits.undo)), (exit) => {
+      // we can no longer write to the log (O2)
       if (exit._tag === "Failure" || exit.value._tag === "None")
         live.warn(spec, `may have acted after the new owner of its session undid it: check the change ${key}`)
     })

@@ -47,8 +47,29 @@ import type { Instant } from "../run/event.ts"
 
 export type End = Suspended | Diverged | LogError
 
-/** `stop`: the program replays only to be interrupted once it has caught up. `stopped`: that has happened. */
-type Purpose = { readonly _tag: "continue" | "stopped" } | { readonly _tag: "stop"; readonly interrupt: () => void }
+/** The state of a handover (X3). It lasts beyond the end of the program, because undos may still be running. */
+interface Handover {
+  /** Ends each request that was left to the next owner. */
+  readonly postponed: Array<() => void>
+  onChange?: () => void
+}
+
+/** `halted`: the program has ended, and nothing more may be appended (X1). */
+type State =
+  | { readonly _tag: "running"; readonly handover?: undefined }
+  | { readonly _tag: "handingOver"; readonly handover: Handover }
+  | { readonly _tag: "ended" | "halted"; readonly handover: Handover | undefined }
+
+/**
+ * How far a stop of the whole program has come.
+ *
+ * - `interrupted`: its owner has interrupted it
+ * - `replaying`: it replays only to be stopped once it has caught up; its owner may interrupt it before that
+ * - `stopped`: it has caught up, and was stopped
+ */
+type Stop =
+  | { readonly _tag: "none" | "interrupted" | "stopped" }
+  | { readonly _tag: "replaying"; readonly interrupt: () => void; isInterrupted: boolean }
 
 /** A stopped pause would end the program for good, even if the stop itself is never stored. */
 const stopUnlessPause = (live: LiveRun): void => {
@@ -85,13 +106,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private busy = 0
   private later: Fiber.Fiber<void> | undefined
   private lastChance: Fiber.Fiber<void> | undefined
-  /** `halted`: ended, and nothing more may be appended (X1). */
-  private phase: "running" | "ended" | "halted" = "running"
-  isHandingOver = false
-  private readonly postponed: Array<() => void> = []
-  private onChange: (() => void) | undefined
-  isInterrupted = false
-  private purpose: Purpose = { _tag: "continue" }
+  private state: State = { _tag: "running" }
+  private stop: Stop = { _tag: "none" }
 
   constructor(
     id: string,
@@ -191,15 +207,16 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 
   /** Interrupts the program as a whole: it does not continue later. */
-  private stop(interrupt: () => void): void {
-    this.isInterrupted = true
+  private stopNow(interrupt: () => void): void {
+    if (this.stop._tag === "replaying") this.stop.isInterrupted = true
+    else if (this.stop._tag === "none") this.stop = { _tag: "interrupted" }
     this.turnsOf(undefined).end(interrupt)
   }
 
   /** Stops the program for good. If its replay cannot catch up within `millis`, leaves the session to its next owner. */
   stopWithin(running: Fiber.Fiber<unknown, unknown>, interrupt: () => void, millis: number): Effect.Effect<unknown> {
     if (this.hasEnded || this.turnsOf(undefined).hasCaughtUp || statusIn(this.log.ticks) !== "open") {
-      this.stop(interrupt)
+      this.stopNow(interrupt)
       return Fiber.await(running)
     }
     this.stopAfterReplay(interrupt, false)
@@ -210,8 +227,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   /** Interrupts the program once its replay has caught up. Before that, it could not undo its stored runs. */
   stopAfterReplay(interrupt: () => void, isForParent: boolean): void {
-    if (this.purpose._tag === "stopped") return
-    this.purpose = { _tag: "stop", interrupt }
+    if (this.stop._tag === "stopped") return
+    this.stop = { _tag: "replaying", interrupt, isInterrupted: this.isInterrupted }
     for (const live of this.open) stopUnlessPause(live)
     for (const stop of this.nested) stop()
     const status = statusIn(this.log.ticks)
@@ -231,18 +248,22 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   private readonly stopSoon = (): void =>
     queueMicrotask(() => {
-      const { purpose } = this
-      if (purpose._tag !== "stop" || this.isEnding) return
-      this.purpose = { _tag: "stopped" }
-      this.stop(purpose.interrupt)
+      const { stop } = this
+      if (stop._tag !== "replaying" || this.isEnding) return
+      this.stop = { _tag: "stopped" }
+      this.stopNow(stop.interrupt)
     })
 
   get isStopping(): boolean {
-    return this.purpose._tag === "stop"
+    return this.stop._tag === "replaying"
+  }
+
+  get isInterrupted(): boolean {
+    return this.stop._tag === "replaying" ? this.stop.isInterrupted : this.stop._tag !== "none"
   }
 
   interruptIfStopped(fiber: Fiber.Fiber<unknown, unknown>): void {
-    if (this.isInterrupted && this.purpose._tag !== "continue") fiber.interruptUnsafe()
+    if (this.isInterrupted && this.stop._tag !== "interrupted") fiber.interruptUnsafe()
   }
 
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "end" | "input" | "turn">): void {
@@ -322,63 +343,71 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   /** Halts the program (X1). In the log this looks like a crash, so the next owner continues from here. */
   leave(why: string | End): void {
     const isEnd = typeof why !== "string"
-    this.phase = "halted"
+    this.endAs("halted")
     // close the fences now: the interruption may come late, and a new effect would not be stored
     for (const live of this.open) live.requestStop({ source: "parent", reason: isEnd ? why.message : why })
     if (isEnd) this.end(why)
     this.turns.get("")?.end()
   }
 
+  /** A halted program stays halted (X1). */
+  private endAs(_tag: "ended" | "halted"): void {
+    if (!this.isHalted) this.state = { _tag, handover: this.state.handover }
+  }
+
   get hasEnded(): boolean {
-    return this.phase !== "running"
+    return this.state._tag === "ended" || this.isHalted
   }
 
   get isHalted(): boolean {
-    return this.phase === "halted"
+    return this.state._tag === "halted"
   }
 
   get isEnding(): boolean {
-    return this.hasEnded || this.isHandingOver
+    return this.state._tag !== "running"
+  }
+
+  get isHandingOver(): boolean {
+    return this.state.handover !== undefined
   }
 
   postpone(end: () => void): void {
-    if (this.hasEnded) end()
-    else this.postponed.push(end)
+    if (this.state._tag === "handingOver") this.state.handover.postponed.push(end)
+    else end()
   }
 
   changed(): void {
-    this.onChange?.()
-  }
-
-  private until(holds: () => boolean): Effect.Effect<void> {
-    return Effect.callback((resume) => {
-      this.onChange = () => {
-        if (holds()) resume(Effect.void)
-      }
-      this.onChange()
-    })
+    this.state.handover?.onChange?.()
   }
 
   /** Leaves the session to its next owner (X3). Attempts that take longer than `millis` to end become orphans. */
   handOver(running: Fiber.Fiber<unknown, unknown>, millis: number): Effect.Effect<void> {
-    this.isHandingOver = true
+    const handover: Handover = { postponed: [] }
+    this.state = { _tag: this.state._tag === "running" ? "handingOver" : this.state._tag, handover }
+    const until = (holds: () => boolean) =>
+      Effect.callback<void>((resume) => {
+        handover.onChange = () => {
+          if (holds()) resume(Effect.void)
+        }
+        handover.onChange()
+      })
     const undos: Array<Fiber.Fiber<unknown, unknown>> = []
     const left = Effect.suspend(() => {
       for (const live of this.open) {
         undos.push(...leaveUndos(live))
         suspend(live, true)
       }
-      return this.until(() => this.open.size === 0)
+      return until(() => this.open.size === 0)
     })
     const ended = Effect.suspend(() => {
-      if (this.phase === "running") this.phase = "ended"
+      this.endAs("ended")
       this.turns.get("")?.end()
-      for (const end of this.postponed) end()
+      for (const end of handover.postponed) end()
       return Fiber.interrupt(running)
     })
-    const closed = Effect.onExit(this.flush, () => Effect.sync(() => void (this.phase = "halted")))
+    const closed = Effect.onExit(this.flush, () => Effect.sync(() => this.endAs("halted")))
     return bounded(
-      this.until(() => ![...this.open].some((live) => !isPause(live.run.opening) && isBusy(live))),
+      until(() => ![...this.open].some((live) => !isPause(live.run.opening) && isBusy(live))),
       millis
     ).pipe(
       Effect.andThen(left),
@@ -434,7 +463,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (this.suspended.size === 0) return
     // a reply may wait for a question that its handler will ask later
     const questions = this.session.board.listOpen().filter(({ id }) => !this.replies.has(id))
-    if (this.phase === "running") this.phase = "ended"
+    this.endAs("ended")
     this.end(new Suspended({ session: this.id, questions }))
     // the program may be in a region that no interruption reaches
     for (const { owner } of this.suspended) owner?.closed()

@@ -182,6 +182,38 @@ describe("a late undo of a child run", () => {
             if (expected === 2) assert.deepStrictEqual(ledger, ["book", "undo", "book"])
           })
       )
+
+  it.effect("prevents a retry after a suspension, if an undo that was passed to a commit still runs", () =>
+    Effect.gen(function* () {
+      const { ledger, log } = worldOf()
+      const note = (line: string, millis: number) =>
+        Effect.delay(
+          Effect.sync(() => void ledger.push(line)),
+          millis
+        )
+      const book = Commit.run(
+        Effect.suspend(() => note("book", ledger.length === 0 ? 3_000 : 0)),
+        { compensate: () => note("undo", 3_600_000) }
+      )
+      const hotel = Plan.effect(
+        Fanout.run(Plan.effect(book, keyed), { drain: 100 }),
+        Contract.make({ effect: "additive", commit: "marked", compensate: () => Effect.void })
+      )
+      const again = Effect.delay(Question.ask({ prompt: "Again?", schema: Schema.String }), 5_000)
+      const trip = Fanout.run(Plan.deadline(Plan.atomic(hotel), 300), { undo: "2 hours" })
+      const program = Fanout.run(
+        Plan.effect(
+          Effect.tapError(trip, () => again),
+          keyed,
+          { retry: 1 }
+        )
+      )
+      yield* runOnce(program, log)
+      const end = yield* finish(program, { ...log })
+      yield* TestClock.adjust("1 hour")
+      assert.deepStrictEqual([end, ledger], ["FanoutError", ["book", "undo"]])
+    })
+  )
 })
 
 describe("a stop during a suspension", () => {

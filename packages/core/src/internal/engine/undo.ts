@@ -16,7 +16,7 @@ import * as Option from "effect/Option"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { describeCause, messageOf } from "../data/json.ts"
-import type { CallFacts, KnownEffect } from "../run/facts.ts"
+import { type CallFacts, hasActed, type KnownEffect } from "../run/facts.ts"
 import { Attempt } from "./attempt.ts"
 import type { BoundUndo, LiveRun, Undoing } from "./live.ts"
 import type { Late } from "./storage.ts"
@@ -265,8 +265,8 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
   const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
   // another process may still run the call or its undo, and release its keys at any later time
-  if (isDiscarded && running.length === 0 && inherited.length > 0)
-    if (inherited.some(({ order }) => undos.has(order)) || mayStillRun(live, call)) preventRetries(live, undefined)
+  if (isDiscarded && running.length === 0 && inherited.length > 0 && !isEndedAndUndone(live, call, inherited))
+    preventRetries(live, undefined)
   const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
   if (orders.length === 0) return
   // the next owner replays the program's own runs, but not the child runs of a call that has ended
@@ -302,10 +302,17 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   preventRetries(live, late.fiber)
 }
 
-/** Whether the log lacks the end of anything that this call or its child runs left behind. */
-const mayStillRun = ({ engine, run }: LiveRun, call: CallFacts): boolean => {
+/**
+ * Whether the log shows that everything this call and its child runs left behind has ended, and that these effects were
+ * undone. We cannot rely on the restored undos, because an undo that was passed to a commit is never restored.
+ */
+const isEndedAndUndone = ({ engine, run }: LiveRun, call: CallFacts, effects: ReadonlyArray<KnownEffect>): boolean => {
   const inside = engine.storage!.past.inside(run.opening, call.spec).flatMap(({ calls }) => calls.values())
-  return [call, ...inside].some(({ history }) => history.unended.size > 0)
+  if ([call, ...inside].some(({ history }) => history.unended.size > 0)) return false
+  // a child run undoes what it left behind after it has reported to its caller
+  const newest = inside.flatMap((one) => one.effects)
+  const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
+  return effects.every((effect) => !hasActed(effect) || undone.has(effect.order))
 }
 
 /** Blocks retries of a run's callers until a late undo has ended. Without a fiber to watch, blocks them forever. */

@@ -412,6 +412,11 @@ describe("a secret answer", () => {
     "zod, nullable": z.string().meta({ writeOnly: true }).nullable(),
     "JSON Schema": password,
     "JSON Schema, with a name": { $ref: "#/$defs/Password", $defs: { Password: password } },
+    "JSON Schema of draft 7, with a name": {
+      $schema: "http://json-schema.org/draft-07/schema#",
+      $ref: "#/definitions/Password",
+      definitions: { Password: password }
+    },
     "JSON Schema, with an escaped name": { $ref: "#/$defs/auth~1My%20Key", $defs: { "auth/My Key": password } },
     "JSON Schema, nullable and with a name": {
       $ref: "#/$defs/Password",

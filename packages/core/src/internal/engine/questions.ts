@@ -89,6 +89,8 @@ interface JsonSchema {
   readonly writeOnly?: unknown
   readonly $ref?: unknown
   readonly $defs?: Readonly<Record<string, JsonSchema | undefined>>
+  /** The name of `$defs` in draft-07. */
+  readonly definitions?: JsonSchema["$defs"]
   readonly anyOf?: unknown
   readonly oneOf?: unknown
   readonly allOf?: unknown
@@ -100,19 +102,20 @@ const isWriteOnly = (root: JsonSchema): boolean => {
   const schemas = new Set<JsonSchema | null | undefined>([root])
   for (const schema of schemas) {
     if (schema?.writeOnly === true) return true
-    if (typeof schema?.$ref === "string") schemas.add(root.$defs?.[definitionIn(schema.$ref)])
+    if (typeof schema?.$ref === "string") schemas.add(definitionIn(root, schema.$ref))
     for (const member of [schema?.anyOf, schema?.oneOf, schema?.allOf].flat()) schemas.add(member as JsonSchema)
   }
   return false
 }
 
 /** A reference escapes the name of its definition as a JSON Pointer, and usually also as a URI. */
-const definitionIn = (ref: string): string => {
+const definitionIn = (root: JsonSchema, ref: string): JsonSchema | undefined => {
   const pointer = Result.getOrElse(
     Result.try(() => decodeURIComponent(ref)),
     () => ref
   )
-  return JsonPointer.unescapeToken(pointer.replace("#/$defs/", ""))
+  const definitions = pointer.startsWith("#/definitions/") ? root.definitions : root.$defs
+  return definitions?.[JsonPointer.unescapeToken(pointer.replace(/^#\/(\$defs|definitions)\//, ""))]
 }
 
 const waitFor = (

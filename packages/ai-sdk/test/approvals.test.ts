@@ -183,6 +183,39 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(sent, ["Ada", "Eve"])
     })
 
+    it("runs a turn after the turn that repeats its approval, if that one starts first", async () => {
+      const { sent, tools } = world()
+      let claimed = () => {}
+      let started = () => {}
+      const isClaimed = new Promise<void>((resolve) => (claimed = resolve))
+      const isStarted = new Promise<void>((resolve) => (started = resolve))
+      const used = new Set<string>()
+      const claim: Claim = async (id) => {
+        if (used.has(id)) return false
+        // the second claim of the first request is slow
+        if (used.add(id).size === 2) {
+          claimed()
+          await isStarted
+        }
+        return true
+      }
+      const execute = async ({ to }: { readonly to: string }) => {
+        started()
+        await sleep(10)
+        return `mail ${sent.push(to)}`
+      }
+      await using ts = await toolscope({ ...tools, send: { ...tools.send, execute } }, { contracts, claim })
+      const asked = await run({ model: modelOf(asks).model, tools: ts.tools })
+      const reply = (isFirst: boolean) =>
+        run({
+          model: modelOf("done").model,
+          tools: ts.tools,
+          messages: replied(asked.messages, { 1: true, 2: isFirst, 3: !isFirst })
+        })
+      await Promise.all([reply(true), isClaimed.then(() => reply(false))])
+      assert.deepStrictEqual(sent, ["Eve", "Ada", "Bob"])
+    })
+
     it("requires approvals by contract if its rule is passed to the AI SDK", async () => {
       const sent: Array<string> = []
       const act = (name: string) => tool({ inputSchema: z.object({}), execute: async () => sent.push(name) })

@@ -88,6 +88,31 @@ describe("an answer that another version of the tools began", () => {
     }).pipe(Effect.scoped)
   )
 
+  for (const [shape, plan] of Object.entries<(all: ReadonlyArray<Agent.Call<never>>) => Plan.Plan<unknown, unknown>>({
+    "put that plan into a record": (all) => Plan.all(Object.fromEntries(all.map(({ id, plan }) => [id, plan]))),
+    "put that plan into a list": (all) => Plan.all(all.map(({ plan }) => Plan.settled(plan))),
+    "ran that plan alone": ([only]) => only!.plan
+  }))
+    it.effect(`shows the model the calls of its plan if the application ${shape}`, () =>
+      Effect.gen(function* () {
+        const log = yield* SqliteLog.make(":memory:")
+        const Book = Tool.make("book", { contract: Contract.irreversible, handler: () => Effect.void })
+        const { tools } = bank({ approval: "always" })
+        const all = [
+          { id: "a", call: "book" },
+          { id: "b", call: "pay", params: { to: "the hotel" } }
+        ]
+        const model = ScriptedModel.make([calls(["trip", "fanout", { toolscope: 1, plan: { all } }]), "Sorry."])
+        yield* Effect.flip(
+          chatIn(log, { tools: [Book, ...tools], plan, declares: { plans: true } }, model).post("a room")
+        )
+        const { result } = resultsOf(yield* chatIn(log, { tools: [Book], plan, declares: { plans: true } }, model).run)[
+          "trip"
+        ]!
+        assert.deepStrictEqual([result.outcome, result.calls?.length], ["Unknown", 2])
+      }).pipe(Effect.scoped)
+    )
+
   it.effect("continues with each further version, and keeps what was done", () =>
     Effect.gen(function* () {
       const log = yield* SqliteLog.make(":memory:")

@@ -243,6 +243,12 @@ const signaturesIn = (node: unknown): ReadonlyArray<string> => {
   return typeof node === "object" && node !== null ? Object.values(node).flatMap(signaturesIn) : []
 }
 
+/** The names of the tools in a plan that the model wrote. */
+const toolsIn = (node: unknown): ReadonlyArray<string> => {
+  if (isRecord(node) && typeof node["call"] === "string") return [node["call"]]
+  return typeof node === "object" && node !== null ? Object.values(node).flatMap(toolsIn) : []
+}
+
 /** The pointer of a plan that the model wrote, inside a stored {@link declaredPlan}. Returns `""` for other plans. */
 const rootIn = (stored: Schema.Json, path: string): string => {
   const children: ReadonlyArray<unknown> = isRecord(stored) && Array.isArray(stored["all"]) ? stored["all"] : []
@@ -265,11 +271,16 @@ export const resultsOfBegun = (
   // if the plan is keyed by call id, a call that the report lacks was refused, so do not give it a sibling's result
   const usesIds = json.calls.every(({ id }) => paths.some((path) => isUnder(path, id)))
   const [asked, stored] = [calls.map(({ name, params }) => signatureOf(name, params)), signaturesIn(plan)]
+  const isPlan = (name: string) => name === fanoutName && !tools.has(name)
   const runsLike = (i: number) => {
+    const { name, params } = calls[i]!
+    if (isPlan(name) && !isTooDeep(params)) {
+      const inPlan = new Set(toolsIn(params))
+      return all.filter(({ call }) => inPlan.has(call.tool))
+    }
     const same = all.filter((_, k) => stored[k] === asked[i])
     // the stored parameters differ if the application has changed them, or if they contain a secret
-    if (same.length === 0)
-      return all.filter(({ call }, k) => call.tool === calls[i]!.name && !asked.includes(stored[k]!))
+    if (same.length === 0) return all.filter(({ call }, k) => call.tool === name && !asked.includes(stored[k]!))
     const twins = asked.flatMap((one, k) => (one === asked[i] ? [k] : []))
     return same.length === twins.length ? [same[twins.indexOf(i)]!] : same
   }
@@ -284,13 +295,19 @@ export const resultsOfBegun = (
     if (first === undefined)
       return { id, name, isFailure: true, result: notRun("an earlier process has refused this call") }
     const readable = (text: string) => text
-    if (runs !== own && hasRival(call)) {
-      const message = `Outcome unknown: you called ${name} several times, and the results below may belong to any of those calls. Check before you repeat it.`
+    const unknown = (why: string): Result => {
+      const message = `Outcome unknown: ${why}. Check before you repeat it.`
       const { calls } = resultOfPlan("", runs, json, readable, outputs).result as { readonly calls: unknown }
       return { id, name, isFailure: true, result: { outcome: "Unknown", message, calls } }
     }
+    if (runs !== own && hasRival(call))
+      return unknown(`you called ${name} several times, and the results below may belong to any of those calls`)
+    const root = rootIn(plan, paths[i]!)
+    // inside a plan of the application, we cannot tell which node is the root of the model's plan
+    if (isPlan(name) && root === "" && (runs !== own || !own.every(({ call }) => isSuccess(call))))
+      return unknown("the tools have changed since your plan started, and the results below may belong to it")
     if (runs.length > 1 || name === fanoutName)
-      return { id, name, ...resultOfPlan(rootIn(plan, paths[i]!), runs, json, readable, outputs) }
+      return { id, name, ...resultOfPlan(root, runs, json, readable, outputs) }
     if (!isSuccess(first.call))
       return { id, name, isFailure: true, result: explain(first.call, first.outcome, readable) }
     const { value = null } = first.call

@@ -11,6 +11,7 @@
  * @since 0.1.0
  */
 import { CallError, Contract, Tool } from "@toolscope/core"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -22,6 +23,7 @@ import { isBundled } from "./internal/isolated/entry.ts"
 import type { Identity } from "./internal/isolated/messages.ts"
 import * as Remote from "./internal/isolated/remoteError.ts"
 import { NoJson, stringify } from "./internal/isolated/strictJson.ts"
+import { redact } from "./internal/isolated/tail.ts"
 import { withMeaning } from "./internal/contract.ts"
 import { BadOptions, NotStarted } from "./IsolatedError.ts"
 
@@ -137,29 +139,33 @@ export const tool = <
   const saysNothing = rest.contract.effect !== "none" && rest.contract.failure === "nothing"
   const contract = saysNothing ? rest.contract : withMeaning(rest.contract, { IsolatedNotStarted: "nothing" })
   const encode = encoderOf(parameters)
-  const typedOf = failure === undefined ? () => Result.fail("none") : decoderOf(failure)
+  const typedOf = failure === undefined ? () => Result.fail(undefined) : decoderOf(failure)
   const mayHaveActed: Spec["mayHaveActed"] = (error) => {
     const typed = typedOf(error.json)
     return Contract.mayHaveActed(contract, Result.isSuccess(typed) ? typed.success : Remote.decode(error, []))
   }
   const spec: Spec = { module: href!, name: exported, in: where, env, memory, acts, mayHaveActed }
 
+  const malformed = (message: string): CallError.CallError => {
+    const error = new CallError.CallError({
+      reason: new CallError.MalformedResult({ issues: [{ pointer: "", message }] })
+    })
+    // the contract says that a failure means "nothing happened": a malformed answer does not prove that, so it is a defect
+    if (saysNothing) throw error
+    return error
+  }
   const fail = (rejection: unknown): unknown => {
     if (rejection instanceof NotStarted) return rejection
     if (rejection instanceof Answered) {
       const typed = typedOf(rejection.error.json)
       if (Result.isSuccess(typed)) return typed.success
-      return new CallError.CallError({
-        reason: new CallError.Rejected({ error: Remote.decode(rejection.error, Object.values(env)) })
-      })
+      const secrets = Object.values(env)
+      const error = Remote.decode(rejection.error, secrets)
+      if (typed.failure === undefined) return new CallError.CallError({ reason: new CallError.Rejected({ error }) })
+      const why = redact(typed.failure, secrets)
+      return malformed(`the schema cannot be applied: ${why} (the tool had failed with ${String(error)})`)
     }
-    if (rejection instanceof NoJson) {
-      const issues = [{ pointer: "", message: rejection.message }]
-      const malformed = new CallError.CallError({ reason: new CallError.MalformedResult({ issues }) })
-      // the contract says that a failure means "nothing happened": a malformed answer does not prove that, so it is a defect
-      if (saysNothing) throw malformed
-      return malformed
-    }
+    if (rejection instanceof NoJson) return malformed(rejection.message)
     // the process or worker ended without an answer
     throw new CallError.CallError({ reason: new CallError.Rejected({ error: rejection }) })
   }
@@ -202,16 +208,18 @@ const encoderOf = (schema: Tool.AnySchema | undefined): ((params: unknown) => Sc
   }
 }
 
-/** Decodes errors. If the schema cannot be used for JSON, no error is decoded. */
+/** Decodes errors. Fails with `undefined` if the schema refuses an error, and with a message if the schema throws. */
 const decoderOf = (
   schema: Schema.ConstraintCodec<any, any>
-): ((json: Schema.Json) => Result.Result<unknown, unknown>) => {
+): ((json: Schema.Json) => Result.Result<unknown, string | undefined>) => {
   const decode = Schema.decodeUnknownResult(jsonOf(schema))
   return (json) => {
     try {
-      return decode(json)
+      return Result.mapError(decode(json), () => undefined)
     } catch (defect) {
-      return Result.fail(defect)
+      // Effect wraps what the schema threw
+      const { cause } = defect as Error
+      return Result.fail(Remote.encode(Cause.isCause(cause) ? Cause.squash(cause) : defect).message)
     }
   }
 }

@@ -94,6 +94,20 @@ describe.each(places)("an isolated function in a %s", (place) => {
     })
   )
 
+  it.live("reports a failure schema that throws, without the values of its environment", () =>
+    Effect.gen(function* () {
+      const item = Schema.String.check(
+        Schema.makeFilter((item) => {
+          throw new Error(`a bug with ${item}`)
+        })
+      )
+      const options = { env: { ITEM: "golden-teapot" }, failure: Schema.TaggedStruct("SoldOut", { item }) }
+      const error = errorOf(yield* callOf(call("soldOut", { item: "golden-teapot" }, options)))
+      assert.match(error.message, /^malformed result: the schema cannot be applied: a bug with .*SoldOut/)
+      assert.notInclude(error.message, "golden-teapot")
+    })
+  )
+
   it.live("returns an error with its name, message, tag, and all fields that are JSON", () =>
     Effect.gen(function* () {
       const error = errorOf(yield* callOf(call("soldOut", { item: "teapot" })))

@@ -101,13 +101,21 @@ const anything: Codec = {
   mask: noMask
 }
 
+const cannotBeApplied = "the schema cannot be applied: "
+
 /** Reports a schema that throws, is asynchronous, or needs a service. */
 const unusable = (defect: unknown): Checked<never> => {
   const given = defect instanceof Error ? defect.cause : undefined
   const cause = Cause.isCause(given) ? Cause.squash(given) : given
   const why = cause instanceof Error ? cause.message : String(defect)
-  return Result.fail([{ pointer: "", message: `the schema cannot be applied: ${why}` }])
+  return Result.fail([{ pointer: "", message: cannotBeApplied + why }])
 }
+
+/** Returns the message if the schema itself failed, as opposed to refusing the value. */
+export const defectIn = (checked: Checked<unknown>): string | undefined =>
+  Result.isFailure(checked)
+    ? checked.failure.find(({ message }) => message.startsWith(cannotBeApplied))?.message
+    : undefined
 
 const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
   if (schema === Schema.Unknown || schema === Schema.Any) return anything

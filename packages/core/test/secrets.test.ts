@@ -65,6 +65,19 @@ const spy = () => {
 }
 
 describe("secrets", () => {
+  it.effect("stay hidden if the predicate of another member of their union throws", () =>
+    Effect.gen(function* () {
+      const Url = Schema.String.check(Schema.makeFilter((text) => new URL(text).protocol === "https:"))
+      const log = Log.memory()
+      const error = Redacted.make("s3cret", { label: "password" })
+      const failure = Schema.Union([Password, Url])
+      const Fails = Tool.make("fails", { failure, contract: Contract.readOnly, handler: () => Effect.fail(error) })
+      const failed = yield* Effect.flip(Session.run(Fanout.run(Plan.call(Fails)), { id: "s", log }))
+      assert.strictEqual(failed._tag, "FanoutError")
+      assert.notInclude(JSON.stringify(yield* Session.runs(log, "s")), "s3cret")
+    })
+  )
+
   it.effect("reach their handlers, also in a later process, and no report, journal, question or span", () =>
     Effect.gen(function* () {
       const log = Log.memory()

@@ -252,10 +252,7 @@ const make = (ast: AST.AST, maskFor: (ast: AST.AST) => Mask): Mask => {
     case "Suspend":
       return (json) => maskFor(ast.thunk())(json)
     case "Union": {
-      const members = ast.types.map((type) => ({
-        accepts: Schema.is(Schema.make(AST.toEncoded(type))),
-        mask: maskFor(type)
-      }))
+      const members = ast.types.map((type) => ({ accepts: mayAccept(type), mask: maskFor(type) }))
       return (json) => members.reduce((masked, { accepts, mask }) => (accepts(json) ? mask(masked) : masked), json)
     }
     case "Arrays": {
@@ -282,6 +279,16 @@ const make = (ast: AST.AST, maskFor: (ast: AST.AST) => Mask): Mask => {
     default:
       return secretsIn(ast) > 0 ? secret : noMask
   }
+}
+
+/** Unlike a parser, a mask tries every member of a union. So a predicate may get a value that it was not written for, and throw. */
+const mayAccept = (member: AST.AST): ((json: unknown) => boolean) => {
+  const is = Schema.is(Schema.make(AST.toEncoded(member)))
+  return (json) =>
+    Result.getOrElse(
+      Result.try(() => is(json)),
+      () => true
+    )
 }
 
 /** The same object as before, if nothing in it has changed. */

@@ -78,6 +78,31 @@ describe("secrets", () => {
     })
   )
 
+  const writeOnly = { writeOnly: true }
+  const Trimmed = Schema.Trim.annotate(writeOnly)
+  const answers = {
+    "a transformation": Trimmed,
+    "a transformation with a later check": Trimmed.check(Schema.isMinLength(3)),
+    "a nullable transformation": Schema.NullOr(Trimmed),
+    "a suspended transformation": Schema.suspend(() => Trimmed),
+    "the middle of two transformations": Trimmed.pipe(Schema.decodeTo(Schema.NumberFromString)),
+    "a value that JSON lacks": Schema.BigInt.annotate(writeOnly)
+  }
+  for (const [what, schema] of Object.entries(answers))
+    it.effect(`include an answer if writeOnly marks ${what}`, () =>
+      Effect.gen(function* () {
+        const log = Log.memory()
+        const ask = Effect.asVoid(Question.ask({ prompt: "Your code?", schema }))
+        const run = Session.run(Fanout.run(Plan.effect(ask, Contract.readOnly)), { id: "s", log })
+        yield* Effect.flip(run)
+        const [question] = yield* Session.questions(log, "s")
+        assert.deepInclude(question!.schema, writeOnly)
+        yield* Session.answer(log, "s", question!.id, "73910")
+        yield* run
+        assert.strictEqual((yield* Session.runs(log, "s"))[0]!.report.questions[0]!.answer, "<redacted>")
+      })
+    )
+
   it.effect("reach their handlers, also in a later process, and no report, journal, question or span", () =>
     Effect.gen(function* () {
       const log = Log.memory()

@@ -410,6 +410,8 @@ describe("a secret answer", () => {
   const schemas = {
     zod: z.string().meta({ writeOnly: true }),
     "zod, nullable": z.string().meta({ writeOnly: true }).nullable(),
+    "zod, after a pipe": z.string().pipe(z.string().meta({ writeOnly: true })),
+    "zod, without a JSON Schema": z.custom().meta({ writeOnly: true }),
     "JSON Schema": password,
     "JSON Schema, with a name": { $ref: "#/$defs/Password", $defs: { Password: password } },
     "JSON Schema of draft 7, with a name": {

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as JsonPointer from "effect/JsonPointer"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import type { StandardJSONSchemaV1, StandardSchemaV1 } from "effect/StandardSchema"
 import { CallError, ContractViolation, Denied } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { Question } from "../../Question.ts"
@@ -66,7 +67,7 @@ const askAt = (
   }
   if (!live.mayPass(attempt)) return Effect.interrupt
   const declared = answers.jsonSchema() ?? {}
-  const isHidden = isSecret(answers) || isWriteOnly(declared)
+  const isHidden = isSecret(answers) || isWriteOnly(declared) || hasWriteOnlyValue(options.schema)
   const question = questionOf(live, spec, `?${ordinal}`, options.expires, {
     kind: "question",
     prompt: options.prompt,
@@ -104,6 +105,26 @@ const isWriteOnly = (root: JsonSchema): boolean => {
     if (schema?.writeOnly === true) return true
     if (typeof schema?.$ref === "string") schemas.add(definitionIn(root, schema.$ref))
     for (const member of [schema?.anyOf, schema?.oneOf, schema?.allOf].flat()) schemas.add(member as JsonSchema)
+  }
+  return false
+}
+
+/** The JSON Schema of a question describes only what a person types, so it lacks a mark on the result of a transformation. */
+const hasWriteOnlyValue = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): boolean => {
+  if (!codec.isEffectSchema(schema)) {
+    const { jsonSchema } = schema["~standard"] as Partial<StandardJSONSchemaV1.Props>
+    // without this option, zod throws for a value that JSON Schema cannot describe
+    const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } }
+    return Result.getOrElse(
+      Result.try(() => isWriteOnly(jsonSchema?.output(options) ?? {})),
+      () => false
+    )
+  }
+  const parts = new Set([schema.ast])
+  for (const ast of parts) {
+    if ([ast, ...(ast.checks ?? [])].some(({ annotations }) => annotations?.["writeOnly"] === true)) return true
+    const members = ast._tag === "Union" ? ast.types : ast._tag === "Suspend" ? [ast.thunk()] : []
+    for (const part of [...members, ...(ast.encoding ?? []).map(({ to }) => to)]) parts.add(part)
   }
   return false
 }

@@ -123,4 +123,33 @@ const leaves = () =>
     { concurrency: 20 }
   )
 
-export const bases = { succeeds, fails, stopped, late, passes, undoes, leaves }
+/** `agree` throws, so its quorum fails although a further call could still agree. */
+const throws = (need: number) => () =>
+  observe(
+    Plan.quorum(
+      need,
+      {
+        a: reads({ after: 5, then: "answer" }),
+        b: reads({ after: 10, then: "answer" }),
+        c: animal("never"),
+        d: animal("never")
+      },
+      {
+        agree: () => {
+          throw new Error("a bug")
+        }
+      }
+    )
+  )
+
+export const bases = {
+  succeeds,
+  fails,
+  stopped,
+  late,
+  passes,
+  undoes,
+  leaves,
+  twoMustAgree: throws(2),
+  threeMustAgree: throws(3)
+}

@@ -44,6 +44,13 @@ export const faults: ReadonlyArray<Fault> = [
     "a quorum that counts one that failed",
     alterNode("/plan/all/0", { decidedBy: ["/some/x", "/some/w"] })
   ],
+  ["G4", "twoMustAgree", "a quorum that gives up after one disagreement", alterNode("/plan", { error: undefined })],
+  [
+    "G4",
+    "threeMustAgree",
+    "a quorum that gives up before enough calls have answered",
+    alterNode("/plan", { error: undefined })
+  ],
   ["G4", "succeeds", "a quorum that fails though two succeeded", alterNode("/plan/all/0", { decision: "failed" })],
   [
     "G4",

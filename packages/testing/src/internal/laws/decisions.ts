@@ -19,8 +19,8 @@ type Standing = "good" | "bad" | "open"
 type Ruling =
   | { readonly decision: "open" }
   | { readonly decision: "succeeded" | "failed" | "some" | "none"; readonly counted: ReadonlyArray<PlanNode> | number }
-  /** The decision depends on whether the children agree, which the journal does not show. */
-  | { readonly decision: "unseen"; readonly counted: number }
+  /** The decision depends on whether the children agree, which the journal does not show. `mayFail`: disagreement could explain a failure. */
+  | { readonly decision: "unseen"; readonly counted: number; readonly mayFail: boolean }
 
 export interface Derived {
   readonly decision: (node: PlanNode) => Pick<NodeJson, "decision" | "decidedBy"> | undefined
@@ -70,7 +70,7 @@ export const derive = (run: Run): Derived => {
   // by the end, everything in a discarded scope has been undone if that is possible
   const isStuck = (node: PlanNode): boolean =>
     callsBelow(node).some((call) => callOf(call)?.effects.some(({ state }) => state !== "compensated") === true)
-  const rule = (node: PlanNode): Ruling => ruling(node, standing, isStuck, callOf)
+  const rule = (node: PlanNode): Ruling => ruling(node, standing, isStuck, callOf, decision(node)?.error !== undefined)
   return { decision, standing, counts, origin, rule }
 }
 
@@ -80,7 +80,8 @@ const ruling = (
   node: PlanNode,
   standing: (node: PlanNode) => Standing,
   isStuck: (node: PlanNode) => boolean,
-  callOf: (node: PlanNode) => CallJson | undefined
+  callOf: (node: PlanNode) => CallJson | undefined,
+  hasAgreeThrown: boolean
 ): Ruling => {
   const { children, need, policy } = node
   const good = children.filter((child) => standing(child) === "good")
@@ -113,10 +114,12 @@ const ruling = (
       // if values must agree, a success that disagrees counts like a failure
       const inTheWay = node.agree === "no" ? bad : children.filter((child) => standing(child) !== "open")
       if (best === undefined) {
-        if (good.length + pending < need) return { decision: "failed", counted: inTheWay }
-        // in the worst case, no two values agree, or a custom `agree` has thrown
-        const mayFail = 1 + pending < need || (node.agree === "custom" && good.length > 1)
-        return good.length >= need || mayFail ? { decision: "unseen", counted: need } : open
+        // `agree` can throw only once it has two values to compare
+        if (good.length + pending < need || (hasAgreeThrown && good.length > 1))
+          return { decision: "failed", counted: inTheWay }
+        // in the worst case, no two values agree
+        const mayFail = 1 + pending < need
+        return good.length >= need || mayFail ? { decision: "unseen", counted: need, mayFail } : open
       }
       if (best.length >= need) return { decision: "succeeded", counted: best.length === need ? best : need }
       return best.length + pending < need ? { decision: "failed", counted: inTheWay } : open
@@ -214,7 +217,10 @@ const checkNode = (run: Run, node: PlanNode, derived: Derived, complain: Complai
   const stuck = node.policy === "firstSuccess" && decision === "succeeded" ? stuckBefore(run, node, derived) : undefined
   if (stuck !== undefined)
     return say(`succeeded, although ${stuck} had failed before with an effect that cannot be undone`)
-  if (ruling.decision === "unseen" && decision === "failed") return
+  if (ruling.decision === "unseen" && decision === "failed")
+    return ruling.mayFail
+      ? undefined
+      : say("failed, although enough children could still agree and `agree` did not throw")
   if (ruling.decision !== decision && !(ruling.decision === "unseen" && decision === "succeeded"))
     return say(
       `${decision}, although its children make it ${ruling.decision === "open" ? "undecided" : ruling.decision}`

@@ -290,6 +290,21 @@ describe("a plan on a server", () => {
     assert.deepStrictEqual([status, calls[0]?.outcome], ["interrupted", "Cancelled"])
   })
 
+  it("exits with 143 on SIGTERM, and with 130 when the line runs again", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const run = (options?: Options) => runOn(server.url, { plan: call("forever") }, ["--session", "s"], options)
+    let isKilled = false
+    const stopped = await run({
+      onStderr: (text, kill) => {
+        if (isKilled || !text.includes("started")) return
+        isKilled = true
+        kill("SIGTERM")
+      }
+    })
+    assert.deepStrictEqual([stopped.code, (await run()).code], [143, 130])
+  })
+
   it("is listed as unfinished if the next server lacks its tool", async () => {
     using files = folder()
     const port = await freePort()

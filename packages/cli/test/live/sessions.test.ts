@@ -109,6 +109,15 @@ describe("a run whose process was killed", () => {
     assert.deepStrictEqual([stopped.code, (await it.run(["--session", "s"])).code], [143, 143])
   })
 
+  it("is refused once its tool is removed, but sessions show still prints its report", async () => {
+    using it = place(call("plain"))
+    assert.strictEqual((await it.run(["--session", "s"])).code, 0)
+    const again = await it.command(["run", it.files.path("plan.json"), "--tools", fixture("slow.ts"), "--session", "s"])
+    assert.strictEqual(again.code, 2)
+    assert.include(again.stderr, "UnknownTool")
+    assert.match((await it.sessions("show", "s")).stdout, /plain +Succeeded/)
+  })
+
   it("keeps no approval of a line whose other answer conflicts with an unread one", async () => {
     using it = place({ all: [child("a", "room"), child("m", "mail", { to: "Ada" })] })
     await it.run(["--session", "s", "--approve", "byContract"])

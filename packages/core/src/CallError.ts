@@ -23,8 +23,6 @@ export class TimedOut extends Data.TaggedClass("TimedOut")<{ readonly millis: nu
  * The answer does not fit the `success` schema of the tool, commit or part. Toolscope does not use it. The tool has
  * done its work all the same.
  *
- * A call also fails with this reason if its `failure` schema throws. The message then includes the tool's error.
- *
  * @since 0.1.0
  */
 export class MalformedResult extends Data.TaggedClass("MalformedResult")<{

@@ -4,6 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 
 const Buggy = Schema.String.check(
@@ -12,28 +13,48 @@ const Buggy = Schema.String.check(
   })
 )
 
-describe("a failure schema", () => {
-  const errorOf = (failure: Schema.Codec<unknown>) =>
-    Effect.gen(function* () {
-      const log = Log.memory()
-      const handler = () => Effect.fail({ _tag: "SoldOut", message: "no rooms" })
-      const book = Tool.make("book", { failure, contract: Contract.readOnly, handler })
-      yield* Effect.exit(Session.run(Fanout.run(Plan.call(book)), { id: "s", log }))
-      return (yield* Session.runs(log, "s"))[0]!.report.calls[0]!.error!
-    })
+const WithoutJson = Schema.Struct({ [Symbol("key")]: Schema.optionalKey(Schema.String) })
+const soldOut = { _tag: "SoldOut", message: "no rooms" }
 
-  it.effect("that throws is reported together with the error of the tool", () =>
+describe.each([
+  ["alone", <A, E>(program: Effect.Effect<A, E>) => program],
+  ["in a stored session", <A, E>(program: Effect.Effect<A, E>) => Session.run(program, { id: "s", log: Log.memory() })]
+])("a fan-out %s", (_, run) => {
+  const failureOf = (tool: Tool.Tool<string, any, unknown, unknown, never>) =>
     Effect.gen(function* () {
-      assert.deepInclude(yield* errorOf(Schema.TaggedStruct("SoldOut", { message: Buggy })), {
-        _tag: "MalformedResult",
-        message: "malformed result: the schema cannot be applied: a bug (the tool had failed with SoldOut: no rooms)"
-      })
+      const warnings: Array<string> = []
+      const logger = Logger.layer([Logger.make(({ message }) => void warnings.push(String(message)))])
+      const error = yield* Effect.provide(Effect.flip(run(Fanout.run(Plan.call(tool, {})))), logger)
+      return { error: error._tag === "FanoutError" ? error.reason.calls[0]!.error : error, warnings }
+    })
+  const book = (failure: Schema.Codec<any>) =>
+    Tool.make("book", { failure, contract: Contract.readOnly, handler: () => Effect.fail(soldOut) })
+
+  it.effect.each([
+    ["throws", Schema.TaggedStruct("SoldOut", { message: Buggy }), /failure schema.*cannot be applied: a bug/],
+    ["has no JSON form", WithoutJson, /failure schema.*cannot be applied/]
+  ] as const)("keeps the typed error and warns if the failure schema %s", ([, failure, warning]) =>
+    Effect.gen(function* () {
+      const { error, warnings } = yield* failureOf(book(failure))
+      assert.strictEqual(error, soldOut)
+      assert.lengthOf(warnings, 1)
+      assert.match(warnings[0]!, warning)
     })
   )
 
-  it.effect("that only refuses the error leaves it as it is", () =>
+  it.effect("does not warn if the failure schema only refuses the error", () =>
     Effect.gen(function* () {
-      assert.deepInclude(yield* errorOf(Schema.Number), { _tag: "SoldOut", message: "no rooms" })
+      assert.deepStrictEqual(yield* failureOf(book(Schema.Number)), { error: soldOut, warnings: [] })
+    })
+  )
+
+  it.effect.each(["success", "parameters"])("reports a %s schema that has no JSON form", (which) =>
+    Effect.gen(function* () {
+      const handler = () => Effect.succeed({})
+      const { error } = yield* failureOf(
+        Tool.make("book", { [which]: WithoutJson, contract: Contract.readOnly, handler })
+      )
+      assert.include((error as Error).message, "the schema cannot be applied")
     })
   )
 })

@@ -117,9 +117,17 @@ export const defectIn = (checked: Checked<unknown>): string | undefined =>
     ? checked.failure.find(({ message }) => message.startsWith(cannotBeApplied))?.message
     : undefined
 
+/** Stands in for a schema that has no JSON form. The engine asks for codecs where it must not throw. */
+const refusing = (refusal: Checked<never>): Codec => {
+  const refuse = () => refusal
+  return { ...anything, decode: refuse, decodeExactly: refuse, encode: refuse, jsonSchema: () => undefined }
+}
+
 const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
   if (schema === Schema.Unknown || schema === Schema.Any) return anything
-  const codec = Schema.toCodecJson(schema as Schema.Codec<unknown>)
+  const made = Result.try(() => Schema.toCodecJson(schema as Schema.Codec<unknown>))
+  if (Result.isFailure(made)) return refusing(unusable(made.failure))
+  const codec = made.success
   const check =
     (parse: (u: unknown, options?: AST.ParseOptions) => Result.Result<unknown, SchemaIssue.Issue>) =>
     (u: unknown): Checked<unknown> => {

@@ -12,11 +12,13 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import { type Attempt as AttemptInfo, Current } from "../../Attempt.ts"
-import { CallError, Threw } from "../../CallError.ts"
+import { CallError, isCallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { StopReason } from "../../Report.ts"
+import * as codec from "../data/codec.ts"
 import { defined, describeCause } from "../data/json.ts"
 import { mustBe, wrongAmounts } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
@@ -330,6 +332,7 @@ const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown
     return refuse(live, spec, error === undefined ? "stop" : "journal", error as CallError | undefined)
   }
   if (end._tag === "noAnswer" && call.stop === undefined) warnOfDefect(live, attempt, end)
+  if (end._tag === "failure") warnOfSchema(live, attempt, end.error)
   judge(live, attempt, "ended", end, answer)
   // a large run would otherwise retain every attempt
   live.attempts[node] = undefined
@@ -362,6 +365,14 @@ const warnOfDefect = (
   const reason = error?.reason
   if (reason?._tag === "Defect" || reason?._tag === "Threw")
     live.warn(spec, "died: its handler has a bug", Cause.die(reason.defect))
+}
+
+/** The caller still gets the typed error, so only a warning can show that its schema throws. */
+const warnOfSchema = (live: LiveRun, { spec }: Attempt, error: unknown): void => {
+  const { failure } = spec.tool
+  if (failure === Schema.Never || isCallError(error)) return
+  const defect = codec.defectIn(codec.of(failure).encode(error))
+  if (defect !== undefined) live.warn(spec, `has a bug in its failure schema: ${defect}`)
 }
 
 /** Gives up on an attempt at its bound. The attempt stays fenced and quarantined until it ends. */

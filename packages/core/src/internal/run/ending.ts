@@ -4,7 +4,6 @@
 import * as Cause from "effect/Cause"
 import type * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
-import * as Schema from "effect/Schema"
 import { CallError, Defect, type Denied, Interrupted, isCallError, MalformedResult, TimedOut } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
@@ -12,7 +11,6 @@ import * as Outcome from "../../Outcome.ts"
 import type { StopReason } from "../../Format.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
-import { describeError } from "../data/json.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
 
 type Success = { readonly _tag: "success"; readonly value: unknown } & codec.Encoded
@@ -20,8 +18,7 @@ type Success = { readonly _tag: "success"; readonly value: unknown } & codec.Enc
 /**
  * How an attempt ended.
  *
- * - `success`: the handler returned a value · `failure`: a typed error · `malformed`: a value that its schema refuses,
- *   or an error for which its schema throws
+ * - `success`: the handler returned a value · `failure`: a typed error · `malformed`: a value that its schema refuses
  * - `noAnswer`: the handler died, threw or was interrupted, or the attempt was left behind
  * - `notReached`: a guard held the attempt back until it ended
  * - `refused`: the handler never started
@@ -50,7 +47,7 @@ export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): Attem
   if (fail !== undefined) {
     if (isNotReached(fail.error)) return { _tag: "notReached", error: fail.error }
     const thrown = isCallError(fail.error) && fail.error.reason._tag === "Threw"
-    return thrown ? { _tag: "noAnswer", error: fail.error } : failed(tool, fail.error)
+    return thrown ? { _tag: "noAnswer", error: fail.error } : { _tag: "failure", error: fail.error }
   }
   if (die !== undefined) {
     const { defect } = die
@@ -61,15 +58,6 @@ export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): Attem
 }
 
 const isNotReached = (u: unknown): u is CallError => isCallError(u) && u.reason._tag === "NotReached"
-
-/** An error need not fit the `failure` schema. But a schema that throws is a bug, which the user must see. */
-const failed = ({ failure }: Tool.Any, error: unknown): AttemptEnd => {
-  const defect =
-    failure === Schema.Never || isCallError(error) ? undefined : codec.defectIn(codec.of(failure).encode(error))
-  return defect === undefined
-    ? { _tag: "failure", error }
-    : malformed([{ pointer: "", message: `${defect} (the tool had failed with ${describeError(error)})` }])
-}
 
 const answered = (tool: Tool.Any, answer: unknown): AttemptEnd => {
   const { decode, encode, isOneWay, mask } = codec.of(tool.success)

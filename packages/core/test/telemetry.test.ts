@@ -223,6 +223,15 @@ describe("spans", () => {
     })
   )
 
+  it.effect("end for an attempt that a handover leaves to the next owner", () =>
+    Effect.gen(function* () {
+      const program = Fanout.run(Plan.all([wait(100, "first"), wait(100, "second")]), { concurrency: 1 })
+      const run = Session.run(program, { id: "s", onInterrupt: "handOver" })
+      const spans = yield* spansIn(Effect.timeout(run, 10))
+      assert.deepStrictEqual(spans.filter((span) => errorOf(span) === "open").map(parentOf), [])
+    })
+  )
+
   it.effect("are not made without a tracer, which leaves nothing to pay for", () =>
     Effect.gen(function* () {
       const made = vi.spyOn(Tracer.nativeTracer, "span")

@@ -121,6 +121,8 @@ export class Telemetry {
       case "fanout.closed": {
         const { report } = event
         const { drained, reason, status } = report
+        // a handover may have kept an attempt from beginning
+        for (const call of this.attempts.keys()) this.end(call, "stopped", undefined)
         // calls of a suspended run continue in another span
         for (const { span } of this.calls.values()) if (span.status._tag === "Started") span.end(this.now, Exit.void)
         this.root?.attribute(attributes.status, status)

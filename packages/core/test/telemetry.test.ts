@@ -232,6 +232,19 @@ describe("spans", () => {
     })
   )
 
+  it.effect("end for a child run whose undo a handover leaves to the next owner", () =>
+    Effect.gen(function* () {
+      const book = Plan.effect(Effect.void, Contract.compensable({ compensate: () => Effect.void }))
+      const child = Fanout.run(Plan.atomic(Plan.all([book, wait(9_000, "slow")])))
+      const caller = Plan.effect(child, Contract.make({ effect: "additive", commit: "marked" }))
+      // the other call keeps the handover waiting until the caller has been left behind
+      const plan = Plan.all([Plan.settled(Plan.deadline(caller, 100)), wait(500, "other")])
+      const run = Session.run(Fanout.run(plan, { drain: 100 }), { id: "s", onInterrupt: "handOver" })
+      const spans = yield* spansIn(Effect.timeout(run, 10))
+      assert.deepStrictEqual(spans.filter((span) => errorOf(span) === "open").map(parentOf), [])
+    })
+  )
+
   it.effect("are not made without a tracer, which leaves nothing to pay for", () =>
     Effect.gen(function* () {
       const made = vi.spyOn(Tracer.nativeTracer, "span")

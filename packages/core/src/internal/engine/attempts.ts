@@ -288,7 +288,8 @@ export const suspend = (live: LiveRun, all = false): void => {
   // refuse replies from now on; the questions stay open until the run resumes
   if (live.caller === undefined) live.context.board.suspend(live.context.top)
   for (const attempt of live.attempts) {
-    if (attempt?.isOver !== false) continue
+    // an attempt that was left behind during a handover may still have child runs to suspend
+    if (attempt === undefined || (attempt.isOver && !(all && live.asleep.has(attempt.spec.index)))) continue
     const waits = isWaiting(live, attempt.spec.index)
     if (!all && !waits) continue
     bound(live, attempt)

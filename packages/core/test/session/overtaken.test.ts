@@ -88,3 +88,51 @@ it.effect("a short undo limit does not cut off the repeated undo of another run"
     assert.deepStrictEqual(undone, [5_000])
   })
 )
+
+/** Leaves a caller behind while its child run is open, because a commit outlives the handler. Returns what the service saw. */
+const outlived = (next: (run: Effect.Effect<unknown>, log: Log.Log) => Effect.Effect<unknown, unknown>) =>
+  Effect.gen(function* () {
+    const ledger: Array<string> = []
+    const book = (name: string, millis: number) => {
+      const compensate = () => Effect.sync(() => ledger.push(`${name} released`))
+      const books = Effect.sync(() => ledger.push(name))
+      return Plan.effect(Effect.uninterruptible(Effect.delay(books, millis)), Contract.compensable({ compensate }))
+    }
+    const handler = Effect.all([
+      Effect.forkScoped(Fanout.run(Plan.atomic(Plan.all([book("flight", 0), book("hotel", 5_000)])))),
+      Effect.forkDetach(Commit.run(Effect.sleep(5_000))),
+      Effect.sleep(10)
+    ])
+    const caller = Plan.effect(Effect.asVoid(handler), Contract.make({ effect: "additive", commit: "marked" }))
+    const program = Effect.andThen(Fanout.run(caller, { drain: 1_000 }), Effect.sleep(5_000))
+    const log = Log.memory()
+    yield* Effect.forkChild(next(Effect.exit(Session.run(program, { id: "trip", log, onInterrupt: "handOver" })), log))
+    yield* TestClock.adjust("1 minute")
+    return ledger
+  })
+
+describe("a child run whose caller was left behind", () => {
+  const undone = ["flight", "flight released", "hotel", "hotel released"]
+
+  it.effect("is undone despite a takeover, because the new owner never continues it", () =>
+    Effect.gen(function* () {
+      const ledger = yield* outlived((run) => Effect.all([run, Effect.delay(run, 1_050)], { concurrency: 2 }))
+      assert.deepStrictEqual(ledger, undone)
+    })
+  )
+
+  it.effect("is undone despite a handover", () =>
+    Effect.gen(function* () {
+      assert.deepStrictEqual(yield* outlived((run) => Effect.timeout(run, 1_050)), undone)
+    })
+  )
+
+  it.effect("is left to the new owner if the log lacks the end of the caller", () =>
+    Effect.gen(function* () {
+      const ledger = yield* outlived((run, log) =>
+        Effect.all([run, Effect.delay(log.open("trip"), 500)], { concurrency: 2 })
+      )
+      assert.deepStrictEqual(ledger, ["flight", "hotel"])
+    })
+  )
+})

@@ -203,6 +203,7 @@ export class TheEngine implements Engine {
     if (ready.length > 1) ready.sort((a, b) => b.number - a.number)
     const applied: Array<Applied> = []
     const parts: Array<Part> = []
+    const detached: Array<LiveRun> = []
     const now = this.instant()
     for (const live of ready) {
       const events = live.takeInbox()
@@ -212,11 +213,17 @@ export class TheEngine implements Engine {
       if (live.caller !== undefined) waiting.showLife(live.caller.live, live.caller.own)
       const commands = live.run.apply(events, now)
       applied.push({ live, commands })
-      if (this.storage !== undefined) parts.push(encodePart(live.run, events, commands.starts))
+      if (this.storage !== undefined) {
+        parts.push(encodePart(live.run, events, commands.starts))
+        for (const { node, type } of events)
+          if (type === "leftBehind") detached.push(...live.childrenOf(live.attempts[node]!))
+      }
       if (live.run.stopped !== undefined) for (const event of live.deferred.splice(0)) live.push(event)
       this.changed.add(live)
     }
     if (parts.length > 0) this.storage?.append(parts, now)
+    if (this.storage?.isHalted === false)
+      for (const child of detached) child.detaching = this.fork(Effect.orDie(this.storage.flush))
     this.carryOut(applied)
     return true
   }

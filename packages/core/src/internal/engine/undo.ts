@@ -6,6 +6,8 @@
  * - **U2 Claimed once.** An effect belongs to the first undo that claims it.
  * - **U3 No stop reaches an undo.** Only its time limit, a handover or a halted program cuts it short. Nothing is
  *   retried after the limit, so the limit pauses while the process is frozen or the log stalls (T3).
+ * - **U4 A detached run undoes itself.** A run is detached once a caller above it has been left behind. No later owner
+ *   continues it, so neither a handover nor a halt cuts its undos short.
  */
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -26,6 +28,15 @@ interface Item {
   readonly effect: KnownEffect
   readonly undo: BoundUndo
 }
+
+const isDetached = ({ caller, detaching }: LiveRun): boolean =>
+  detaching !== undefined || (caller !== undefined && isDetached(caller.live))
+
+const isDetachedInLog = ({ caller, detaching }: LiveRun): boolean =>
+  detaching?.pollUnsafe()?._tag === "Success" || (caller !== undefined && isDetachedInLog(caller.live))
+
+/** Whether the program has halted, and its next owner may rely on the effects of this run (U4). */
+const isHalted = (live: LiveRun): boolean => live.engine.storage?.isHalted === true && !isDetachedInLog(live)
 
 class Undo implements Undoing {
   readonly live: LiveRun
@@ -66,7 +77,7 @@ class Undo implements Undoing {
 
   private undo(item: Item): Effect.Effect<void> {
     return Effect.suspend(() => {
-      if (!this.isLate && this.live.engine.storage?.isHalted === true) return Effect.void
+      if (!this.isLate && isHalted(this.live)) return Effect.void
       const { call, effect, undo } = item
       this.current = item
       this.live.note({ type: "compensating", node: call.spec.index, order: effect.order })
@@ -196,7 +207,7 @@ export const undoLeftovers = (live: LiveRun, call: CallFacts, onOver?: () => voi
 }
 
 const begin = (live: LiveRun, undo: Undo): void => {
-  if (live.engine.storage?.isHandingOver === true) return
+  if (live.engine.storage?.isHandingOver === true && !isDetached(live)) return
   live.undoings.add(undo)
   run(live, undo, live.bounds.undo)
 }
@@ -217,7 +228,7 @@ export const leaveUndos = ({ children, undoings }: LiveRun): ReadonlyArray<Fiber
     undo.leave()
     return [undo.fiber]
   }),
-  ...children.flatMap(leaveUndos)
+  ...children.filter((child) => !isDetached(child)).flatMap(leaveUndos)
 ]
 
 /** Claims the undoable effects of these calls (U2), last one first (U1). */
@@ -279,7 +290,7 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   late.fiber = Effect.runForkWith(context.services)(
     Effect.gen(function* () {
       yield* stored
-      late.isDue = mustUndo && storage?.isHalted !== true
+      late.isDue = mustUndo && !isHalted(live)
       yield* Fiber.awaitAll(running)
       leaveToEarlier()
       if (late.isDue) {

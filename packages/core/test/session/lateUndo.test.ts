@@ -2,7 +2,7 @@
  * A call that was left behind is undone later. Until then, its undo is a part of the old plan.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Plan, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
@@ -65,4 +65,33 @@ describe("no new plan starts while an undo is still due", () => {
       return replanned(Plan.effect(part, Contract.readOnly), log)
     })
   )
+})
+
+describe("a change that a nested run undoes late", () => {
+  const book = Effect.andThen(Commit.run(Effect.void, { compensate: () => Effect.sleep(10) }), deaf)
+  const discarded = Plan.atomic(Plan.all([Plan.effect(book, undoable), fails]))
+  // outlasts the call that is left behind
+  const slow = Plan.effect(Effect.sleep(1_000), Contract.readOnly)
+  const plans: Record<string, Plan.Plan<unknown, unknown>> = {
+    child: Plan.settled(discarded),
+    grandchild: Plan.effect(Effect.ignore(Fanout.run(discarded, { drain: 20 })), undoable)
+  }
+
+  for (const [depth, plan] of Object.entries(plans))
+    for (const isHandedOver of [false, true])
+      it.effect(
+        `is not reported as committed unless its caller is marked as left behind (${depth}, handed over: ${isHandedOver})`,
+        () =>
+          Effect.gen(function* () {
+            const log = Log.memory()
+            const program = Fanout.run(Plan.effect(Fanout.run(Plan.all([plan, slow]), { drain: 20 }), undoable))
+            const run = Session.run(program, { id: "s", log, onInterrupt: "handOver", drain: 0 })
+            yield* Effect.forkChild(isHandedOver ? Effect.andThen(Effect.exit(Effect.timeout(run, 500)), run) : run)
+            yield* TestClock.adjust("1 minute")
+            const { calls, drained } = (yield* Session.runs(log, "s"))[0]!.report
+            const isCommitted = calls[0]!.effects.some(({ state }) => state === "committed")
+            assert.isTrue(drained)
+            assert.isTrue(calls[0]!.leftBehind || !isCommitted)
+          })
+      )
 })

@@ -34,7 +34,7 @@ import { approve } from "./questions.ts"
 import { recover } from "./recovery.ts"
 import type { Storage } from "./storage.ts"
 import { Timers } from "./timers.ts"
-import { undoLate, undoLeftovers, undoScope } from "./undo.ts"
+import { hasLateUndos, undoLate, undoLeftovers, undoScope } from "./undo.ts"
 import * as waiting from "./waiting.ts"
 
 export class TheEngine implements Engine {
@@ -394,8 +394,10 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
         effects,
         ...(isRecovered ? { place } : {}),
         // the next owner cannot wait for these calls, and must undo them anyway
-        hasLeftBehind: running.length > 0 && !isHandedOver
+        hasLeftBehind: (running.length > 0 || hasLateUndos(live)) && !isHandedOver
       })
+    // the calls that are undone late may all have ended
+    if (!own.isOver) parent.noteDrained()
     waiting.childHasClosed(live, () => live.owner?.closed())
     own.onLess?.()
     engine.hasChanged(parent)

@@ -19,6 +19,7 @@ import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { describeCause, messageOf } from "../data/json.ts"
 import { type CallFacts, hasActed, type KnownEffect } from "../run/facts.ts"
+import type { Run } from "../run/run.ts"
 import { Attempt } from "./attempt.ts"
 import type { BoundUndo, LiveRun, Undoing } from "./live.ts"
 import type { Late } from "./storage.ts"
@@ -260,10 +261,18 @@ export const undoLate = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void =
   for (const call of calls) undoWhenEnded(live, call, byCall[call.spec.id] ?? [])
 }
 
+const isDiscardedIn = ({ core }: Run, { spec }: CallFacts): boolean =>
+  Decision.scopesOf(core, spec.index).some((scope) => Decision.isDiscarded(core, scope))
+
+/** Whether the run lists an effect as committed that a late undo, here or in a child run, may remove. */
+export const hasLateUndos = ({ run }: LiveRun): boolean =>
+  [...run.leftBehind]
+    .flatMap((call) => (isDiscardedIn(run, call) ? call.effects : call.history.adopted))
+    .some(({ state }) => state === "committed")
+
 const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attempt>): void => {
   const { context, engine } = live
   const { storage, undos } = engine
-  const { core } = live.run
   const { index } = call.spec
   const inherited = call.effects.filter(({ order }) => order < engine.firstOrder)
   const earlier = storage?.overtaken.earlier(inherited) ?? []
@@ -274,7 +283,7 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   for (const { fiber, isDue } of earlier) if (isDue) preventRetries(live, fiber)
   const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
   const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
-  const isDiscarded = Decision.scopesOf(core, index).some((scope) => Decision.isDiscarded(core, scope))
+  const isDiscarded = isDiscardedIn(live.run, call)
   // another process may still run the call or its undo, and release its keys at any later time
   if (isDiscarded && running.length === 0 && inherited.length > 0 && !isEndedAndUndone(live, call, inherited))
     preventRetries(live, undefined)

@@ -106,7 +106,8 @@ const outlived = (next: (run: Effect.Effect<unknown>, log: Log.Log) => Effect.Ef
     const caller = Plan.effect(Effect.asVoid(handler), Contract.make({ effect: "additive", commit: "marked" }))
     const program = Effect.andThen(Fanout.run(caller, { drain: 1_000 }), Effect.sleep(5_000))
     const log = Log.memory()
-    yield* Effect.forkChild(next(Effect.exit(Session.run(program, { id: "trip", log, onInterrupt: "handOver" })), log))
+    const run = Effect.scoped(Session.run(program, { id: "trip", log, onInterrupt: "handOver" }))
+    yield* Effect.forkChild(next(Effect.exit(run), log))
     yield* TestClock.adjust("1 minute")
     return ledger
   })

@@ -94,4 +94,27 @@ describe("a change that a nested run undoes late", () => {
             assert.isTrue(calls[0]!.leftBehind || !isCommitted)
           })
       )
+
+  const inChild = Plan.effect(Effect.andThen(Fanout.run(Plan.effect(books([]), undoable)), deaf), undoable)
+  for (const [where, part] of Object.entries({ "an undo scope": discarded, "no scope": Plan.all([inChild, fails]) }))
+    it.effect(`does not delay the undo of its caller, if the call that was left behind in ${where} has ended`, () =>
+      Effect.gen(function* () {
+        const log: Array<string> = []
+        const child = Fanout.run(Plan.all([Plan.settled(part), slow]), { drain: 20 })
+        const caller = Plan.effect(Effect.andThen(books(log), child), undoable)
+        const trip = Plan.atomic(
+          Plan.all([caller, Plan.effect(Effect.delay(Effect.fail("bad"), 2_000), Contract.readOnly)])
+        )
+        const program = Fanout.run(Plan.all([Plan.settled(trip), Plan.effect(Effect.never, Contract.readOnly)]))
+        // a slow log keeps the late undo from beginning before the child run has reported
+        const memory = Log.memory()
+        const open: Log.Log["open"] = (id) =>
+          Effect.map(memory.open(id), (opened) => ({ ...opened, flush: Effect.delay(opened.flush, 1) }))
+        yield* Effect.forkChild(Session.run(program, { id: "s", log: { ...memory, open } }))
+        yield* TestClock.adjust(3_000)
+        const seen = [...log]
+        yield* TestClock.adjust("1 hour")
+        assert.deepStrictEqual(seen, ["booked", "undone"])
+      })
+    )
 })

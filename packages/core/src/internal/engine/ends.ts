@@ -15,7 +15,7 @@ import { defined } from "../data/json.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
 import { asReplayed, type AttemptEnd, mayHaveActed, timedOut } from "../run/ending.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
-import { actedOf, asSeen, type CallFacts, withImplicit } from "../run/facts.ts"
+import { actedOf, asSeen, asUndoneLate, type CallFacts, withImplicit } from "../run/facts.ts"
 import * as Retry from "../run/retry.ts"
 import type { Answer, Attempt } from "./attempt.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
@@ -169,7 +169,12 @@ export const undoByContract = ({ contract, params }: CallSpec, key: string): Bou
 const seenInside = (live: LiveRun, attempt: Attempt): ReadonlyArray<EffectFact> =>
   [...live.childrenOf(attempt)].flatMap((child) => {
     const ends = endsOf(child)
-    return child.run.calls.values().flatMap((call) => seenOf(child, call, ends.get(call.spec.index)))
+    return child.run.calls.values().flatMap((call) => {
+      const { index } = call.spec
+      const seen = seenOf(child, call, ends.get(index))
+      // the child run is about to be stopped, which may discard its undo scopes
+      return Decision.scopesOf(child.run.core, index).length > 0 ? seen.map(asUndoneLate) : seen
+    })
   })
 
 /** The ends that no tick has applied yet, by call. */

@@ -34,7 +34,7 @@ import { approve } from "./questions.ts"
 import { recover } from "./recovery.ts"
 import type { Storage } from "./storage.ts"
 import { Timers } from "./timers.ts"
-import { hasLateUndos, undoLate, undoLeftovers, undoScope } from "./undo.ts"
+import { forCaller, undoLate, undoLeftovers, undoScope } from "./undo.ts"
 import * as waiting from "./waiting.ts"
 
 export class TheEngine implements Engine {
@@ -375,7 +375,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
     const { place } = run.opening
     const done = run.calls
       .values()
-      .flatMap((call) => (isSuspended ? doneInSuspended(live, call) : call.effectsForCaller))
+      .flatMap((call) => (isSuspended ? doneInSuspended(live, call) : forCaller(run, call)))
       .filter(({ state }) => state !== "absent")
     // recovery has given the caller an older state of these effects, which this one replaces
     const isRecovered = engine.storage?.past.of(place) !== undefined
@@ -394,10 +394,8 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
         effects,
         ...(isRecovered ? { place } : {}),
         // the next owner cannot wait for these calls, and must undo them anyway
-        hasLeftBehind: (running.length > 0 || hasLateUndos(live)) && !isHandedOver
+        hasLeftBehind: running.length > 0 && !isHandedOver
       })
-    // the calls that are undone late may all have ended
-    if (!own.isOver) parent.noteDrained()
     waiting.childHasClosed(live, () => live.owner?.closed())
     own.onLess?.()
     engine.hasChanged(parent)

@@ -16,7 +16,7 @@ import { asSeen, type CallFacts, hasActed } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { compensateOf, undoByContract } from "./ends.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
-import { lostUndo } from "./undo.ts"
+import { forCaller, lostUndo } from "./undo.ts"
 
 /** Stands in for an undo that this process lacks, so that a discarded scope reports the effect as `compensationFailed`. */
 const lost: BoundUndo = () => Effect.fail(lostUndo)
@@ -127,10 +127,10 @@ export const doneInSuspended = (live: LiveRun, call: CallFacts): ReadonlyArray<E
 
 /** The effects of a call in a run that has not closed. An unfinished attempt that commits at start may have acted. */
 const doneBy = ({ engine, run: own }: LiveRun, run: Run, call: CallFacts): ReadonlyArray<EffectFact> => {
-  const { effectsForCaller, history, isRunning, spec } = call
+  const { history, isRunning, spec } = call
   const key = keyOf(run.opening, spec, 0)
   const mayHaveActed = isRunning && history.orphan !== "notBegun" && Contract.actsAtStart(spec.contract)
-  const seen = effectsForCaller.map(asSeen)
+  const seen = forCaller(run, call).map(asSeen)
   if (!mayHaveActed || seen.some((effect) => effect.key === key)) return seen
   const order = engine.nextOrder()
   const undo = run === own ? undoByContract(spec, key) : undefined

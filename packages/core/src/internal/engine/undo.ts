@@ -18,7 +18,7 @@ import * as Option from "effect/Option"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { describeCause, messageOf } from "../data/json.ts"
-import { type CallFacts, hasActed, type KnownEffect } from "../run/facts.ts"
+import { asUndoneLate, type CallFacts, hasActed, type KnownEffect } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { Attempt } from "./attempt.ts"
 import type { BoundUndo, LiveRun, Undoing } from "./live.ts"
@@ -264,11 +264,9 @@ export const undoLate = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void =
 const isDiscardedIn = ({ core }: Run, { spec }: CallFacts): boolean =>
   Decision.scopesOf(core, spec.index).some((scope) => Decision.isDiscarded(core, scope))
 
-/** Whether the run lists an effect as committed that a late undo, here or in a child run, may remove. */
-export const hasLateUndos = ({ run }: LiveRun): boolean =>
-  [...run.leftBehind]
-    .flatMap((call) => (isDiscardedIn(run, call) ? call.effects : call.history.adopted))
-    .some(({ state }) => state === "committed")
+/** The effects of a call as the caller of its run adopts them, marked if `undoLate` may remove them. */
+export const forCaller = (run: Run, call: CallFacts): ReadonlyArray<KnownEffect> =>
+  call.history.leftBehind && isDiscardedIn(run, call) ? call.effectsForCaller.map(asUndoneLate) : call.effectsForCaller
 
 const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attempt>): void => {
   const { context, engine } = live

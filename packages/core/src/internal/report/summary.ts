@@ -102,7 +102,11 @@ export const callReport = ({ core }: Run, call: CallFacts): CallReport => {
   const { attempts, end, history, settledAt, startedAt, stop } = call
   const { contract, id, index, node, tool } = call.spec
   const { afterStop, outcome }: Conclusion = call.conclusion ?? { outcome: Outcome.suspended }
-  const { cleanup, late, leftBehind, shortage } = history
+  const { cleanup, late, shortage } = history
+  const effects = call.reported ?? call.effects
+  // without the mark, `committed` would promise that the change stays
+  const leftBehind =
+    history.leftBehind || effects.some(({ isUndoneLate, state }) => isUndoneLate && state === "committed")
   const report: CallReport = {
     id,
     tool: node.inline && tool.name === "" ? "custom" : tool.name,
@@ -111,7 +115,7 @@ export const callReport = ({ core }: Run, call: CallFacts): CallReport => {
     verdict: Decision.verdict(core, index),
     used: Decision.used(core, index),
     attempts,
-    effects: (call.reported ?? call.effects).flatMap(effectReport),
+    effects: effects.flatMap(effectReport),
     ...(stop === undefined ? {} : { stoppedBy: stop.reason }),
     leftBehind,
     ...(afterStop === undefined ? {} : { afterStop }),

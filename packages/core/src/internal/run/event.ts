@@ -47,6 +47,8 @@ export interface EffectFact {
   readonly origin?: string
   /** A crash cut off the effect's undo scope. Unless the child run continues, the caller undoes it before settling. */
   readonly isLeftover?: true
+  /** A child run may still undo this effect after reporting it, because a call was left behind. */
+  readonly isUndoneLate?: true
   /** The keyed tool that made this effect in a child run. Its service treats all requests under `key` as one change. */
   readonly keyedBy?: string
 }

@@ -450,6 +450,8 @@ export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact
 export const asSeen = (effect: KnownEffect): KnownEffect =>
   effect.state === "running" ? { ...effect, state: strongest(effect, "unknown"), isTold: false } : effect
 
+export const asUndoneLate = <E extends EffectFact>(effect: E): E => ({ ...effect, isUndoneLate: true })
+
 // ---- agreements
 
 /** The matches and errors that quorums with `agree` found in one instant. */

@@ -6,6 +6,7 @@ import { Commit, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
+import type { Scope } from "effect/Scope"
 import { TestClock } from "effect/testing"
 import { untilQuiet } from "../support.ts"
 
@@ -136,4 +137,35 @@ describe("a child run whose caller was left behind", () => {
       assert.deepStrictEqual(ledger, ["flight", "hotel"])
     })
   )
+
+  for (const retried of ["its caller", "a handler above its caller"])
+    for (const isTakenOver of [false, true])
+      it.effect(`prevents a retry of ${retried}, which would reuse its keys (taken over: ${isTakenOver})`, () =>
+        Effect.gen(function* () {
+          const ledger: Array<string> = []
+          const write = (entry: string) => Effect.sync(() => ledger.push(entry))
+          const hotel = Plan.effect(
+            Effect.uninterruptible(Effect.andThen(write("booked"), Effect.sleep(5_000))),
+            Contract.make({ effect: "additive", repeat: "keyed", compensate: () => write("released") })
+          )
+          const handler = Effect.all([
+            Effect.forkScoped(Fanout.run(Plan.atomic(hotel))),
+            Effect.forkDetach(Commit.run(Effect.sleep(5_000))),
+            Effect.delay(Effect.fail("no"), 10)
+          ])
+          const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
+          const above = Effect.tapError(Fanout.run(Plan.effect(handler, keyed), { drain: 1_000 }), () =>
+            Effect.sleep(100)
+          )
+          const body: Effect.Effect<unknown, unknown, Scope> = retried === "its caller" ? handler : above
+          const plan = Plan.effect(body, keyed, { retry: 1 })
+          const program = Effect.andThen(Effect.exit(Fanout.run(plan, { drain: 1_000 })), Effect.sleep(9_000))
+          const log = Log.memory()
+          yield* Effect.forkChild(Session.run(program, { id: "trip", log }))
+          if (isTakenOver)
+            yield* Effect.forkChild(Effect.delay(Session.run(program, { id: "trip", log: { ...log } }), 1_050))
+          yield* TestClock.adjust("1 minute")
+          assert.deepStrictEqual(ledger, ["booked", "released"])
+        })
+      )
 })

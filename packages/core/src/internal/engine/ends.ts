@@ -20,6 +20,7 @@ import * as Retry from "../run/retry.ts"
 import type { Answer, Attempt } from "./attempt.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
 import { bounded } from "./timers.ts"
+import { preventRetries } from "./undo.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
@@ -62,6 +63,9 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
   if (probed !== undefined) event.probed = probed
   if (effect !== undefined) event.effect = effect.fact
   if (inside.length > 0) event.inside = inside
+  // the attempt ends after its child runs, which register their own late undos when they close
+  if (inside.some(({ isUndoneLate }) => isUndoneLate))
+    for (const child of live.childrenOf(attempt)) preventRetries(child, attempt.fiber)
   const before = call.effects.filter(({ order }) => order !== effect?.replaces)
   const effects = [...before, ...(effect === undefined ? [] : [effect.fact]), ...inside]
   event.acted = actedOf(effects, ({ order }) => live.engine.undos.has(order), isLeftBehind || call.history.leftBehind)

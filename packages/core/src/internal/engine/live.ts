@@ -286,7 +286,7 @@ export class LiveRun {
   readonly leftByChildren = new Map<number, ReadonlyArray<StillRunning>>()
   readonly undoings = new Set<Undoing>()
   /** The late undos of child runs at any depth, each with the call that contains it. An undo in another process has no fiber. */
-  readonly lateUndos: Array<{ readonly node: number; readonly fiber: Fiber.Fiber<void> | undefined }> = []
+  readonly lateUndos: Array<{ readonly node: number; readonly fiber: Fiber.Fiber<unknown, unknown> | undefined }> = []
   /** How many milliseconds the drain and an undo may take. The caller's bound may shorten both (I12). */
   readonly bounds: { drain: number; undo: number }
   /** Open calls whose handlers ended in a suspension, or died while waiting for people. A reply reruns them. */

@@ -282,9 +282,13 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
   const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
   const isDiscarded = isDiscardedIn(live.run, call)
-  // another process may still run the call or its undo, and release its keys at any later time
-  if (isDiscarded && running.length === 0 && inherited.length > 0 && !isEndedAndUndone(live, call, inherited))
-    preventRetries(live, undefined)
+  // another process may still run the call, its undo or an undo in its child runs, and release its keys at any later time
+  const unwatched = isDiscarded
+    ? running.length === 0
+      ? inherited
+      : []
+    : inherited.filter(({ isUndoneLate }) => isUndoneLate)
+  if (unwatched.length > 0 && !isEndedAndUndone(live, call, unwatched)) preventRetries(live, undefined)
   const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
   if (orders.length === 0) return
   // the next owner replays the program's own runs, but not the child runs of a call that has ended
@@ -334,7 +338,7 @@ const isEndedAndUndone = ({ engine, run }: LiveRun, call: CallFacts, effects: Re
 }
 
 /** Blocks retries of a run's callers until a late undo has ended. Without a fiber to watch, blocks them forever. */
-const preventRetries = (live: LiveRun, fiber: Late["fiber"]): void => {
+export const preventRetries = (live: LiveRun, fiber: Fiber.Fiber<unknown, unknown> | undefined): void => {
   for (let { caller } = live; caller !== undefined; caller = caller.live.caller)
     caller.live.lateUndos.push({ node: caller.own.spec.index, fiber })
 }

@@ -183,6 +183,32 @@ describe("a late undo of a child run", () => {
           })
       )
 
+  for (const [where, nextLog] of [
+    ["the same process", (log: Log.Log) => log],
+    ["another process", (log: Log.Log) => ({ ...log })]
+  ] as const)
+    it.effect(`prevents a retry if a handover has suspended that run below a stopped call (in ${where})`, () =>
+      Effect.gen(function* () {
+        const { book, interrupt, ledger, log } = worldOf()
+        const { Hotel, tries } = hotelOf(ledger, 20_000)
+        // the undo of the flight keeps the child run open during the handover
+        const tools = [book("flight", 0), Hotel] as const
+        const trip = Plan.effect(Fanout.run(Plan.atomic(Plan.all([Plan.call(tools[0]), Plan.call(Hotel)]))), keyed, {
+          timeout: 200
+        })
+        // the other call keeps the handover waiting until the hotel has been left behind
+        const plan = Plan.all([
+          Plan.effect(Fanout.run(trip, { drain: 100 }), keyed, { retry: 1 }),
+          read(Effect.sleep(500))
+        ])
+        const program = Fanout.run(plan)
+        yield* interrupt(program, 100, { onInterrupt: "handOver", drain: "10 seconds", tools })
+        yield* Effect.forkChild(Session.run(program, { id: "s", log: nextLog(log), tools }))
+        yield* TestClock.adjust("1 minute")
+        assert.deepStrictEqual([yield* Session.status(log, "s"), tries(), ledger.at(-1)], ["failed", 1, "undo"])
+      })
+    )
+
   it.effect("prevents a retry after a suspension, if an undo that was passed to a commit still runs", () =>
     Effect.gen(function* () {
       const { ledger, log } = worldOf()

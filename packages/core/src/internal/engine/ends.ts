@@ -20,7 +20,7 @@ import * as Retry from "../run/retry.ts"
 import type { Answer, Attempt } from "./attempt.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
 import { bounded } from "./timers.ts"
-import { preventRetries } from "./undo.ts"
+import { hasLateUndo, preventRetries } from "./undo.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
@@ -212,7 +212,7 @@ const chooseRetry = (live: LiveRun, call: CallFacts, error: unknown): Choice | u
   const { spec, tries } = call
   const { index: node } = spec
   // a retry would act under the keys that this undo is going to release
-  if (live.lateUndos.some((undo) => undo.node === node && undo.fiber?.pollUnsafe() === undefined)) return {}
+  if (hasLateUndo(live, call)) return {}
   let retry = retries.get(node)
   if (retry === undefined) retries.set(node, (retry = Retry.make(spec.retry!)))
   const asked = Effect.runForkWith(context.services)(bounded(retry(error, tries - 1), context.limits.drain))

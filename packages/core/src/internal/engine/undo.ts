@@ -282,13 +282,9 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
   const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
   const isDiscarded = isDiscardedIn(live.run, call)
-  // another process may still run the call, its undo or an undo in its child runs, and release its keys at any later time
-  const unwatched = isDiscarded
-    ? running.length === 0
-      ? inherited
-      : []
-    : inherited.filter(({ isUndoneLate }) => isUndoneLate)
-  if (unwatched.length > 0 && !isEndedAndUndone(live, call, unwatched)) preventRetries(live, undefined)
+  // another process may still run the call or its undo, and release its keys at any later time
+  if (isDiscarded && running.length === 0 && inherited.length > 0 && !isEndedAndUndone(live, call, inherited))
+    preventRetries(live, undefined)
   const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
   if (orders.length === 0) return
   // the next owner replays the program's own runs, but not the child runs of a call that has ended
@@ -335,6 +331,18 @@ const isEndedAndUndone = ({ engine, run }: LiveRun, call: CallFacts, effects: Re
   const newest = inside.flatMap((one) => one.effects)
   const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
   return effects.every((effect) => !hasActed(effect) || undone.has(effect.order))
+}
+
+/** Whether a child run of this call may still undo a change, in this process or for an earlier owner. */
+export const hasLateUndo = (live: LiveRun, call: CallFacts): boolean => {
+  const { engine, lateUndos } = live
+  if (lateUndos.some(({ fiber, node }) => node === call.spec.index && fiber?.pollUnsafe() === undefined)) return true
+  const isUndoneHere = (effect: KnownEffect) =>
+    engine.storage!.overtaken.earlier([effect]).some(({ fiber, isDue }) => isDue && fiber!.pollUnsafe() !== undefined)
+  const inherited = call.history.adopted.filter(
+    (effect) => effect.isUndoneLate === true && effect.order < engine.firstOrder && !isUndoneHere(effect)
+  )
+  return inherited.length > 0 && !isEndedAndUndone(live, call, inherited)
 }
 
 /** Blocks retries of a run's callers until a late undo has ended. Without a fiber to watch, blocks them forever. */

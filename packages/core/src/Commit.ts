@@ -57,7 +57,7 @@ export const run = <A, E, R, RUndo = never, RProbe = never>(
     const forward: Forward = (key) => (Effect.isEffect(effect) ? effect : effect(key)) as never
     return options.success === undefined
       ? attempt.commit(forward, options)
-      : commitEncoded(attempt, forward, options, codec.of(options.success))
+      : commitEncoded(attempt, forward, options, codec.orThrow(options.success))
   })
 
 /** Passes only the encoded value through the gate, so that the first run and a replay decode the same JSON. */

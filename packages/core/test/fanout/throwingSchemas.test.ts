@@ -2,7 +2,7 @@
  * A schema runs functions of the user. If one of them throws, the user must learn about it.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
@@ -57,4 +57,24 @@ describe.each([
       assert.include((error as Error).message, "the schema cannot be applied")
     })
   )
+})
+
+describe("a schema without a JSON form", () => {
+  const marked = Contract.make({ effect: "additive", commit: "marked" })
+  const success = WithoutJson
+  const uses: Record<string, (act: Effect.Effect<object>) => Effect.Effect<unknown, unknown>> = {
+    "a question is asked": () => Fanout.run(Plan.effect(Question.ask({ prompt: "?", schema: WithoutJson }), marked)),
+    "a commit acts": (act) => Fanout.run(Plan.effect(Commit.run(act, { success }), marked)),
+    "a part runs": (act) => Effect.scoped(Effect.flatMap(Session.make(), (session) => session.once(act, { success })))
+  }
+  for (const [what, use] of Object.entries(uses))
+    it.effect(`is reported before ${what}`, () =>
+      Effect.gen(function* () {
+        let acts = 0
+        const program = use(Effect.sync(() => ({ acts: ++acts })))
+        const exit = yield* Effect.exit(Session.run(program, { id: "s", log: Log.memory() }))
+        assert.include(String(exit), "property names must be strings")
+        assert.strictEqual(acts, 0)
+      })
+    )
 })

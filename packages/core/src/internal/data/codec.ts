@@ -117,17 +117,9 @@ export const defectIn = (checked: Checked<unknown>): string | undefined =>
     ? checked.failure.find(({ message }) => message.startsWith(cannotBeApplied))?.message
     : undefined
 
-/** Stands in for a schema that has no JSON form. The engine asks for codecs where it must not throw. */
-const refusing = (refusal: Checked<never>): Codec => {
-  const refuse = () => refusal
-  return { ...anything, decode: refuse, decodeExactly: refuse, encode: refuse, jsonSchema: () => undefined }
-}
-
 const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
   if (schema === Schema.Unknown || schema === Schema.Any) return anything
-  const made = Result.try(() => Schema.toCodecJson(schema as Schema.Codec<unknown>))
-  if (Result.isFailure(made)) return refusing(unusable(made.failure))
-  const codec = made.success
+  const codec = Schema.toCodecJson(schema as Schema.Codec<unknown>)
   const check =
     (parse: (u: unknown, options?: AST.ParseOptions) => Result.Result<unknown, SchemaIssue.Issue>) =>
     (u: unknown): Checked<unknown> => {
@@ -200,8 +192,8 @@ const cache = new WeakMap<object, Codec>()
 /** Most calls use the same tool as the call before. */
 let last: { readonly schema: object; readonly codec: Codec } | undefined
 
-/** Returns the codec of a schema, which is made once. */
-export const of = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): Codec => {
+/** Returns the codec of a schema, which is made once. Throws if the schema has no JSON form. */
+export const orThrow = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): Codec => {
   if (last?.schema === schema) return last.codec
   let codec = cache.get(schema)
   if (codec === undefined) {
@@ -210,6 +202,16 @@ export const of = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): 
   }
   last = { schema, codec }
   return codec
+}
+
+/** Like {@link orThrow}, for code that must not throw. If the schema has no JSON form, its codec refuses every value. */
+export const of: typeof orThrow = (schema) => {
+  try {
+    return orThrow(schema)
+  } catch (defect) {
+    const refuse = () => unusable(defect)
+    return { ...anything, decode: refuse, decodeExactly: refuse, encode: refuse, jsonSchema: () => undefined }
+  }
 }
 
 /**

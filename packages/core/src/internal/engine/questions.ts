@@ -56,7 +56,7 @@ const askAt = (
 ): Effect.Effect<Reaction> => {
   const { live, own: attempt } = caller
   const { spec } = attempt
-  const answers = codec.of(options.schema)
+  const answers = codec.orThrow(options.schema)
   const known = live.callOf(attempt).history.answered.get(ordinal)
   if (known?.prompt === options.prompt) {
     const reaction = replay(known.reply, answers.decode)

@@ -170,7 +170,7 @@ export const once = <A, E, R>(
   part: Effect.Effect<A, E, R>,
   success: Schema.ConstraintCodec<A, any>
 ): Effect.Effect<A, E, R> => {
-  const { decode, encode } = codec.of(success)
+  const { decode, encode } = codec.orThrow(success)
   const { past } = storage
   // the first run returns the decoded value too, so that it cannot differ from that of a replay
   const keep = (value: PartResult) =>

@@ -2,7 +2,7 @@
  * The log and the retries read the errors and values of tools, which may throw when they are read.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Plan, Session } from "@toolscope/core"
+import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
@@ -34,6 +34,18 @@ for (const [title, value] of Object.entries(values))
       Effect.gen(function* () {
         assert.strictEqual(yield* statusOf(no(value, 1)), "failed")
         assert.strictEqual(yield* statusOf(Plan.effect(Effect.fail(value), reading, { retry: 1 })), "failed")
+      })
+    )
+
+    it.effect("as the exception of a schema", () =>
+      Effect.gen(function* () {
+        const validate = () => {
+          throw value
+        }
+        const schema = { "~standard": { version: 1, vendor: "test", validate } } as never
+        const handler = () => Effect.delay(Effect.fail("no" as never), 1)
+        const tool = Tool.make("t", { failure: schema, contract: reading, handler })
+        assert.strictEqual(yield* statusOf(Plan.call(tool)), "failed")
       })
     )
 

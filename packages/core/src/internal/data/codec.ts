@@ -8,7 +8,8 @@ import * as AST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as Parser from "effect/SchemaParser"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
-import { fromPath, sanitizeWhole } from "./json.ts"
+import { describe } from "../../CallError.ts"
+import { fromPath, sanitizeWhole, text } from "./json.ts"
 
 /**
  * An Effect schema, or a Standard Schema from zod or another library.
@@ -105,9 +106,11 @@ const cannotBeApplied = "the schema cannot be applied: "
 
 /** Reports a schema that throws, is asynchronous, or needs a service. */
 const unusable = (defect: unknown): Checked<never> => {
-  const given = defect instanceof Error ? defect.cause : undefined
-  const cause = Cause.isCause(given) ? Cause.squash(given) : given
-  const why = cause instanceof Error ? cause.message : String(defect)
+  const original = Result.try(() => {
+    const { cause } = defect as Error
+    return Cause.isCause(cause) ? Cause.squash(cause) : cause
+  })
+  const why = text(Result.getOrUndefined(original), "message") ?? describe(defect)
   return Result.fail([{ pointer: "", message: cannotBeApplied + why }])
 }
 

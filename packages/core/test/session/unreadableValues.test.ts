@@ -10,6 +10,8 @@ import { no, ok, reading } from "../support.ts"
 
 const revoked = Proxy.revocable({}, {})
 revoked.revoke()
+const revokedFunction = Proxy.revocable(() => {}, {})
+revokedFunction.revoke()
 
 const values: Record<string, unknown> = {
   "a getter that throws": {
@@ -18,6 +20,13 @@ const values: Record<string, unknown> = {
     }
   },
   "a revoked proxy": revoked.proxy,
+  "a revoked proxy of a function": revokedFunction.proxy,
+  "a getter that throws a value without a prototype": {
+    get reason(): never {
+      throw Object.create(null)
+    }
+  },
+  "an error whose message is a bigint": Object.assign(new Error(), { message: 1n }),
   "an object without a prototype": Object.assign(Object.create(null) as object, { size: 1n })
 }
 
@@ -34,6 +43,12 @@ for (const [title, value] of Object.entries(values))
       Effect.gen(function* () {
         assert.strictEqual(yield* statusOf(no(value, 1)), "failed")
         assert.strictEqual(yield* statusOf(Plan.effect(Effect.fail(value), reading, { retry: 1 })), "failed")
+      })
+    )
+
+    it.effect("as a result", () =>
+      Effect.gen(function* () {
+        assert.strictEqual(yield* statusOf(ok(value, 1)), "succeeded")
       })
     )
 

@@ -37,23 +37,26 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
       return String(u)
     case "undefined":
       return null
-    case "function":
-      return `[function ${u.name}]`
     case "symbol":
       return String(u)
     case "object":
       if (u === null) return null
   }
-  const object = u
+  const object = u as object
   if (above.includes(object)) return "[circular]"
   if (above.length > 1_000) return "[too deep]"
   above.push(object)
   try {
+    if (typeof object === "function") return `[function ${object.name}]`
     if (Array.isArray(object)) return object.map((item) => visit(item, above, nodes))
     if (Redacted.isRedacted(object)) return (object as { readonly toString: () => string }).toString()
     if (object instanceof Date) return Number.isNaN(object.getTime()) ? "Invalid Date" : object.toISOString()
     if (object instanceof Error) {
-      return { name: object.name, message: object.message, ...own(object, above, nodes) }
+      return {
+        name: visit(object.name, above, nodes),
+        message: visit(object.message, above, nodes),
+        ...own(object, above, nodes)
+      }
     }
     if (object instanceof Map || object instanceof Set) return [...object].map((item) => visit(item, above, nodes))
     if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
@@ -63,7 +66,7 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
     return isOpaque ? visit(toJSON.call(object), above, nodes) : own(object, above, nodes)
   } catch (defect) {
-    return `[unreadable: ${String(defect)}]`
+    return `[unreadable: ${describe(defect)}]`
   } finally {
     above.pop()
   }

@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 import { no, ok, reading } from "../support.ts"
 
@@ -43,6 +44,14 @@ for (const [title, value] of Object.entries(values))
       Effect.gen(function* () {
         assert.strictEqual(yield* statusOf(no(value, 1)), "failed")
         assert.strictEqual(yield* statusOf(Plan.effect(Effect.fail(value), reading, { retry: 1 })), "failed")
+      })
+    )
+
+    it.effect("as an error that its schema accepts", () =>
+      Effect.gen(function* () {
+        const handler = () => Effect.delay(Effect.fail(value), 1)
+        const tool = Tool.make("t", { failure: Schema.Unknown, contract: reading, handler })
+        assert.strictEqual(yield* statusOf(Plan.call(tool)), "failed")
       })
     )
 

@@ -278,6 +278,9 @@ interface SavedEnd extends WithBytes {
   readonly error?: SavedError
 }
 
+/** `instanceof` throws for a revoked proxy. */
+const isError = (u: unknown): u is Error => Result.getOrUndefined(Result.try(() => u instanceof Error)) === true
+
 const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   if (CallErrors.isCallError(error)) {
     const { _tag, ...fields } = error.reason
@@ -287,7 +290,7 @@ const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   const { encode, mask } = codec.of(tool.failure)
   const encoded = encode(error)
   // a schema that accepts anything cannot rebuild an `Error`
-  if (Result.isSuccess(encoded) && !(encoded.success instanceof Error && codec.isEffectSchema(tool.failure))) {
+  if (Result.isSuccess(encoded) && !(isError(encoded.success) && codec.isEffectSchema(tool.failure))) {
     const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
@@ -321,7 +324,7 @@ const restoreCause = (error: unknown, cause: Json | undefined): void => {
 /** The error of a commit may match the tool's schema by accident, which would drop its tag and its other fields. */
 const saveCommitError = (error: unknown, tool: Tool.Any): SavedError => {
   const saved = saveError(error, tool)
-  const isRestored = error instanceof Error && Object(restoreError(saved, tool)).constructor === error.constructor
+  const isRestored = isError(error) && Object(restoreError(saved, tool)).constructor === error.constructor
   return saved.of === "tool" && (!isRestored || error.constructor === Error) ? saveUndeclared(error, 3) : saved
 }
 
@@ -344,11 +347,10 @@ const saveUndeclared = (error: unknown, depth: number): SavedError => {
       isKept(value, depth) ? [[key, saveField(value, depth - 1)] as const] : []
     )
   })
-  const isError = Result.isSuccess(fields) && error instanceof Error
   return {
     of: "other",
     ...defined({ tag: text(error, "_tag") }),
-    message: text(error, "message") ?? (isError ? "" : CallErrors.describe(error)),
+    message: text(error, "message") ?? (Result.isSuccess(fields) && isError(error) ? "" : CallErrors.describe(error)),
     fields: Object.fromEntries(Result.getOrElse(fields, () => []))
   }
 }

@@ -267,7 +267,7 @@ export class CallError extends Data.TaggedError("CallError")<{ readonly reason: 
  */
 export const isCallError = (u: unknown): u is CallError => {
   try {
-    return typeof u === "object" && u !== null && TypeId in u
+    return typeof u === "object" && u !== null && TypeId in u && u[TypeId] === TypeId
   } catch {
     // a foreign error may trap every access
     return false

@@ -20,6 +20,7 @@ const values: Record<string, unknown> = {
       throw new Error("not loaded")
     }
   },
+  "a proxy that claims every property": new Proxy({}, { has: () => true }),
   "a revoked proxy": revoked.proxy,
   "a revoked proxy of a function": revokedFunction.proxy,
   "a getter that throws a value without a prototype": {

@@ -2,7 +2,7 @@
  * A schema runs functions of the user. If one of them throws, the user must learn about it.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Question, Report, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
@@ -39,6 +39,19 @@ describe.each([
       assert.strictEqual(error, soldOut)
       assert.lengthOf(warnings, 1)
       assert.match(warnings[0]!, warning)
+    })
+  )
+
+  it.effect("hides an error, and says why, if it cannot search a suspended schema for secrets", () =>
+    Effect.gen(function* () {
+      const missing = Schema.suspend((): Schema.String => {
+        throw new Error("a bug")
+      })
+      const failure = Schema.Union([Schema.TaggedStruct("SoldOut", { message: Schema.String }), missing])
+      const started = Fanout.start(Plan.call(book(failure)))
+      const report = yield* run(Effect.scoped(Effect.flatMap(started, ({ report }) => report)))
+      const { details } = Report.toJson(report).calls[0]!.error!
+      assert.strictEqual(details, "<redacted, because the schema cannot be applied: Error: a bug>")
     })
   )
 

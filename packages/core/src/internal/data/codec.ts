@@ -61,6 +61,7 @@ export const issuesOf = (error: Schema.SchemaError): ReadonlyArray<Issue> => ofF
 
 export type Checked<A> = Result.Result<A, ReadonlyArray<Pick<Issue, "pointer" | "message">>>
 
+/** Only `jsonSchema` may throw, because the engine calls the other functions inside its ticks. */
 export interface Codec {
   /** Whether this is a Standard Schema, which cannot turn its output back into its input. */
   readonly isOneWay: boolean
@@ -72,7 +73,7 @@ export interface Codec {
   readonly encode: (value: unknown) => Checked<unknown>
   /** The JSON Schema of the encoded side, if there is one. */
   readonly jsonSchema: () => object | undefined
-  /** Hides the secrets of an encoded value. */
+  /** Hides the secrets of an encoded value, or the whole value if the schema throws. */
   readonly mask: Mask
 }
 
@@ -147,7 +148,14 @@ const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
       const { definitions, schema: root } = Schema.toJsonSchemaDocument(codec)
       return Object.keys(definitions).length === 0 ? root : { ...root, $defs: definitions }
     },
-    mask: (json) => (mask ??= maskOf(codec.ast) ?? noMask)(json)
+    mask: (json) => {
+      try {
+        return (mask ??= maskOf(codec.ast) ?? noMask)(json)
+      } catch (defect) {
+        // a mask also enters suspended schemas that the value did not reach
+        return `<redacted, because ${cannotBeApplied}${describe(defect)}>`
+      }
+    }
   }
 }
 

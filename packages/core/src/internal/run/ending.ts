@@ -61,19 +61,15 @@ const isNotReached = (u: unknown): u is CallError => isCallError(u) && u.reason.
 
 const answered = (tool: Tool.Any, answer: unknown): AttemptEnd => {
   const { decode, encode, isOneWay, mask } = codec.of(tool.success)
-  try {
-    const decoded = tool.answers === "encoded" ? decode(answer) : undefined
-    if (decoded?._tag === "Failure") return malformed(decoded.failure)
-    const value = decoded === undefined ? answer : decoded.success
-    // a Standard Schema need not accept its own output again
-    const json = decoded !== undefined && isOneWay ? decoded : encode(value)
-    if (Result.isFailure(json)) return malformed(json.failure)
-    const end = { _tag: "success", value, json: json.success } as const
-    const shown = mask(end.json)
-    return shown === end.json ? end : { ...end, shown }
-  } catch (defect) {
-    return malformed([{ pointer: "", message: `the schema cannot be applied: ${String(defect)}` }])
-  }
+  const decoded = tool.answers === "encoded" ? decode(answer) : undefined
+  if (decoded?._tag === "Failure") return malformed(decoded.failure)
+  const value = decoded === undefined ? answer : decoded.success
+  // a Standard Schema need not accept its own output again
+  const json = decoded !== undefined && isOneWay ? decoded : encode(value)
+  if (Result.isFailure(json)) return malformed(json.failure)
+  const end = { _tag: "success", value, json: json.success } as const
+  const shown = mask(end.json)
+  return shown === end.json ? end : { ...end, shown }
 }
 
 /** Gives a success the value that a replay will decode, because the handler's own may have other keys or another order. */

@@ -55,6 +55,18 @@ describe.each([
     })
   )
 
+  it.effect("accepts a generic schema that makes a new schema for each level", () =>
+    Effect.gen(function* () {
+      const Tree = (leaf: Schema.Codec<unknown>): Schema.Codec<unknown> =>
+        Schema.Struct({ leaf, children: Schema.Array(Schema.suspend(() => Tree(leaf))) })
+      const tree = { leaf: 1, children: [{ leaf: 2, children: [] }] }
+      const handler = () => Effect.succeed(tree)
+      const tool = Tool.make("tree", { success: Tree(Schema.Number), contract: Contract.readOnly, handler })
+      const report = yield* run(Effect.scoped(Effect.flatMap(Fanout.start(Plan.call(tool)), ({ report }) => report)))
+      assert.deepStrictEqual(Report.toJson(report).value, tree)
+    })
+  )
+
   it.effect("does not warn if the failure schema only refuses the error", () =>
     Effect.gen(function* () {
       assert.deepStrictEqual(yield* failureOf(book(Schema.Number)), { error: soldOut, warnings: [] })

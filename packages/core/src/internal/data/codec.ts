@@ -246,7 +246,7 @@ export type Mask = (json: unknown) => unknown
 
 /** `codec`: encodes to JSON. Returns nothing if that contains no secrets. */
 const maskOf = (codec: AST.AST): Mask | undefined => {
-  if (!hasSecrets(codec)) return undefined
+  if (!mayHaveSecrets(codec)) return undefined
   const masks = new Map<AST.AST, Mask>()
   const maskFor = (ast: AST.AST): Mask => {
     const known = masks.get(ast)
@@ -353,10 +353,14 @@ const secretsIn = (ast: AST.AST, above: ReadonlyArray<AST.AST> = []): number => 
   return childrenOf(ast).reduce((count, child) => count + secretsIn(child, path), 0)
 }
 
-const hasSecrets = (codec: AST.AST): boolean => {
+/** A generic schema may make a new schema for each level. We then assume secrets, and the mask follows the value. */
+const maxSuspended = 2_000
+
+const mayHaveSecrets = (codec: AST.AST): boolean => {
   const seen = new Set([codec])
+  let suspended = 0
   for (const ast of seen) {
-    if (isSecret(ast)) return true
+    if (isSecret(ast) || (ast._tag === "Suspend" && ++suspended > maxSuspended)) return true
     for (const child of [...childrenOf(ast), ...(ast.encoding ?? []).map(({ to }) => to)]) seen.add(child)
   }
   return false

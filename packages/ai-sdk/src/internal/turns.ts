@@ -6,7 +6,7 @@
  * | nothing runs | runs |
  * | a call runs that made these calls itself | runs as part of that call |
  * | other calls of the same turn run, or calls of a turn that was stopped | waits for their end, then runs |
- * | another turn runs, and one of the two repeats an approval | waits for its end, then runs |
+ * | another turn runs, and this one repeats an approval, or that one repeats an approval of this one | waits for its end, then runs |
  * | another turn runs | is refused, and none of its calls start |
  *
  * Each call gets its result as soon as it settles, at the latest with the report. No call stays without a result.
@@ -35,8 +35,8 @@ interface Running {
   readonly messages: object
   readonly signal: AbortSignal
   readonly ended: Promise<void>
-  /** Whether it repeats an approval of another turn. That turn belongs to the same conversation, although its messages differ. */
-  readonly isRepeating: boolean
+  /** The approvals that it repeats. The turn that claimed one belongs to the same conversation, although its messages differ. */
+  readonly repeats: ReadonlySet<string>
   runId: string
   byPath: ReadonlyMap<string, Arrival>
 }
@@ -206,9 +206,11 @@ export class Turns {
 
   /** Runs the turn in the session, which allows one at a time. */
   private async alone(messages: object, arrivals: ReadonlyArray<Arrival>, state: State): Promise<void> {
-    const isRepeating = state.repeated.size > 0
+    const approvalsOf = (calls: ReadonlySet<Arrival>) => [...calls].map(({ id }) => state.approvals.get(id)!.id)
+    const repeats = new Set(approvalsOf(state.repeated))
     for (let before = this.running; before !== undefined; before = this.running) {
-      if (before.messages !== messages && !before.signal.aborted && !isRepeating && !before.isRepeating) {
+      const isRelated = repeats.size > 0 || approvalsOf(state.claimed).some((id) => before.repeats.has(id))
+      if (before.messages !== messages && !before.signal.aborted && !isRelated) {
         throw new Error("another turn is still running: call toolscope() once for each conversation")
       }
       await before.ended
@@ -217,7 +219,7 @@ export class Turns {
     const ended = new Promise<void>((resolve) => {
       end = resolve
     })
-    this.running = { messages, signal: state.signal, ended, isRepeating, runId: "", byPath: new Map() }
+    this.running = { messages, signal: state.signal, ended, repeats, runId: "", byPath: new Map() }
     try {
       await this.fanout(arrivals, state, this.running)
     } finally {

@@ -38,3 +38,26 @@ for (const [what, given, option, expected] of cases)
       assert.deepStrictEqual(undone, [expected])
     })
   )
+
+it.effect("does not undo a call with the tool that wraps it under the same name", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const compensate = () => Effect.void
+    const inner = Tool.make("book", { contract: Contract.compensable({ compensate }), handler: () => Effect.void })
+    const outer = Tool.make("book", {
+      contract: Contract.make({ effect: "additive", commit: "marked", compensate }),
+      handler: () => Effect.orDie(Fanout.run(Plan.call(inner)))
+    })
+    const confirm = Plan.effect(Question.ask({ prompt: "Keep it?", schema: Schema.Boolean }), Contract.readOnly)
+    const run = (use: (session: Session.Session) => Effect.Effect<unknown, unknown>) =>
+      Effect.exit(Session.run(Effect.scoped(Effect.flatMap(Session.make(), use)), { id: "s", log }))
+
+    yield* run((session) => session.fanout(Plan.atomic(Plan.all([Plan.call(outer), confirm]))))
+    yield* run((session) => session.begun(undefined, [outer])!.giveUp("the tools have changed"))
+    const { effects } = (yield* Session.runs(log, "s"))[0]!.report.calls[0]!
+    assert.deepStrictEqual(
+      effects.map(({ state }) => state),
+      ["compensationFailed"]
+    )
+  })
+)

@@ -10,7 +10,7 @@ import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
-import { keyOf, placeInside } from "../plan/node.ts"
+import { type CallSpec, keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact } from "../run/event.ts"
 import { asSeen, type CallFacts, hasActed } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
@@ -36,7 +36,7 @@ export const restoreUndos = (
   const inside = history.adopted.filter(hasActed)
   if (inside.length === 0) return
   const runs = past.inside(live.run.opening, spec)
-  const undos = new Map(runs.flatMap((run) => undosOf(live, run)))
+  const undos = new Map(runs.flatMap((run) => undosOf(live, spec, run)))
   // a child run undoes what it left behind after it has reported to its caller
   const newest = history.leftBehind ? runs.flatMap(({ calls }) => calls.values().flatMap((call) => call.effects)) : []
   const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
@@ -51,10 +51,14 @@ export const restoreUndos = (
 }
 
 /** How to undo the effects of a run whose handler does not run again, by their keys. */
-const undosOf = (live: LiveRun, { calls, opening }: Run): ReadonlyArray<readonly [string, BoundUndo]> =>
+const undosOf = (
+  live: LiveRun,
+  caller: CallSpec,
+  { calls, opening }: Run
+): ReadonlyArray<readonly [string, BoundUndo]> =>
   [...calls.values()].flatMap(({ history, spec }) => {
     const keys = [keyOf(opening, spec, 0), ...history.own.map(({ key }) => key)]
-    const tool = toolInside(live, spec.tool.name)
+    const tool = toolInside(live, caller, spec.tool.name)
     return keys.flatMap((key) => {
       const undo = undoFromJson(tool, key, spec.paramsJson) ?? (Contract.canUndo(spec.contract) ? lost : undefined)
       return undo === undefined ? [] : [[key, undo] as const]
@@ -62,9 +66,11 @@ const undosOf = (live: LiveRun, { calls, opening }: Run): ReadonlyArray<readonly
   })
 
 /** The option of `Session.run` comes first, because it names the tools of child runs, and an outer tool may share a name. */
-const toolInside = ({ engine, run }: LiveRun, name: string): Tool.Any | undefined => {
+const toolInside = ({ engine, run }: LiveRun, caller: CallSpec, name: string): Tool.Any | undefined => {
   const { givenUpWith, tools } = engine.storage!.past
-  return tools.get(name) ?? givenUpWith.get(run.opening.place)?.find((tool) => tool.name === name)
+  // a wrapper often has the name of the tool that it calls, but cannot undo that call
+  const given = name === caller.tool.name ? undefined : givenUpWith.get(run.opening.place)
+  return tools.get(name) ?? given?.find((tool) => tool.name === name)
 }
 
 /**
@@ -88,7 +94,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   const { past } = live.engine.storage!
   const inside = placeInside(live.run.opening, call.spec)
   const runs = past.inside(live.run.opening, call.spec)
-  const undos = new Map(runs.flatMap((run) => undosOf(live, run)))
+  const undos = new Map(runs.flatMap((run) => undosOf(live, call.spec, run)))
   const effects: Array<EffectFact> = []
   const callers = new Map([[inside, { running: call.tries, mustGo: false }]])
   for (const run of runs) {

@@ -103,3 +103,24 @@ describe("a schema without a JSON form", () => {
       })
     )
 })
+
+describe("a schema that throws on a stored answer", () => {
+  it.effect.each([
+    ["warns, and keeps the question open", Buggy, ": the schema cannot be applied: a bug"],
+    ["omits its error, which may quote a secret answer", Buggy.annotate({ writeOnly: true }), ""]
+  ] as const)("%s", ([, schema, why]) =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const warnings: Array<string> = []
+      const logger = Logger.layer([Logger.make(({ message }) => void warnings.push(String(message)))])
+      const handler = () => Effect.asVoid(Question.ask({ prompt: "Your name?", schema }))
+      const plan = Plan.call(Tool.make("greet", { contract: Contract.readOnly, handler }))
+      const run = Effect.provide(Effect.flip(Session.run(Fanout.run(plan), { id: "s", log })), logger)
+      yield* run
+      yield* Session.answer(log, "s", "s.1/?0", "Ada")
+      yield* run
+      assert.strictEqual((yield* Session.questions(log, "s"))[0]!.state, "open")
+      assert.deepStrictEqual(warnings, [`toolscope: / (greet) has a bug in the schema of question s.1/?0${why}`])
+    })
+  )
+})

@@ -175,7 +175,18 @@ const waitFor = (
           resume(Effect.succeed(reactionTo(reply, value)))
         })
       }
-      putOnBoard(live, node, id, { codec: answers, needsReply, replied })
+      const decode = (answer: unknown) => {
+        const decoded = answers.decode(answer)
+        const defect = codec.defectIn(decoded)
+        // nobody sees why a stored answer is refused, so we warn; the error may quote a secret answer
+        if (defect !== undefined)
+          live.warn(
+            attempt.spec,
+            `has a bug in the schema of question ${id}${answers.mask(answer) === answer ? `: ${defect}` : ""}`
+          )
+        return decoded
+      }
+      putOnBoard(live, node, id, { codec: { decode, mask: answers.mask }, needsReply, replied })
       return Effect.sync(() => {
         // with concurrent questions, the first one to see a stop may interrupt the others
         leave(attempt.signal.reason?.reason ?? "its handler continued without an answer")

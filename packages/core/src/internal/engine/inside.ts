@@ -1,7 +1,6 @@
 /**
  * Restores effects and undos after a restart. A handler that does not run again cannot report the effects of its child
- * runs. So we read them from the log, and take their undos from the tools that were given to `Session.run` or
- * `session.begun`.
+ * runs. So we read them from the log, and take their undos from the tools that were given to `Session.run`.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -10,12 +9,13 @@ import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
-import { type CallSpec, keyOf, placeInside } from "../plan/node.ts"
+import { keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact } from "../run/event.ts"
 import { asSeen, type CallFacts, hasActed } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { compensateOf, undoByContract } from "./ends.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
+import type { Past } from "./storage.ts"
 import { forCaller, lostUndo } from "./undo.ts"
 
 /** Stands in for an undo that this process lacks, so that a discarded scope reports the effect as `compensationFailed`. */
@@ -36,7 +36,7 @@ export const restoreUndos = (
   const inside = history.adopted.filter(hasActed)
   if (inside.length === 0) return
   const runs = past.inside(live.run.opening, spec)
-  const undos = new Map(runs.flatMap((run) => undosOf(live, spec, run)))
+  const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
   // a child run undoes what it left behind after it has reported to its caller
   const newest = history.leftBehind ? runs.flatMap(({ calls }) => calls.values().flatMap((call) => call.effects)) : []
   const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
@@ -51,27 +51,15 @@ export const restoreUndos = (
 }
 
 /** How to undo the effects of a run whose handler does not run again, by their keys. */
-const undosOf = (
-  live: LiveRun,
-  caller: CallSpec,
-  { calls, opening }: Run
-): ReadonlyArray<readonly [string, BoundUndo]> =>
+const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<readonly [string, BoundUndo]> =>
   [...calls.values()].flatMap(({ history, spec }) => {
     const keys = [keyOf(opening, spec, 0), ...history.own.map(({ key }) => key)]
-    const tool = toolInside(live, caller, spec.tool.name)
+    const tool = tools.get(spec.tool.name)
     return keys.flatMap((key) => {
       const undo = undoFromJson(tool, key, spec.paramsJson) ?? (Contract.canUndo(spec.contract) ? lost : undefined)
       return undo === undefined ? [] : [[key, undo] as const]
     })
   })
-
-/** The option of `Session.run` comes first, because it names the tools of child runs, and an outer tool may share a name. */
-const toolInside = ({ engine, run }: LiveRun, caller: CallSpec, name: string): Tool.Any | undefined => {
-  const { givenUpWith, tools } = engine.storage!.past
-  // a wrapper often has the name of the tool that it calls, but cannot undo that call
-  const given = name === caller.tool.name ? undefined : givenUpWith.get(run.opening.place)
-  return tools.get(name) ?? given?.find((tool) => tool.name === name)
-}
 
 /**
  * Binds a tool's undo to a stored call. Returns `undefined` if the tool is missing, has no undo, or no longer accepts
@@ -94,7 +82,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   const { past } = live.engine.storage!
   const inside = placeInside(live.run.opening, call.spec)
   const runs = past.inside(live.run.opening, call.spec)
-  const undos = new Map(runs.flatMap((run) => undosOf(live, call.spec, run)))
+  const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
   const effects: Array<EffectFact> = []
   const callers = new Map([[inside, { running: call.tries, mustGo: false }]])
   for (const run of runs) {

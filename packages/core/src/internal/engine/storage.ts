@@ -42,8 +42,6 @@ export interface Past {
   readonly placesInside: (run: Identity, call: CallSpec) => ReadonlyArray<string>
   /** The tools that were given to `Session.run`, by name. */
   readonly tools: ReadonlyMap<string, Tool.Any>
-  /** The tools that were given to `session.begun`, by the place of the fan-out that the program has given up. */
-  readonly givenUpWith: Map<string, ReadonlyArray<Tool.Any>>
   /** Replays the runs inside a call, with stub tools. */
   readonly inside: (run: Identity, call: CallSpec) => ReadonlyArray<Run>
   /** The places of a run of the program, and of everything inside it. */

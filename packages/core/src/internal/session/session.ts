@@ -175,17 +175,14 @@ export class State {
 
   private begun(plan: Plan.Any | undefined, tools: ReadonlyArray<Tool.Any> = []): Begun | undefined {
     const past = this.engine.storage?.past
-    const { place } = this.placement(this.epoch + 1)
-    const [first] = past?.of(place) ?? []
+    const [first] = past?.of(this.placement(this.epoch + 1).place) ?? []
     const isRefused = past?.inputs.has(this.refusalAt(this.request(this.requests + 1))) === true
     // the session refuses the plan again
     if (first === undefined || (isRefused && plan !== undefined)) return undefined
     const begun = begunIn(first, plan, [...tools, ...past!.tools.values()])
     if (begun === undefined) return undefined
-    const giveUp = (reason: string) => {
-      past!.givenUpWith.set(place, tools)
-      return this.traced(this.fanout(Plan.unsafeFromNode(begun.node), {}, { source: "replan", reason })) as never
-    }
+    const giveUp = (reason: string) =>
+      this.traced(this.fanout(Plan.unsafeFromNode(begun.node), {}, { source: "replan", reason })) as never
     return { plan: isRefused ? null : begun.shown, giveUp }
   }
 

@@ -205,7 +205,6 @@ export class StoredPast implements Past {
   private byTop: Readonly<Record<string, ReadonlyArray<string>>> | undefined
 
   readonly tools: ReadonlyMap<string, Tool.Any>
-  readonly givenUpWith = new Map<string, ReadonlyArray<Tool.Any>>()
   readonly inputs = new Map<string, Schema.Json>()
 
   constructor(ticks: ReadonlyArray<Tick>, tools: ReadonlyArray<Tool.Any>) {

@@ -209,6 +209,26 @@ describe("a late undo of a child run", () => {
       })
     )
 
+  it.effect("allows a retry after a suspension, if only a read beside the undone call still runs", () =>
+    Effect.gen(function* () {
+      const { ledger, log } = worldOf()
+      const { Hotel } = hotelOf(ledger, 3_000)
+      const search = read(Effect.uninterruptible(Effect.sleep("1 hour")))
+      const again = Effect.delay(Question.ask({ prompt: "Again?", schema: Schema.String }), 5_000)
+      const trip = Plan.deadline(Plan.atomic(Plan.all([Plan.call(Hotel), search])), 300)
+      const program = Fanout.run(
+        Plan.effect(
+          Effect.tapError(Fanout.run(trip), () => again),
+          keyed,
+          { retry: 1 }
+        )
+      )
+      yield* runOnce(program, log)
+      yield* finish(program, { ...log })
+      assert.deepStrictEqual(ledger.slice(0, 3), ["book", "undo", "book"])
+    })
+  )
+
   it.effect("prevents a retry after a suspension, if an undo that was passed to a commit still runs", () =>
     Effect.gen(function* () {
       const { ledger, log } = worldOf()

@@ -283,8 +283,8 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
   const isDiscarded = isDiscardedIn(live.run, call)
   // another process may still run the call or its undo, and release its keys at any later time
-  if (isDiscarded && running.length === 0 && inherited.length > 0 && !isEndedAndUndone(live, call, inherited))
-    preventRetries(live, undefined)
+  if (isDiscarded && running.length === 0 && inherited.length > 0)
+    if (mayStillRun(live, live.run, call) || !isUndoneInLog(live, call, inherited)) preventRetries(live, undefined)
   const orders = call.effects.map(({ order }) => order).filter((order) => undos.has(order))
   if (orders.length === 0) return
   // the next owner replays the program's own runs, but not the child runs of a call that has ended
@@ -320,15 +320,24 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   preventRetries(live, late.fiber)
 }
 
-/**
- * Whether the log shows that everything this call and its child runs left behind has ended, and that these effects were
- * undone. We cannot rely on the restored undos, because an undo that was passed to a commit is never restored.
- */
-const isEndedAndUndone = ({ engine, run }: LiveRun, call: CallFacts, effects: ReadonlyArray<KnownEffect>): boolean => {
+/** Whether the log lacks the end of anything that this call or its child runs left behind. */
+const mayStillRun = ({ engine }: LiveRun, run: Run, call: CallFacts): boolean => {
   const inside = engine.storage!.past.inside(run.opening, call.spec).flatMap(({ calls }) => calls.values())
-  if ([call, ...inside].some(({ history }) => history.unended.size > 0)) return false
+  return [call, ...inside].some(({ history }) => history.unended.size > 0)
+}
+
+/**
+ * Whether the log shows that these effects were undone, and that no earlier owner waits to undo them again. We cannot rely
+ * on the restored undos, because an undo that was passed to a commit is never restored.
+ */
+const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<KnownEffect>): boolean => {
+  const runs = live.engine.storage!.past.inside(live.run.opening, call.spec)
+  const orders = new Set(effects.map(({ order }) => order))
+  const isAwaited = (run: Run, one: CallFacts) =>
+    isDiscardedIn(run, one) && one.effects.some(({ order }) => orders.has(order)) && mayStillRun(live, run, one)
+  if (runs.some((run) => run.calls.values().some((one) => one.history.leftBehind && isAwaited(run, one)))) return false
   // a child run undoes what it left behind after it has reported to its caller
-  const newest = inside.flatMap((one) => one.effects)
+  const newest = runs.flatMap(({ calls }) => calls.values().flatMap((one) => one.effects))
   const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
   return effects.every((effect) => !hasActed(effect) || undone.has(effect.order))
 }
@@ -342,7 +351,7 @@ export const hasLateUndo = (live: LiveRun, call: CallFacts): boolean => {
   const inherited = call.history.adopted.filter(
     (effect) => effect.isUndoneLate === true && effect.order < engine.firstOrder && !isUndoneHere(effect)
   )
-  return inherited.length > 0 && !isEndedAndUndone(live, call, inherited)
+  return inherited.length > 0 && !isUndoneInLog(live, call, inherited)
 }
 
 /** Blocks retries of a run's callers until a late undo has ended. Without a fiber to watch, blocks them forever. */

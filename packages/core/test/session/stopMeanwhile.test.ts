@@ -229,6 +229,24 @@ describe("a late undo of a child run", () => {
     })
   )
 
+  it.effect("allows a retry after a suspension, if the only change that remains has no undo", () =>
+    Effect.gen(function* () {
+      const { ledger, log } = worldOf()
+      const { Hotel } = hotelOf(ledger, 3_000)
+      const mail = Plan.effect(Effect.void, Contract.make({ effect: "additive", repeat: "keyed" }))
+      const stay = Plan.effect(
+        Fanout.run(Plan.all([mail, Plan.call(Hotel)]), { drain: 100 }),
+        Contract.make({ effect: "additive", commit: "marked", compensate: () => Effect.void })
+      )
+      const again = Effect.delay(Question.ask({ prompt: "Again?", schema: Schema.String }), 5_000)
+      const child = Effect.tapError(Fanout.run(Plan.deadline(Plan.atomic(stay), 300)), () => again)
+      const program = Fanout.run(Plan.effect(child, keyed, { retry: 1 }))
+      yield* runOnce(program, log)
+      yield* finish(program, { ...log })
+      assert.deepStrictEqual(ledger, ["book", "undo", "book"])
+    })
+  )
+
   it.effect("prevents a retry after a suspension, if an undo that was passed to a commit still runs", () =>
     Effect.gen(function* () {
       const { ledger, log } = worldOf()

@@ -327,19 +327,25 @@ const mayStillRun = ({ engine }: LiveRun, run: Run, call: CallFacts): boolean =>
 }
 
 /**
- * Whether the log shows that these effects were undone, and that no earlier owner waits to undo them again. We cannot rely
- * on the restored undos, because an undo that was passed to a commit is never restored.
+ * Whether the log shows that each effect has no undo or was undone, and that no earlier owner waits to undo it again. We
+ * cannot rely on the restored undos, because an undo that was passed to a commit is never restored.
  */
 const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<KnownEffect>): boolean => {
   const runs = live.engine.storage!.past.inside(live.run.opening, call.spec)
+  const inside = runs.flatMap(({ calls }) => calls.values())
+  // only a commit can pass an undo that the contract does not declare
+  const withoutUndo = inside.filter(
+    ({ spec: { contract } }) => Contract.actsAtStart(contract) && !Contract.canUndo(contract)
+  )
   const orders = new Set(effects.map(({ order }) => order))
+  for (const { history } of withoutUndo) for (const { order } of history.own) orders.delete(order)
   const isAwaited = (run: Run, one: CallFacts) =>
     isDiscardedIn(run, one) && one.effects.some(({ order }) => orders.has(order)) && mayStillRun(live, run, one)
   if (runs.some((run) => run.calls.values().some((one) => one.history.leftBehind && isAwaited(run, one)))) return false
   // a child run undoes what it left behind after it has reported to its caller
-  const newest = runs.flatMap(({ calls }) => calls.values().flatMap((one) => one.effects))
-  const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
-  return effects.every((effect) => !hasActed(effect) || undone.has(effect.order))
+  for (const one of inside)
+    for (const { order, state } of one.effects) if (state === "compensated") orders.delete(order)
+  return !effects.some((effect) => hasActed(effect) && orders.has(effect.order))
 }
 
 /** Whether a child run of this call may still undo a change, in this process or for an earlier owner. */

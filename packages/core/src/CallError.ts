@@ -20,8 +20,8 @@ export class TimedOut extends Data.TaggedClass("TimedOut")<{ readonly millis: nu
 }
 
 /**
- * The answer does not fit the `success` schema of the tool, commit or part. Toolscope does not use it. The tool has
- * done its work all the same.
+ * The answer does not fit the `success` schema of the tool, commit or part, or that schema threw. Toolscope does not
+ * use the answer. The tool may have done its work all the same.
  *
  * @since 0.1.0
  */

@@ -6,7 +6,7 @@
  * | nothing runs | runs |
  * | a call runs that made these calls itself | runs as part of that call |
  * | other calls of the same turn run, or calls of a turn that was stopped | waits for their end, then runs |
- * | another turn runs, and this one repeats an approval, or that one repeats an approval of this one | waits for its end, then runs |
+ * | another turn runs, and either this turn repeats an approval or the running turn repeats one that this turn claimed | waits for its end, then runs |
  * | another turn runs | is refused, and none of its calls start |
  *
  * Each call gets its result as soon as it settles, at the latest with the report. No call stays without a result.
@@ -35,7 +35,7 @@ interface Running {
   readonly messages: object
   readonly signal: AbortSignal
   readonly ended: Promise<void>
-  /** The approvals that it repeats. The turn that claimed one belongs to the same conversation, although its messages differ. */
+  /** The approvals that this turn repeats. A turn that claimed one belongs to the same conversation, even if its messages differ. */
   readonly repeats: ReadonlySet<string>
   runId: string
   byPath: ReadonlyMap<string, Arrival>

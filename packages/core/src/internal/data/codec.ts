@@ -61,7 +61,7 @@ export const issuesOf = (error: Schema.SchemaError): ReadonlyArray<Issue> => ofF
 
 export type Checked<A> = Result.Result<A, ReadonlyArray<Pick<Issue, "pointer" | "message">>>
 
-/** Only `jsonSchema` may throw, because the engine calls the other functions inside its ticks. */
+/** The engine calls these functions inside its ticks, so they must not throw. Only `jsonSchema` is exempt. */
 export interface Codec {
   /** Whether this is a Standard Schema, which cannot turn its output back into its input. */
   readonly isOneWay: boolean
@@ -353,7 +353,10 @@ const secretsIn = (ast: AST.AST, above: ReadonlyArray<AST.AST> = []): number => 
   return childrenOf(ast).reduce((count, child) => count + secretsIn(child, path), 0)
 }
 
-/** A generic schema may make a new schema for each level. We then assume secrets, and the mask follows the value. */
+/**
+ * A generic schema may create a new schema at every level, without end. Past this limit we assume that it has secrets,
+ * and the mask goes only as deep as the value.
+ */
 const maxSuspended = 2_000
 
 const mayHaveSecrets = (codec: AST.AST): boolean => {

@@ -192,7 +192,10 @@ export type CallReport = {
   readonly attempts: number
   readonly effects: ReadonlyArray<EffectReport>
   readonly stoppedBy?: StopReason
-  /** True if an attempt had not ended at its bound. The attempt may still run, but its answer changes nothing. */
+  /**
+   * True if an attempt had not ended at its bound. The attempt may still run, but its answer changes nothing. Also true
+   * if a child run may still undo one of the call's `committed` effects.
+   */
   readonly leftBehind: boolean
   /** The error with which the call ended after it had been stopped. */
   readonly afterStop?: Failure

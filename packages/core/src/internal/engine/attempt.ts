@@ -206,8 +206,8 @@ export class Attempt {
     this.state = running
   }
 
-  /** Fixes the answer of the handler. The first answer stays. */
-  fixAnswer(exit: Exit.Exit<unknown, unknown>): Answer {
+  /** Records the handler's answer. The first answer wins. */
+  recordAnswer(exit: Exit.Exit<unknown, unknown>): Answer {
     const { handler } = this
     if (handler._tag !== "running") return this.answer!
     const { kept } = handler

@@ -92,7 +92,7 @@ const begin = Effect.withFiber((fiber) => {
 /** Fixes the answer of a handler (H2). Returns the cleanup, if there is any. */
 const answered = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> | undefined => {
   const { live, own: attempt } = caller
-  const answer = attempt.fixAnswer(exit)
+  const answer = attempt.recordAnswer(exit)
   if (attempt.passing > 0 || !isAlone(live, attempt)) return closeWhenQuiet(caller, answer)
   live.engine.answered(caller)
   return closeScope(caller, answer)
@@ -112,7 +112,7 @@ const call = (attempt: Attempt, handler: Handler): Effect.Effect<unknown, unknow
   } catch (defect) {
     const exit = Exit.fail(new CallError({ reason: new Threw({ defect }) }))
     // fix the answer now, because a stop may arrive before the fiber ends
-    attempt.fixAnswer(exit)
+    attempt.recordAnswer(exit)
     return exit
   }
 }
@@ -151,7 +151,10 @@ const finish = (live: LiveRun, attempt: Attempt, answer: Answer): Effect.Effect<
 const closeScope = ({ live, own: attempt, scope }: InHandler, answer: Answer): Effect.Effect<void> | undefined => {
   const cleanup = Scope.closeUnsafe(scope, answer.exit)
   const probe = probeOf(live, attempt, answer)
-  if (cleanup === undefined && probe === undefined && isAlone(live, attempt)) return void attempt.finish(answer)
+  if (cleanup === undefined && probe === undefined && isAlone(live, attempt)) {
+    attempt.finish(answer)
+    return undefined
+  }
   bound(live, attempt)
   // nobody waits any more for an attempt that was left behind
   if (!attempt.isOver && live.callOf(attempt).stop !== undefined)
@@ -368,7 +371,7 @@ const warnOfDefect = (
     live.warn(spec, "died: its handler has a bug", Cause.die(reason.defect))
 }
 
-/** The caller still gets the typed error, so only a warning can show that its schema throws. */
+/** Warns if the `failure` schema throws. The caller still gets the typed error, so the bug would otherwise go unnoticed. */
 const warnOfSchema = (live: LiveRun, { spec }: Attempt, error: unknown): void => {
   const { failure } = spec.tool
   if (failure === Schema.Never || isCallError(error)) return

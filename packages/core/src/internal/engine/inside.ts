@@ -37,7 +37,7 @@ export const restoreUndos = (
   if (inside.length === 0) return
   const runs = past.inside(live.run.opening, spec)
   const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
-  // a child run undoes what it left behind after it has reported to its caller
+  // a child run reports to its caller first, and only then undoes the calls that it left behind
   const newest = history.leftBehind ? runs.flatMap(({ calls }) => calls.values().flatMap((call) => call.effects)) : []
   const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
   // only the run that made an effect has stored its value in encoded form

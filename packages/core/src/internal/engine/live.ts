@@ -311,7 +311,7 @@ export class LiveRun {
   readers = 0
   /** Whether an earlier process has stored the end of this run. */
   wasClosed = false
-  /** Stores that its caller was left behind. Once that has succeeded, no later owner continues this run. */
+  /** The log write that records this run's caller as left behind. Once it succeeds, no later owner continues this run. */
   detaching: Fiber.Fiber<void> | undefined
 
   constructor(

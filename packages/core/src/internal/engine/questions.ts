@@ -109,7 +109,7 @@ const isWriteOnly = (root: JsonSchema): boolean => {
   return false
 }
 
-/** The JSON Schema of a question describes only what a person types, so it lacks a mark on the result of a transformation. */
+/** A question's JSON Schema describes only what a person types, so it misses `writeOnly` on the output of a transformation. */
 const hasWriteOnlyValue = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): boolean => {
   if (!codec.isEffectSchema(schema)) {
     const { jsonSchema } = schema["~standard"] as Partial<StandardJSONSchemaV1.Props>
@@ -178,7 +178,7 @@ const waitFor = (
       const decode = (answer: unknown) => {
         const decoded = answers.decode(answer)
         const defect = codec.defectIn(decoded)
-        // nobody sees why a stored answer is refused, so we warn; the error may quote a secret answer
+        // warn, or nobody would see why a stored answer was refused; omit the error if it could quote a secret
         if (defect !== undefined)
           live.warn(
             attempt.spec,

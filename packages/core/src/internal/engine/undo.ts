@@ -264,7 +264,7 @@ export const undoLate = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void =
 const isDiscardedIn = ({ core }: Run, { spec }: CallFacts): boolean =>
   Decision.scopesOf(core, spec.index).some((scope) => Decision.isDiscarded(core, scope))
 
-/** The effects of a call as the caller of its run adopts them, marked if `undoLate` may remove them. */
+/** Returns a call's effects for the run's caller to adopt. Marks them if `undoLate` may still undo them. */
 export const forCaller = (run: Run, call: CallFacts): ReadonlyArray<KnownEffect> =>
   call.history.leftBehind && isDiscardedIn(run, call) ? call.effectsForCaller.map(asUndoneLate) : call.effectsForCaller
 
@@ -327,7 +327,7 @@ const mayStillRun = ({ engine }: LiveRun, run: Run, call: CallFacts): boolean =>
 }
 
 /**
- * Whether the log shows that each effect has no undo or was undone, and that no earlier owner waits to undo it again. We
+ * Whether the log shows that every undoable effect was undone, and that no earlier owner is waiting to repeat the undo. We
  * cannot rely on the restored undos, because an undo that was passed to a commit is never restored.
  */
 const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<KnownEffect>): boolean => {
@@ -342,7 +342,7 @@ const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<Kn
   const isAwaited = (run: Run, one: CallFacts) =>
     isDiscardedIn(run, one) && one.effects.some(({ order }) => orders.has(order)) && mayStillRun(live, run, one)
   if (runs.some((run) => run.calls.values().some((one) => one.history.leftBehind && isAwaited(run, one)))) return false
-  // a child run undoes what it left behind after it has reported to its caller
+  // a child run reports to its caller first, and only then undoes the calls that it left behind
   for (const one of inside)
     for (const { order, state } of one.effects) if (state === "compensated") orders.delete(order)
   return !effects.some((effect) => hasActed(effect) && orders.has(effect.order))

@@ -64,7 +64,7 @@ type State =
  * How far a stop of the whole program has come.
  *
  * - `interrupted`: its owner has interrupted it
- * - `replaying`: it replays only to be stopped once it has caught up; its owner may interrupt it before that
+ * - `replaying`: it is replaying, and will be stopped as soon as it catches up; its owner may interrupt it sooner
  * - `stopped`: it has caught up, and was stopped
  */
 type Stop =

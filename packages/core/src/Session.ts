@@ -256,10 +256,10 @@ export const beginsWith = (log: Log, id: string, plan: Plan.Any): Effect.Effect<
 
 /**
  * Reads the journal of a session from its log, in any process, without the program or its tools. `@toolscope/trace` can
- * draw the journal.
+ * draw the journal, and the laws of `@toolscope/testing` can check it, even after a crash.
  *
- * Unlike a journal recorded while the session runs, this one omits session events such as `session.closed`. The one
- * exception is `session.opened` for a session that a handler opened; its `budget` and `limits` are empty.
+ * The only session event in this journal is `session.opened`, once for each process that continued the session. It has
+ * `fromLog: true`, and its `budget` and `limits` are empty. An earlier suspension appears only as `fanout.resumed`.
  *
  * @example
  * ```ts
@@ -271,7 +271,7 @@ export const beginsWith = (log: Log, id: string, plan: Plan.Any): Effect.Effect<
  * await Effect.runPromise(Session.run(search, { id: "trip", log }))
  * const events = await Effect.runPromise(Session.journal(log, "trip"))
  * console.log(events.map(({ type }) => type).join(" "))
- * // => fanout.opened call.queued attempt.started attempt.ended call.settled fanout.drained fanout.closed
+ * // => session.opened fanout.opened call.queued attempt.started attempt.ended call.settled fanout.drained fanout.closed
  * ```
  *
  * @since 0.1.0

@@ -163,7 +163,8 @@ const whole = law(
       const since = events.slice(events.indexOf(openings[i - 1] ?? opening), events.indexOf(opening))
       return i > 0 && !since.some(({ type }) => type === "session.closed")
     })
-    if (isOpen) complain("the session was opened while it was open: two sessions have the same id", openings)
+    if (isOpen && opened?.fromLog !== true)
+      complain("the session was opened while it was open: two sessions have the same id", openings)
   }
 )
 

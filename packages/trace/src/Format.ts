@@ -213,6 +213,7 @@ export const Event = Schema.Union([
   event("fanout.closed", { report: Report }),
   event("session.opened", {
     program: Schema.optionalKey(Schema.Literal(true)),
+    fromLog: Schema.optionalKey(Schema.Literal(true)),
     budget: Schema.Record(Schema.String, Entry),
     // a limit that is absent does not apply
     limits: Schema.Struct({

@@ -119,6 +119,8 @@ type Fields = {
   readonly "session.opened": Inside & {
     /** `Session.run` runs a program, which may have several fan-outs at the same time. */
     readonly program?: true
+    /** The journal was read from a log, which stores neither the settings of a session nor its other events. */
+    readonly fromLog?: true
     readonly budget: Usage
     /** A limit that is absent does not apply. */
     readonly limits: {

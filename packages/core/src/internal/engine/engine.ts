@@ -348,13 +348,7 @@ const isPassing = (live: LiveRun): boolean =>
 /** Fixes the result of a run, and passes its effects and left-behind work to its caller. */
 const close = (live: LiveRun, isSuspended: boolean): void => {
   const { caller, context, engine, recorder, run } = live
-  if (isSuspended) {
-    for (const call of run.calls.values()) {
-      if (call.conclusion !== undefined) continue
-      const questions = context.board.openOf(run.opening, call.spec)
-      recorder.writeNow({ type: "call.suspended", call: call.spec.id, questions })
-    }
-  }
+  if (isSuspended) recorder.suspended((call) => context.board.openOf(run.opening, call))
   live.member?.close()
   const drained = run.isDrained && live.hasDrained
   const result = resultOf(live, isSuspended, drained)

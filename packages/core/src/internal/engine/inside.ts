@@ -107,8 +107,9 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   restoreUndos(live, call)
 }
 
-/** Whether the effects of this call must be undone if its run stops now. */
-const isDiscarded = ({ core }: Run, { spec }: CallFacts): boolean =>
+/** Whether the effects of this call must be undone if its run stops now. That includes an orphan whose undo has begun. */
+const isDiscarded = ({ core }: Run, { history, spec }: CallFacts): boolean =>
+  history.orphan === "undoing" ||
   Decision.scopesOf(core, spec.index).some(
     (scope) => Decision.isDiscarded(core, scope) || Decision.decision(core, scope) === undefined
   )

@@ -168,10 +168,10 @@ const openingOf = (
   context: RunContext,
   placement: Placement | undefined
 ): Opening => {
-  const { isLimited: isShared, limits, ownAccount, top } = context
+  const { epoch, isLimited: isShared, limits, ownAccount, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
-  const own = { id, place, keys, questionIds, top, drain, undo, timeout, concurrency, approvals, isShared }
+  const own = { id, place, keys, questionIds, top, epoch, drain, undo, timeout, concurrency, approvals, isShared }
   const opening = placement?.session === undefined ? own : { ...own, session: placement.session }
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
 }

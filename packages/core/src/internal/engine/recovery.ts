@@ -18,7 +18,7 @@ import type { Pace } from "../admission/admission.ts"
 import { defined } from "../data/json.ts"
 import { costsIn, decodeEvent, decodeOpening, isSamePlan, type PastPart } from "../log/encode.ts"
 import { keyOf } from "../plan/node.ts"
-import type { EffectFact, Event, Note, ProbeAnswer } from "../run/event.ts"
+import type { EffectFact, Event, Note, Over, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
@@ -294,8 +294,11 @@ const conclude = (
     live.note({ type: "undoingOrphan", node, ...defined({ effect }) })
     return endAfterUndo(live, call)
   }
-  end(live, call, isStillWanted(live, call) && (!isInDoubt || canRepeat) ? "retry" : "failure", effect)
+  const result = isStillWanted(live, call) && (!isInDoubt || canRepeat) ? "retry" : "failure"
+  end(live, call, result, defined({ effect, probed: actsAtStart && hasProbe(contract) ? answer : undefined }))
 }
+
+const hasProbe = (contract: Contract.Contract): boolean => contract.effect !== "none" && contract.probe !== undefined
 
 const isStillWanted = ({ run: { core } }: LiveRun, { spec: { index } }: CallFacts): boolean =>
   Decision.decision(core, index) === undefined && Decision.phase(core, index) !== "stopping"
@@ -312,20 +315,23 @@ const endAfterUndo = (live: LiveRun, call: CallFacts): void => {
   })
 }
 
-const end = (live: LiveRun, call: CallFacts, result: "retry" | "failure", effect?: EffectFact): void => {
+/** What recovery has learned about the one effect of a tool that commits at start. */
+type Findings = Pick<Over, "effect" | "probed">
+
+const end = (live: LiveRun, call: CallFacts, result: "retry" | "failure", findings: Findings = {}): void => {
   // even before a retry, because a stop may come before the handler reopens its child runs
   adoptInside(live, call)
   if (result === "failure") {
     withdrawAll(live, call.spec.index, call.stop?.reason.reason ?? "the process of its handler has ended")
     if (call.leftovers.length > 0)
       return undoLeftovers(live, call, () => {
-        tellEnd(live, call, result, effect)
+        tellEnd(live, call, result, findings)
       })
   }
-  tellEnd(live, call, result, effect)
+  tellEnd(live, call, result, findings)
 }
 
-const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", effect?: EffectFact): void => {
+const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", { effect, probed }: Findings): void => {
   const effects = effect === undefined ? call.effects : [...call.effects, effect]
   // a stop may come before the handler runs again
   if (effect !== undefined) restoreUndos(live, call, [effect])
@@ -343,7 +349,7 @@ const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", ef
         : { _tag: "noAnswer" },
     result,
     acted: actedOf(effects, ({ order }) => live.engine.undos.has(order), false),
-    ...defined({ effect, charged }),
+    ...defined({ effect, probed, charged }),
     delay: 0,
     isOrphan: true
   })

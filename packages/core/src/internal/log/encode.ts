@@ -80,6 +80,8 @@ export interface Tick {
   readonly input?: Input
   /** Only in the first tick: the random part of the session's idempotency keys. */
   readonly salt?: string
+  /** Only in the first tick of each later owner of the session. */
+  readonly isResumed?: true
   /** Only in a tick without parts: how the program has ended. */
   readonly end?: Exclude<Status, "open">
 }
@@ -182,7 +184,7 @@ interface SavedOpening extends Pick<Opened, "contracts" | "names" | "plan"> {
 export const decodeOpening = (opened: Json): Opened => {
   const { approvals, contracts, names, plan, settings, shown = plan } = opened as unknown as SavedOpening
   const endless = { concurrency: Infinity, timeout: Infinity, drain: Infinity, undo: Infinity }
-  const opening = { ...endless, ...settings, approvals: new Map(approvals) } as Opening
+  const opening = { epoch: 1, ...endless, ...settings, approvals: new Map(approvals) } as Opening
   return { plan, shown, contracts, names, opening }
 }
 

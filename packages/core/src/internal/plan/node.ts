@@ -278,6 +278,8 @@ export interface Identity {
 export interface Opening extends Identity {
   /** The place of the outermost run, which may be this one. */
   readonly top: string
+  /** The epoch of the run in journals. A refused plan uses up an epoch, so counting the stored runs would not find it. */
+  readonly epoch: number
   /** Only for runs that a session has begun. */
   readonly session?: { readonly id: string; readonly epoch: number }
   readonly concurrency: number

@@ -18,7 +18,7 @@ import { shownOf } from "../data/codec.ts"
 import { shownPlan } from "../plan/encode.ts"
 import { defined, messageOf, text } from "../data/json.ts"
 import type { Limits } from "../plan/limits.ts"
-import { contractsOf, keyOf } from "../plan/node.ts"
+import { type CallSpec, contractsOf, keyOf } from "../plan/node.ts"
 import { type AttemptEnd, isInduced } from "../run/ending.ts"
 import type { EffectFact, Note, Over } from "../run/event.ts"
 import type { CallFacts, Trace } from "../run/facts.ts"
@@ -169,6 +169,13 @@ export class Recorder implements Trace, Builder {
     this.writeNow({ type: "fanout.resumed", ...insideOf(this.source.inside) })
   }
 
+  /** Writes which questions each open call waits for. */
+  suspended(questionsOf: (call: CallSpec) => ReadonlyArray<string>): void {
+    for (const { conclusion, spec } of this.run.calls.values())
+      if (conclusion === undefined)
+        this.writeNow({ type: "call.suspended", call: spec.id, questions: questionsOf(spec) })
+  }
+
   abandoned({ reason }: StopReason): void {
     this.write({ type: "fanout.abandoned", reason })
   }
@@ -192,14 +199,13 @@ export class Recorder implements Trace, Builder {
   }
 
   over({ charged, end, isOrphan, probed, refusal, type }: Over, { spec, stop }: CallFacts, attempt: number): void {
-    // nobody saw the end of an orphan
-    const isSeen = isOrphan !== true
     const isRefused = end._tag === "refused" && refusal !== undefined
-    if (isSeen && isRefused) this.write({ type: "attempt.refused", call: spec.id, attempt, reason: refusal })
-    else if (isSeen && probed !== undefined)
+    if (isRefused) this.write({ type: "attempt.refused", call: spec.id, attempt, reason: refusal })
+    else if (probed !== undefined)
       this.write({ type: "effect.probed", call: spec.id, key: keyOf(this.run.opening, spec, 0), happened: probed })
     if (charged !== undefined) this.write({ type: "budget.settled", call: spec.id, attempt, amounts: charged })
-    if (!isSeen || isRefused) return
+    // nobody saw the end of an orphan
+    if (isOrphan === true || isRefused) return
     if (type === "leftBehind") this.write({ type: "attempt.leftBehind", call: spec.id, attempt })
     else if (end._tag === "success") this.writeUsual(usual.succeeded, spec.index, attempt)
     else this.write(attemptEnded(spec.id, attempt, end, stop))

@@ -268,7 +268,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "end" | "input" | "turn">): void {
     if (this.isHalted) return
-    const first = this.seq === 0 ? { salt: this.salt } : {}
+    const first = this.hasAppended ? {} : this.seq === 0 ? { salt: this.salt } : { isResumed: true as const }
     try {
       this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest } satisfies Tick as unknown as Json)
     } catch (cause) {

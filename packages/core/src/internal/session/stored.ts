@@ -16,10 +16,12 @@ import * as Tool from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { compile } from "../plan/compile.ts"
 import { readStored } from "../plan/document.ts"
+import { Board } from "../engine/board.ts"
 import { undoFromJson } from "../engine/inside.ts"
 import { isPause } from "../engine/program.ts"
 import { replayPart } from "../engine/recovery.ts"
 import type { Past } from "../engine/storage.ts"
+import { forCaller } from "../engine/undo.ts"
 import { Faults } from "../plan/limits.ts"
 import {
   costsIn,
@@ -36,6 +38,9 @@ import {
 import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
+import { Unstored } from "../report/unstored.ts"
+import type { Event, Note } from "../run/event.ts"
+import { asSeen } from "../run/facts.ts"
 import { Run } from "../run/run.ts"
 import { questionsOf } from "./mail.ts"
 import { writeEvent } from "./shared.ts"
@@ -46,6 +51,7 @@ interface Replayed {
   /** The session of the run in journals, and its epoch there. */
   readonly of: { readonly id: string; readonly epoch: number }
   readonly recorder: Recorder
+  readonly unstored: Unstored
   readonly startedAt: number
   readonly plan: Schema.Json
   readonly account: Account
@@ -85,9 +91,6 @@ export const journalIn = (session: string, ticks: ReadonlyArray<Schema.Json>): R
   return journal.events
 }
 
-/** If the wall clock gains more milliseconds than this on the age of the session, we assume a restart. */
-const jitter = 50
-
 /** Replays the ticks in order, and rebuilds the journal records of each run. */
 const replayAll = (
   session: string,
@@ -96,14 +99,25 @@ const replayAll = (
 ): ReadonlyArray<Replayed> => {
   const runs = new Map<string, Replayed>()
   const past = new StoredPast(ticks as unknown as ReadonlyArray<Tick>, [])
-  const askedIn = new Map<string, Array<Question>>()
-  for (const { question, run } of questionsOf(ticks)) {
-    const top = past.topOf(run)
-    if (askedIn.get(top)?.push(question) === undefined) askedIn.set(top, [question])
-  }
-  let epoch = 0
+  const board = new Board()
+  for (const { question, run } of questionsOf(ticks)) board.remember(question, past.topOf(run), run)
+  /** The last epoch of each session that the program or a handler has opened. */
+  const epochs = new Map<string, number>()
+  /** The unfinished runs that the current process has not continued. */
+  const cutOff = new Set<Replayed>()
   let now = 0
   let before: Tick | undefined
+
+  const announce = (id: string, more: object): void =>
+    writeEvent({ id, journal }, now, 0, { type: "session.opened", fromLog: true, budget: {}, limits: {}, ...more })
+
+  /** Announces the session of a run, unless this process has already done so for an earlier run of that session. */
+  const enterSession = (opening: Opening): void => {
+    if (opening.session === undefined) return
+    const { epoch, id } = opening.session
+    if (epoch <= (epochs.get(id) ?? Infinity)) announce(id, insideOf(callerOf(opening, runs)))
+    epochs.set(id, epoch)
+  }
 
   const open = (place: string, opened: Schema.Json, age: number): Replayed => {
     const decoded = decodeOpening(opened)
@@ -111,29 +125,31 @@ const replayAll = (
     const run = restore(decoded, plan)
     const caller = callerOf(opening, runs)
     const own = opening.session
-    const of = own ?? caller?.of ?? { id: session, epoch: isPause(opening) ? epoch : ++epoch }
-    if (own?.epoch === 1 && caller !== undefined) {
-      const opened = { type: "session.opened", budget: {}, limits: {}, ...insideOf(caller) } as const
-      writeEvent({ id: own.id, journal }, now, 0, opened)
-    }
+    const of = own ?? caller?.of ?? { id: session, epoch: opening.epoch }
+    enterSession(opening)
     const source = {
       journal: isPause(opening) ? unread : journal,
       stored: Effect.void,
       session: of.id,
       epoch: of.epoch,
       now: () => now,
-      inside: own === undefined ? caller : undefined,
-      isAsleep: () => false
+      // after a restart, a later attempt continues the run
+      get inside() {
+        return own === undefined ? callerOf(opening, runs) : undefined
+      },
+      isAsleep: (call: number): boolean => !unstored.has(call)
     }
     const recorder = new Recorder(source, run)
     const account = new Account(new Map(opening.budget), caller?.account, opening.budgetSince ?? age)
+    const unstored = new Unstored(run, recorder)
+    const budget = opening.budget && account.usage(age)
     // an attempt without an end counts with the most that it may cost
     for (const amounts of costsIn(past.of(place)!).reserved.values()) account.settle({}, amounts)
-    const replayed: Replayed = { run, of, recorder, account, startedAt: now, plan, state: "unfinished" }
+    const replayed: Replayed = { run, of, recorder, unstored, account, startedAt: now, plan, state: "unfinished" }
     if (recorder.isRead) run.trace = recorder
     runs.set(place, replayed)
     const { concurrency, drain, timeout, undo } = opening
-    recorder.opened({ concurrency, drain, timeout, undo, budget: undefined }, undefined, plan)
+    recorder.opened({ concurrency, drain, timeout, undo, budget: undefined }, budget, plan)
     return replayed
   }
 
@@ -144,34 +160,74 @@ const replayAll = (
     recorder.closed(report.drained, () => report)
   }
 
+  const restart = (time: number): void => {
+    const unfinished = [...runs.values()].filter(({ state }) => state === "unfinished")
+    for (const { unstored } of unfinished) unstored.endProcess(false)
+    now = time
+    epochs.clear()
+    announce(session, { program: true })
+    for (const replayed of unfinished) {
+      const { place, top } = replayed.run.opening
+      cutOff.add(replayed)
+      // a child run continues only if its handler runs again
+      if (place === top) resume(replayed)
+    }
+  }
+
+  const resume = (replayed: Replayed): void => {
+    if (!cutOff.delete(replayed)) return
+    const caller = callerIn(replayed.run.opening)
+    if (caller !== undefined) resume(runs.get(caller.place)!)
+    enterSession(replayed.run.opening)
+    replayed.recorder.resumed()
+  }
+
+  const suspend = (replayed: Replayed): void => {
+    const { recorder, run, unstored } = replayed
+    resume(replayed)
+    unstored.endProcess(true)
+    recorder.suspended((call) => board.openOf(run.opening, call))
+    close(replayed, questionsIn(run))
+    // a process that is still waiting, or died while it waited, has not passed these effects to the caller
+    const caller = callerOf(run.opening, runs)
+    const effects = run.calls.values().flatMap((call) => forCaller(run, call).map(asSeen))
+    caller?.run.note({ type: "childClosed", node: caller.node, effects, hasLeftBehind: false }, caller.run.now)
+  }
+
   /** Only an outermost run lists questions, including those of its child runs. */
-  const questionsIn = ({ opening }: Run) => askedIn.get(opening.place) ?? []
+  const questionsIn = ({ opening }: Run) => (opening.top === opening.place ? board.list(opening.top) : [])
 
   for (const tick of ticks as unknown as ReadonlyArray<Tick>) {
     const { age, parts, time } = tick
-    if (before !== undefined && time - age > before.time - before.age + jitter) {
-      // the session does not age while no process runs it
-      now = time - (age - before.age)
-      for (const { recorder, state } of runs.values()) if (state === "unfinished") recorder.resumed()
-    }
-    before = tick
+    // the session does not age while no process runs it
+    if (tick.isResumed === true) restart(time - (age - before!.age))
     now = time
+    if (before === undefined) announce(session, { program: true })
+    before = tick
     for (const part of parts) {
       const replayed = part.opened === undefined ? runs.get(part.run)! : open(part.run, part.opened, age)
-      replayPart(replayed.run, { ...part, age, time })
+      resume(replayed)
+      for (const event of part.events) replayed.unstored.before(event as unknown as Event | Note)
+      replayed.unstored.add(replayPart(replayed.run, { ...part, age, time }).starts)
       for (const amounts of costsIn([part]).charged) replayed.account.settle({}, amounts)
       if (replayed.state === "unfinished" && hasSettled(replayed.run)) close(replayed, questionsIn(replayed.run))
     }
   }
-  for (const replayed of runs.values()) {
-    const { run, state } = replayed
-    if (state !== "unfinished") continue
-    const asked = questionsIn(run)
-    // a child run is suspended if its outermost run is, and this loop has already visited that run
-    const isAsked = asked.some(({ state }) => state === "open") || runs.get(run.opening.top)?.state === "suspended"
-    const waits = Decision.isIdle(run.core, 0) && isAsked
-    if (waits || run.isClosed) close(replayed, asked)
-    else replayed.report = reportIn(replayed, asked)
+  const unfinished = [...runs.values()].filter(({ state }) => state === "unfinished")
+  const asking = new Set<string>()
+  for (const { run } of unfinished) {
+    const { opening } = run
+    const caller = callerIn(opening)
+    const isAsking = run.compiled.calls().some((call) => board.openOf(opening, call).length > 0)
+    if (isAsking && Decision.isIdle(run.core, 0) && (caller === undefined || asking.has(caller.place)))
+      asking.add(opening.place)
+  }
+  // child runs close before their callers
+  for (const replayed of unfinished.reverse()) {
+    const { run } = replayed
+    if (run.isClosed) close(replayed, questionsIn(run))
+    else if (asking.has(run.opening.place)) suspend(replayed)
+    else replayed.report = reportIn(replayed, questionsIn(run))
   }
   return [...runs.values()]
 }
@@ -184,15 +240,15 @@ const hasSettled = (run: Run): boolean =>
 const callerOf = (
   opening: Opening,
   runs: ReadonlyMap<string, Replayed>
-): (Place & Pick<Replayed, "account" | "of">) | undefined => {
+): (Place & Pick<Replayed, "account" | "of" | "run"> & { readonly node: number }) | undefined => {
   const found = callerIn(opening)
   if (found === undefined) return undefined
   const { call, place } = found
   const caller = runs.get(place)!
   const { account, of, run } = caller
   caller.byId ??= new Map(run.compiled.calls().map(({ id, index }) => [id, index]))
-  const attempt = run.calls.get(caller.byId.get(call)!)!.attempts
-  return { runId: run.id, call, attempt, account, of }
+  const node = caller.byId.get(call)!
+  return { runId: run.id, call, attempt: run.calls.get(node)!.attempts, account, of, run, node }
 }
 
 /** Indexes the ticks that a log held when it was opened. The indexes never change afterwards. */

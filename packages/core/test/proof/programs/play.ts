@@ -1,8 +1,9 @@
 /**
  * Plays a scenario: runs its program in one process after the other, answers its questions in between, and then compares
- * the log with the world.
+ * the log with the world. After each process, the journal of the log must obey the laws.
  */
-import { Log, type Question, Session } from "@toolscope/core"
+import { Journal, Log, type Question, Session } from "@toolscope/core"
+import { Laws } from "@toolscope/testing"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -29,6 +30,7 @@ export class Play {
   readonly ends: Array<End["kind"]> = []
   private readonly world = new World()
   private readonly log = Log.memory()
+  private readonly journal = Journal.memory()
   private readonly scenario: Scenario
   private readonly random: Random
 
@@ -65,6 +67,7 @@ export class Play {
   private async runProcess(fate: Fate): Promise<End> {
     const end = await this.endOfProcess(fate)
     this.ends.push(end.kind)
+    await this.judgeJournals(end)
     return end
   }
 
@@ -78,6 +81,7 @@ export class Play {
     const options = { id: scenario.session, log, tools: Object.values(tools), drain, onInterrupt: "handOver" } as const
     const fiber = Session.run(programOf(scenario, tools, world), options).pipe(
       Effect.provideService(Clock.Clock, clock),
+      Effect.provideService(Journal.Current, this.journal),
       withSeed(ends.length),
       Effect.runFork
     )
@@ -118,12 +122,21 @@ export class Play {
     )
   }
 
+  /** The journal that processes write as they run is complete only if none of them crashes or hands its session over. */
+  private async judgeJournals({ kind }: End): Promise<void> {
+    const isCut = (kind: End["kind"]) => kind === "crashed" || kind === "handedOver"
+    const read = await Effect.runPromise(Session.journal(this.log, this.scenario.session))
+    const violations = [
+      ...Laws.check(read, { incomplete: isCut(kind) }),
+      ...(kind === "returned" && !this.ends.some(isCut) ? Laws.check(this.journal.events) : [])
+    ]
+    this.world.faults.push(...violations.map(Laws.show))
+  }
+
   private async judgeLog(value: ReadonlyArray<string>): Promise<void> {
     const { log, scenario } = this
     const { atomics, booked, bookers, faults } = this.world
     const runs = await Effect.runPromise(Session.runs(log, scenario.session))
-    // reading the journal must not fail
-    await Effect.runPromise(Session.journal(log, scenario.session))
     for (const { report, state } of runs) if (state !== "ended") faults.push(`${report.runId} is ${state}`)
     for (const { id, state } of await Effect.runPromise(Session.questions(log, scenario.session)))
       if (state === "open") faults.push(`the question ${id} is still open`)

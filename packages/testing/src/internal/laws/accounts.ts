@@ -1,7 +1,7 @@
 /**
  * Recalculates the budget of a fan-out or a session from the journal, over everything that ran in it.
  */
-import type { Event, Of, Run } from "./run.ts"
+import { type CallTrace, type Event, type Of, type Run, wasCutOff } from "./run.ts"
 import { isUnconditional } from "./tree.ts"
 
 /** The fan-out or session to which a budget belongs. */
@@ -14,6 +14,8 @@ export interface Owner {
 
 export interface Ledger {
   readonly used: ReadonlyMap<string, number>
+  /** The most that attempts without a charge may have cost, if they were suspended or lost their process. */
+  readonly owed: ReadonlyMap<string, number>
   /** Events after which more was used and reserved than the limit allows. */
   readonly excesses: ReadonlyArray<{ readonly event: Event; readonly at: string; readonly amount: number }>
   /** Attempts that started without a reservation. */
@@ -50,6 +52,11 @@ export const ledgerOf = ({ limits, runs }: Owner, until: Event | undefined): Led
       for (const { amounts } of reserved.values()) amount += amounts[at] ?? 0
       if (amount - limit > rounding * Math.max(1, limit)) excesses.push({ event, at, amount })
     }
+  }
+  const attemptOf = (event: Of<"budget.reserved" | "budget.settled" | "attempt.started">): string => {
+    const { id, index } = whole!.runOf(event)!
+    const call = index.call(event.call)
+    return `${id} ${event.call}#${call === undefined ? event.attempt : reserverOf(call, event.attempt)}`
   }
   for (const event of events) {
     if (isOver(event)) break
@@ -94,12 +101,25 @@ export const ledgerOf = ({ limits, runs }: Owner, until: Event | undefined): Led
     return whole!.outlives(run) || (inside !== undefined && isLate(inside.run))
   }
   const all = [...reserved.values()].flatMap(({ event }) => (event === undefined || until === undefined ? [] : [event]))
-  const open = all.filter(({ run }) => !isLate(run))
-  return { used, excesses, missing, opened: open, late: all.length - open.length }
+  const isOwed = (event: Of<"budget.reserved">): boolean => {
+    const run = whole!.runOf(event)!
+    return isUncharged(run.index.call(event.call)!, event.attempt) || wasCutOff(run)
+  }
+  const owed = new Map<string, number>()
+  for (const { amounts } of all.filter(isOwed))
+    for (const [name, amount] of Object.entries(amounts)) add(owed, name, amount)
+  const late = all.filter(({ run }) => isLate(run))
+  const open = all.filter((event) => !isLate(event.run) && !isOwed(event))
+  return { used, owed, excesses, missing, opened: open, late: late.length }
 }
 
-const attemptOf = ({ attempt, call, run }: Of<"budget.reserved" | "budget.settled" | "attempt.started">): string =>
-  `${run} ${call}#${attempt}`
+/** The attempt whose reservation this one uses. A handler that runs again after a resume keeps its reservation. */
+export const reserverOf = (call: CallTrace, attempt: number): number =>
+  isUncharged(call, attempt - 1) ? reserverOf(call, attempt - 1) : attempt
+
+const isUncharged = ({ attempts, events }: CallTrace, attempt: number): boolean =>
+  attempts.some(({ isSuspended, number }) => isSuspended && number === attempt) &&
+  !events.some((event) => event.type === "budget.settled" && event.attempt === attempt)
 
 /** The reservations at the opening. The costs of a call that never queued are unknown. */
 const essentialOf = ({ id, index: { calls }, whole }: Run): ReadonlyArray<readonly [string, Amounts]> => {

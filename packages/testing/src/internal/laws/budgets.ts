@@ -1,10 +1,10 @@
 /**
  * Laws about budgets. They add up again what was reserved, charged and refused.
  */
-import { type Ledger, ledgerOf, type Owner } from "./accounts.ts"
+import { type Ledger, ledgerOf, type Owner, reserverOf } from "./accounts.ts"
 import { type Complain, law } from "./law.ts"
 import { checkLoops } from "./loops.ts"
-import { type AttemptTrace, began, type CallTrace, type Of, type Run } from "./run.ts"
+import { type AttemptTrace, began, type CallTrace, type Of, type Run, wasResumed } from "./run.ts"
 import { isUnconditional } from "./tree.ts"
 import type { Session } from "./whole.ts"
 
@@ -60,7 +60,10 @@ const checkLedger = (
   // the two clocks may differ by a rounding error
   const end = opened.time + wallClock.limit + tolerance + 1
   for (const run of runs) {
-    const late = run.events.filter((event) => event.type === "attempt.started" && event.time > end)
+    // time without a process does not count, and the journal does not say how much time was left
+    const late = run.events.filter(
+      (event) => event.type === "attempt.started" && event.time > end && !wasResumed(run, opened, event)
+    )
     if (late.length > 0) complain(`an attempt started after the time of ${name} was up`, [opened, ...late])
   }
 }
@@ -69,7 +72,7 @@ type Entries = Of<"session.opened">["budget"]
 
 /** Compares the usage that the close reports with the sum over the journal. */
 const checkUsage = (
-  { late, used }: Ledger,
+  { late, owed, used }: Ledger,
   said: Entries,
   closed: Of<"session.closed" | "fanout.closed">,
   complain: Complain
@@ -78,7 +81,8 @@ const checkUsage = (
     if (reserved !== 0 && late === 0) complain(`${reserved} ${name} were still reserved at the close`, [closed])
     if (name === "wallClock" || name === "cohorts") continue
     const mine = used.get(name) ?? 0
-    if (Math.abs(mine - amount) > 1e-6 * Math.max(1, mine))
+    const error = 1e-6 * Math.max(1, mine)
+    if (amount < mine - error || amount > mine + (owed.get(name) ?? 0) + error)
       complain(`the close says that ${amount} ${name} were used, but the journal adds up to ${mine}`, [closed])
   }
 }
@@ -93,8 +97,11 @@ const checkAttempts = (run: Run, complain: Complain): void => {
       const settled = of("budget.settled", attempt.number)
       const what = `attempt ${attempt.number} of ${call.id}`
       if (reserved.length > 1) complain(`${what} reserved ${reserved.length} times`, reserved)
-      if (settled.length > reserved.length) complain(`${what} was charged without a reservation`, settled)
-      if (reserved[0] !== undefined && settled[0] !== undefined)
+      // a repetition may be charged for the attempt before it, even if it does not start itself
+      const isRepetition = reserverOf(call, attempt.number) !== attempt.number
+      if (settled.length > (isRepetition ? 1 : reserved.length))
+        complain(`${what} was charged without a reservation`, settled)
+      if (reserved[0] !== undefined && settled[0] !== undefined && (began(attempt) || !isRepetition))
         checkCharge(call, attempt, reserved[0], settled[0], complain)
       checkRefusal(run, call, attempt, complain)
     }
@@ -102,7 +109,9 @@ const checkAttempts = (run: Run, complain: Complain): void => {
     for (const event of call.events) {
       if (event.type !== "budget.reserved") continue
       const { attempts, calls = 0 } = event.amounts
-      if (attempts !== 1 || calls !== (event.attempt === 1 ? 1 : 0))
+      // `Session.step` runs a single call, which is free
+      const isStep = call.node === run.index.root && Object.keys(event.amounts).length === 0
+      if (!isStep && (attempts !== 1 || calls !== (reserverOf(call, event.attempt) === 1 ? 1 : 0)))
         complain(`attempt ${event.attempt} of ${call.id} reserved ${calls} calls and ${attempts} attempts`, [event])
       if (first !== undefined && costsOf(first.amounts) !== costsOf(event.amounts))
         complain(`attempts of ${call.id} reserved different costs`, [first, event])

@@ -16,7 +16,9 @@ const says = (failure: Meaning): "nothing" | "maybe" | "either" =>
 
 /** The probe's answer about this attempt of a tool that commits at start. */
 const probedOf = (call: CallTrace, attempt: AttemptTrace): "yes" | "no" | "unknown" | undefined => {
-  const over = attempt.ended[0] ?? attempt.leftBehind[0]
+  // an orphan is probed after the resume, and before its call starts again
+  const next = call.attempts.find(({ number }) => number > attempt.number)?.started[0]
+  const over = attempt.isSuspended ? next : (attempt.ended[0] ?? attempt.leftBehind[0])
   const from = attempt.started[0] === undefined ? 0 : call.events.indexOf(attempt.started[0])
   const to = over === undefined ? call.events.length : call.events.indexOf(over)
   const probed = call.events.slice(from, to).findLast((event) => event.type === "effect.probed")
@@ -272,7 +274,7 @@ export const repeats = law(
           call.contract.repeat === "never"
         const events = [...before.started, ...before.ended, ...before.leftBehind, ...after.started]
         // after a resume, an attempt receives the results of earlier effects and does not repeat them
-        if (mayNot && !before.isSuspended && mayHaveActed(call, before) === "yes")
+        if (mayNot && !(before.isSuspended && marks(call)) && mayHaveActed(call, before) === "yes")
           complain(
             `attempt ${after.number} of ${call.id} followed one that may have acted, but the contract forbids that`,
             events

@@ -140,7 +140,7 @@ const checkProbes = (call: CallTrace, { events, key }: EffectTrace, complain: Co
         complain(`${key} is absent because of a probe, but no probe said so`, [...(attempt?.started ?? []), event])
     }
     if (event.type !== "effect.probed") return
-    if (before?.type === "effect.probed" && !hasEndBetween(call, before, event))
+    if (before?.type === "effect.probed" && !isOtherAttempt(call, before, event))
       complain(`${key} was probed twice`, [before, event])
     if (!marks(call)) return
     const next = events[i + 1]
@@ -157,10 +157,10 @@ const checkProbes = (call: CallTrace, { events, key }: EffectTrace, complain: Co
 const isStatement = (next: Event | undefined, { happened }: Of<"effect.probed">): boolean =>
   next?.type === "effect.committed" || (next?.type === "effect.unknown" && happened === "unknown")
 
-const hasEndBetween = (call: CallTrace, a: Event, b: Event): boolean =>
+const isOtherAttempt = (call: CallTrace, a: Event, b: Event): boolean =>
   call.events
     .slice(call.events.indexOf(a), call.events.indexOf(b))
-    .some(({ type }) => type === "attempt.ended" || type === "attempt.leftBehind")
+    .some(({ type }) => type === "attempt.ended" || type === "attempt.leftBehind" || type === "attempt.started")
 
 /** Uses the ledger. */
 const checkEnds = (call: CallTrace, attempt: AttemptTrace, complain: Complain): void => {

@@ -7,6 +7,7 @@ import { law } from "./law.ts"
 import {
   type AttemptTrace,
   began,
+  beganBefore,
   type CallTrace,
   type Event,
   isAgain,
@@ -14,6 +15,7 @@ import {
   type Of,
   overOf,
   type Run,
+  wasCutOff,
   wasLeftBehind
 } from "./run.ts"
 import { checkPermits } from "./permits.ts"
@@ -55,7 +57,7 @@ export const owned = law(
       }
     }
     if (closed === undefined || report === undefined) return
-    const resumed = run.index.suspensions.at(-1)?.resumed
+    const resumed = run.index.resumes.at(-1)
     const isInside = run.whole.insideRun(run.id).inside !== undefined
     for (const call of run.index.calls) {
       const left = call.attempts.flatMap(({ leftBehind }) => leftBehind)
@@ -115,14 +117,15 @@ export const bounded = law(
     for (const [call, attempt] of attemptsOf(run)) {
       const [stop] = attempt.stops
       const over = overOf(attempt)
-      if (stop === undefined || over === undefined) continue
+      if (stop === undefined || over === undefined || attempt.orphaned !== undefined) continue
       const took = over.time - stop.time
       if (took > drain)
         complain(`attempt ${attempt.number} of ${call.id} was over only ${took} ms after its stop`, [stop, over])
     }
     const decision = decided(root)
     if (decision === undefined || closed === undefined) return
-    const took = closed.time - decision.time
+    // time without a process does not count, and the next process starts its limits again
+    const took = closed.time - Math.max(decision.time, beganBefore(run, closed).time)
     const undoes = run.events.some(({ type }) => type.startsWith("effect.compensat"))
     if (took > drain + (undoes ? opened!.limits.undo : 0))
       complain(`the fan-out closed only ${took} ms after its root had decided`, [decision, closed])
@@ -339,8 +342,7 @@ export const oneDrain = law("L16", "One drain", "A run drains once, then closes 
   if (closed.length > times) complain("the run closed more than once", closed)
   closed.slice(0, times).forEach((close, i) => {
     const mine = drained[i]
-    const resumed = run.index.suspensions[i - 1]?.resumed
-    if (mine === undefined || isBefore(run, close, mine) || (resumed !== undefined && isBefore(run, mine, resumed)))
+    if (mine === undefined || isBefore(run, close, mine) || isBefore(run, mine, beganBefore(run, close)))
       complain("the run closed before it had drained", [close, ...drained])
     else if (mine.drained !== close.report.drained)
       complain(`fanout.drained says drained: ${mine.drained}, but the report says ${close.report.drained}`, [
@@ -365,6 +367,9 @@ export const concurrency = law(
         if (asked.some(({ call, event: at }) => key.endsWith(` ${call}`) && isEarlier(run, at, event)))
           running.delete(key)
       switch (event.type) {
+        case "fanout.resumed":
+          running.clear()
+          break
         case "attempt.started":
           if (run.index.call(event.call) !== undefined && isAgain(run.index.call(event.call)!, event.attempt)) break
           running.set(`${event.attempt} ${event.call}`, event)
@@ -394,14 +399,14 @@ export const closes = law(
   "Every run and session that was opened closes, whatever policies and callbacks do.",
   (run, complain) => {
     const { closed, opened } = run.index
-    if (closed === undefined && !run.incomplete)
+    if (closed === undefined && !run.incomplete && !wasCutOff(run))
       complain("the run was opened, but never closed", [opened, run.events.at(-1)])
   },
   ({ closed, cohorts, events, incomplete, opened }, complain) => {
     // a suspended program closes only after somebody has resumed it
     const isSuspended =
       opened?.program === true && cohorts.some(({ index }) => index.closed?.report.status === "suspended")
-    if (closed === undefined && !incomplete && !isSuspended)
+    if (closed === undefined && !incomplete && !isSuspended && opened?.fromLog !== true)
       complain("the session was opened, but never closed", [opened, events.at(-1)])
   }
 )

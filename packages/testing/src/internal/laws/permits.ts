@@ -55,8 +55,8 @@ const checkPermit = (
   }
 }
 
-const idOf = ({ whole }: Pick<Session, "whole">, { attempt, call, run }: Inside) =>
-  `${whole.idOf(run)}${call}#${attempt}`
+/** Omits the attempt, because a later attempt may continue the same child run. */
+const idOf = ({ whole }: Pick<Session, "whole">, { call, run }: Inside) => `${whole.idOf(run)} ${call}`
 
 /** The end of an attempt and the start that reuses its permit happen in one instant, in which the order of events means nothing. */
 const endsNow = ({ whole }: Session, started: Of<"attempt.started">, now: Event): boolean => {

@@ -4,7 +4,18 @@
 import { endsCall } from "./above.ts"
 import { stateAfter } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
-import { acts, type AttemptTrace, type CallTrace, type Event, marks, type Of, overOf, type Run } from "./run.ts"
+import {
+  acts,
+  type AttemptTrace,
+  beganBefore,
+  type CallTrace,
+  type Event,
+  marks,
+  type Of,
+  overOf,
+  type Run,
+  wasCutOff
+} from "./run.ts"
 import type { Whole } from "./whole.ts"
 
 type QuestionEvent = Of<"question.asked" | "question.answered" | "question.withdrawn">
@@ -30,9 +41,7 @@ export const askedAndClosed = law(
     }
     const { closed, suspensions } = run.index
     const closes = [...suspensions.map(({ closed }) => closed), ...(closed === undefined ? [] : [closed])]
-    closes.forEach((close, i) => {
-      checkClose(run, close, suspensions[i - 1]?.resumed ?? run.index.opened!, complain)
-    })
+    for (const close of closes) checkClose(run, close, beganBefore(run, close), complain)
   }
 )
 
@@ -224,11 +233,11 @@ const checkTimeouts = (run: Run, call: CallTrace, complain: Complain): void => {
 
 /** An effect that was committed before a suspension must not reach the gate again. The same holds for one in doubt that must not be repeated. */
 const checkResumes = (run: Run, call: CallTrace, complain: Complain): void => {
-  for (const { closed, resumed } of run.index.suspensions) {
+  for (const resumed of run.index.resumes) {
     const next = call.attempts.find(({ started }) => started.some((event) => isBefore(run, resumed, event)))
     if (next === undefined) continue
     for (const { events, key } of call.effects) {
-      const before = events.filter((event) => isBefore(run, event, closed))
+      const before = events.filter((event) => isBefore(run, event, resumed))
       const state = stateAfter(before)
       const isDone = state === "committed" || (state === "unknown" && mustNotBeRepeated(call))
       const again = intentOf(next, key)
@@ -267,7 +276,9 @@ const checkClose = (run: Run, close: Close, began: Event, complain: Complain): v
     const { events, id } = question
     const reported = close.report.questions.find((one) => one.id === id)
     if (state === "none") continue
-    if (reported?.state !== state)
+    // a log stores the close of a run before the withdrawal for a child run that did not continue
+    const isGone = reported?.state === "withdrawn" && events.at(-1)!.type === "question.withdrawn"
+    if (reported?.state !== state && !(isGone && wasCutOff(run.whole.runOf(events[0]!)!)))
       complain(`${id} is ${state}, but the report says ${reported?.state ?? "nothing"}`, [...events, close])
     const reply = events.findLast((event) => event.type === "question.answered" && isBefore(run, event, close))
     const by = reply?.type === "question.answered" && state !== "withdrawn" && state !== "open" ? reply.by : undefined

@@ -1,6 +1,6 @@
 /**
- * Sorts the events of one run by call and attempt, and reads its plan. Draws no conclusions. A suspended run that was resumed is still one run:
- * each earlier close is in `suspensions`.
+ * Sorts the events of one run by call and attempt, and reads its plan. Draws no conclusions. A run that was resumed is still one run:
+ * each earlier close is in `suspensions`. After a crash, a run is resumed without a close.
  */
 import type { Contract, Journal, Report } from "@toolscope/core"
 import type { Record } from "../../Ledger.ts"
@@ -25,8 +25,10 @@ export interface AttemptTrace {
   /** Requests to stop this attempt. */
   readonly stops: ReadonlyArray<Of<"stop.requested">>
   readonly records: ReadonlyArray<Record>
-  /** True if the attempt ended because its run was suspended while it waited for a person. Its call starts again after the resume. */
+  /** True if its call stayed open when the run was suspended or its process ended. The handler may run again after the resume. */
   readonly isSuspended: boolean
+  /** The resume that found this attempt without an end. Such an attempt is an **orphan**, and counts as over from then on. */
+  readonly orphaned: Of<"fanout.resumed"> | undefined
 }
 
 export interface CallTrace {
@@ -76,6 +78,7 @@ export interface Index {
   readonly closed: Of<"fanout.closed"> | undefined
   /** Present if the owner left without receiving the result. */
   readonly abandoned: Of<"fanout.abandoned"> | undefined
+  readonly resumes: ReadonlyArray<Of<"fanout.resumed">>
   /** Each close that was followed by a resume. */
   readonly suspensions: ReadonlyArray<{
     readonly closed: Of<"fanout.closed">
@@ -105,7 +108,8 @@ const emptyAttempt = (number: number): Open<AttemptTrace> => ({
   asked: [],
   stops: [],
   records: [],
-  isSuspended: false
+  isSuspended: false,
+  orphaned: undefined
 })
 
 interface Draft {
@@ -167,15 +171,21 @@ const sort = (draft: Draft, event: Event, before: () => ReadonlyArray<Event>): v
     }
     case "call.settled":
       return void draft.settled.push(event)
-    case "call.suspended": {
-      const last = lastOf(draft)
-      if (last !== undefined && draft.settled.length === 0) last.isSuspended = true
-    }
+    case "call.suspended":
+      return suspend(draft, undefined)
   }
 }
 
+const suspend = (draft: Draft, resumed: Of<"fanout.resumed"> | undefined): void => {
+  const last = lastOf(draft)
+  if (last === undefined || draft.settled.length > 0) return
+  last.isSuspended = true
+  if (overOf(last) === undefined) last.orphaned = resumed
+}
+
+/** Includes the keys of attempts, because the caller of an unfinished child run reports their effects. */
 const keysOf = (events: ReadonlyArray<Event>): ReadonlySet<string> =>
-  new Set(events.flatMap((event) => ("key" in event && event.type.startsWith("effect.") ? [event.key] : [])))
+  new Set(events.flatMap((event) => ("key" in event ? [event.key] : [])))
 
 /** The events of a call's child runs: all of them, and only those that the call could wait for. */
 interface Insides {
@@ -192,15 +202,15 @@ export const makeIndex = (
 ): Index => {
   const first = <T extends Event["type"]>(type: T) => events.find((event): event is Of<T> => event.type === type)
   const opened = first("fanout.opened")
-  const resumptions = events.filter((event): event is Of<"fanout.resumed"> => event.type === "fanout.resumed")
+  const resumes = events.filter((event): event is Of<"fanout.resumed"> => event.type === "fanout.resumed")
   const after = (event: Event | undefined) => events.slice(event === undefined ? 0 : events.indexOf(event))
   const closeAfter = (event: Event | undefined) =>
     after(event).find((event): event is Of<"fanout.closed"> => event.type === "fanout.closed")
-  const suspensions = resumptions.flatMap((resumed, i) => {
-    const closed = closeAfter(resumptions[i - 1])
-    return closed === undefined ? [] : [{ closed, resumed }]
+  const suspensions = resumes.flatMap((resumed, i) => {
+    const closed = closeAfter(resumes[i - 1])
+    return closed === undefined || events.indexOf(closed) > events.indexOf(resumed) ? [] : [{ closed, resumed }]
   })
-  const closed = closeAfter(resumptions.at(-1))
+  const closed = closeAfter(resumes.at(-1))
   const report = closed?.report
   const nodes = (opened === undefined ? undefined : readPlan(opened.plan, opened.inside?.call)) ?? []
   const drafts = new Map<string, Draft>()
@@ -219,6 +229,7 @@ export const makeIndex = (
       const before = () => [...draft.events, ...insideOf(event.call).all].sort(order).filter((e) => order(e, event) < 0)
       sort(draft, event, before)
     }
+    if (event.type === "fanout.resumed") for (const draft of drafts.values()) suspend(draft, event)
     if (event.type === "policy.decided" && !decisions.has(event.node)) decisions.set(event.node, event)
   })
   for (const record of ledger) attemptOf(draftOf(record.call), record.attempt).records.push(record)
@@ -252,6 +263,7 @@ export const makeIndex = (
     opened,
     closed,
     abandoned: first("fanout.abandoned"),
+    resumes,
     suspensions,
     report,
     nodes,
@@ -264,8 +276,31 @@ export const makeIndex = (
 }
 
 /** The event that ended an attempt, whatever its result. */
-export const overOf = ({ ended, leftBehind, refused }: AttemptTrace): Event | undefined =>
-  ended[0] ?? leftBehind[0] ?? refused[0]
+export const overOf = ({ ended, leftBehind, orphaned, refused }: AttemptTrace): Event | undefined =>
+  ended[0] ?? leftBehind[0] ?? refused[0] ?? orphaned
+
+/** Did another process take over between these events? It may have done so after the run had closed. */
+export const wasResumed = ({ index, whole }: Run, since: Event, until: Event): boolean =>
+  [...index.resumes, ...whole.restarts].some(
+    (event) => whole.place(since) < whole.place(event) && whole.place(event) < whole.place(until)
+  )
+
+/** The opening or resume with which the process that wrote this event began its part of the run. */
+export const beganBefore = ({ index: { opened, resumes }, whole }: Run, event: Event): Event =>
+  resumes.findLast((resumed) => whole.place(resumed) < whole.place(event)) ?? opened!
+
+/**
+ * Does the run belong to a handler that was suspended or lost its process? Such a run stays open unless the handler runs again. A log does not
+ * show whether the process of a handler that was left behind has ended, so we assume that it has.
+ */
+export const wasCutOff = ({ id, whole }: Run): boolean => {
+  for (let { inside } = whole.insideRun(id); inside !== undefined; inside = whole.insideRun(inside.run).inside) {
+    const { attempts = [] } = whole.runs.get(inside.run)?.index.call(inside.call) ?? {}
+    if (attempts.some(({ isSuspended, leftBehind }) => isSuspended || (whole.isFromLog && leftBehind.length > 0)))
+      return true
+  }
+  return false
+}
 
 /** Was the run suspended at its last close? Then its final result is not known yet. */
 export const isSuspended = ({ index: { report } }: Run): boolean => report?.status === "suspended"

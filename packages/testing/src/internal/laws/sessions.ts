@@ -17,7 +17,8 @@ export const oneCohort = law(
     else {
       session.cohorts.forEach((cohort, i) => {
         checkCohort(session, cohort, i, complain)
-        checkLeftBehind(session, cohort, complain)
+        // a log does not store `despite`
+        if (session.opened?.fromLog !== true) checkLeftBehind(session, cohort, complain)
         checkReplans(session, cohort, complain)
       })
       checkBeginnings(session, complain)
@@ -45,6 +46,7 @@ const checkProgram = (session: Session, complain: Complain): void => {
     const { id, index } = cohort
     const { epoch } = index.opened!
     checkOpening(session, cohort, complain)
+    if (isInPart(cohort)) continue
     const other = byEpoch.get(epoch)
     if (other !== undefined) complain(`${id} is in epoch ${epoch}, like ${other.run}`, [other, index.opened])
     byEpoch.set(epoch, index.opened!)
@@ -52,6 +54,9 @@ const checkProgram = (session: Session, complain: Complain): void => {
       complain(`${id} is in epoch ${epoch}`, [index.opened])
   }
 }
+
+/** `session.once` numbers the fan-outs of a part itself, and a replay may skip them. */
+const isInPart = ({ id }: Run): boolean => /\.part\d+\.\d+$/.test(id)
 
 const checkCohort = (session: Session, cohort: Run, i: number, complain: Complain): void => {
   const { opened } = cohort.index
@@ -190,7 +195,7 @@ const checkClose = (session: Session, complain: Complain): void => {
   if (closings.length > openings.length) complain("the session was closed more than once", closings)
   // a handler that runs again may be stopped before it has repeated all its fan-outs
   const counted = closings.reduce((most, event) => Math.max(most, event.cohorts), 0)
-  if (counted !== cohorts.length)
+  if (counted > cohorts.length || counted < cohorts.filter((run) => !isInPart(run)).length)
     complain(`session.closed says ${counted} fan-outs, but ${cohorts.length} ran`, [closed])
   const after = [
     ...events.filter(({ type }) => type !== "session.closed" && type !== "session.opened"),

@@ -4,13 +4,24 @@
 import * as Arr from "effect/Array"
 import { type EffectTrace, stateAfter, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
-import { canUndo, type CallTrace, type Event, marks, overOf, type Run, wasLeftBehind } from "./run.ts"
+import {
+  began,
+  beganBefore,
+  canUndo,
+  type CallTrace,
+  type Event,
+  marks,
+  overOf,
+  type Run,
+  wasLeftBehind,
+  wasResumed
+} from "./run.ts"
 import { type Scope, scopesOf } from "./scopes.ts"
 import { callsBelow } from "./tree.ts"
 
 type Effect = { readonly call: CallTrace; readonly effect: EffectTrace }
 
-const isBefore = (run: Run, a: Event, b: Event): boolean => run.index.place(a) < run.index.place(b)
+const isBefore = (run: Run, a: Event, b: Event): boolean => run.whole.place(a) < run.whole.place(b)
 
 const effectsOf = (run: Run): ReadonlyArray<Effect> =>
   run.index.calls.flatMap((call) => call.effects.map((effect) => ({ call, effect })))
@@ -64,9 +75,11 @@ export const undone = law(
 )
 
 const checkOnce = (run: Run, { compensated, compensating, events, key }: EffectTrace, complain: Complain): void => {
-  const [begun, again] = compensating
+  const [begun] = compensating
   const [over, andOver] = compensated
-  if (again !== undefined) complain(`the undo of ${key} started twice`, compensating)
+  // the next process repeats an undo whose end was not stored
+  const isRepeated = compensating.some((event, i) => i > 0 && !wasResumed(run, compensating[i - 1]!, event))
+  if (isRepeated) complain(`the undo of ${key} started twice`, compensating)
   if (andOver !== undefined) complain(`the undo of ${key} ended twice`, compensated)
   if (over !== undefined && begun === undefined && over.type === "effect.compensated")
     complain(`${key} is reported as undone, but its undo never started`, [over])
@@ -92,6 +105,7 @@ const checkLost = (
   complain: Complain
 ) => {
   const begun = compensating[0] ?? compensated[0]!
+  if (isRecovered(run, call, key, compensating.at(-1) ?? begun)) return
   const lost = scopesOf(run, call.node).filter(({ lostBy }) => lostBy !== undefined && isBefore(run, lostBy, begun))
   if (lost.length === 0)
     return complain(`${key} was undone, but no part of the plan around it was discarded`, [...call.settled, begun])
@@ -119,7 +133,7 @@ const checkLost = (
   }
   const limit = run.index.opened!.limits.undo
   for (const event of compensated) {
-    const since = ready.map(({ readyBy }) => event.time - readyBy!.time)
+    const since = ready.map(({ readyBy }) => event.time - Math.max(readyBy!.time, beganBefore(run, event).time))
     if (since.every((millis) => millis > limit + run.tolerance))
       complain(`the undo of ${key} was over only after ${Math.min(...since)} ms`, [ready.at(-1)!.readyBy, event])
     const isGivenUp = since.some((millis) => millis >= (shortenedLimit(run, event) ?? limit) - run.tolerance)
@@ -132,6 +146,17 @@ const checkLost = (
     if (compensating.length === 0 && event.type === "effect.compensationFailed" && !isGivenUp && !isForgotten)
       complain(`the undo of ${key} was given up before its time limit`, [ready[0]!.readyBy, event])
   }
+}
+
+/**
+ * A call that cannot continue after a suspension or a crash is undone outside of any scope. Either one of its effects is in doubt, or the
+ * effect belongs to a child run that could not undo it any more.
+ */
+const isRecovered = (run: Run, { attempts, effects, inner }: CallTrace, key: string, begun: Event): boolean => {
+  const isCutOff = attempts.some(({ isSuspended, started: [start] }) => isSuspended && isBefore(run, start!, begun))
+  const isInDoubt = ({ events }: EffectTrace) =>
+    events.some((event) => event.type === "effect.unknown" && isBefore(run, event, begun))
+  return isCutOff && (effects.some(isInDoubt) || inner.some((effect) => effect.key === key))
 }
 
 /** The least time that a run gets to drain and to undo. A child run shares the `drain` of its caller between the two, less a margin. */
@@ -158,9 +183,6 @@ const shortenedLimit = ({ id, whole }: Run, event: Event): number | undefined =>
   return isStopped ? Math.max(Number(millis), leastLimits(whole, id).undo) - 0.5 : undefined
 }
 
-const wasResumed = (run: Run, since: Event, until: Event): boolean =>
-  run.index.suspensions.some(({ resumed }) => isBefore(run, since, resumed) && isBefore(run, resumed, until))
-
 /** The positions between which an effect passed the gate, or at which the attempt that may have acted ended. */
 const spanOf = (run: Run, { call, effect }: Effect): readonly [number, number] | undefined => {
   const passages = effect.passages.filter(({ fates }) => fates[0] !== undefined)
@@ -170,7 +192,7 @@ const spanOf = (run: Run, { call, effect }: Effect): readonly [number, number] |
     )
     return passage === undefined ? undefined : [run.index.place(passage.intended), run.index.place(passage.fates[0]!)]
   }
-  const over = call.attempts.flatMap((attempt) => overOf(attempt) ?? []).at(-1)
+  const over = lastEndOf(call)
   return over === undefined ? undefined : [run.index.place(over), run.index.place(over)]
 }
 
@@ -208,9 +230,10 @@ const areOfOneInstant = (run: Run, a: Effect, b: Effect): boolean => {
 
 /** The event by which the effect had happened at the latest. */
 const endOf = ({ call, effect }: Effect): Event =>
-  marks(call)
-    ? effect.passages.flatMap(({ fates }) => fates.slice(0, 1)).at(-1)!
-    : call.attempts.flatMap((attempt) => overOf(attempt) ?? []).at(-1)!
+  marks(call) ? effect.passages.flatMap(({ fates }) => fates.slice(0, 1)).at(-1)! : lastEndOf(call)!
+
+const lastEndOf = ({ attempts }: CallTrace): Event | undefined =>
+  attempts.flatMap((attempt) => (began(attempt) ? (overOf(attempt) ?? []) : [])).at(-1)
 
 /** Did one undo certainly include both effects? True if every scope between them became ready by the same event. */
 const isTogether = (run: Run, a: Effect, b: Effect): boolean => {
@@ -297,11 +320,23 @@ const isUndoneLater = (run: Run, { attempts }: CallTrace, key: string): boolean 
   )
 }
 
+/** If a crash or a handover interrupts an undo, a later process must finish it before the call settles. */
+const checkFinished = (run: Run, call: CallTrace, complain: Complain): void => {
+  const [settled] = call.settled
+  if (settled === undefined || wasLeftBehind(call)) return
+  for (const { events, key } of [...call.effects, ...call.inner]) {
+    const last = events.at(-1)!
+    if (last.type === "effect.compensating" && isBefore(run, last, settled))
+      complain(`${call.id} settled before the undo of ${key} had ended`, [last, settled])
+  }
+}
+
 export const neverSilent = law(
   "Z17",
   "Every undo is reported",
   "When a call in a discarded part of the plan settles, each of its effects that can be undone is `compensated` or `compensationFailed`. The effects of a call that was left behind are undone when it has ended.",
   (run, complain) => {
+    for (const call of run.index.calls) checkFinished(run, call, complain)
     for (const { call, effect } of effectsOf(run)) {
       if (!canUndo(call) || run.index.closed === undefined) continue
       const lost = scopesOf(run, call.node).find(({ lostBy }) => lostBy !== undefined)
@@ -309,6 +344,9 @@ export const neverSilent = law(
       if (lost === undefined || (state !== "committed" && state !== "unknown")) continue
       const stillRuns = call.attempts.some(({ late, leftBehind }) => leftBehind.length > 0 && late.length === 0)
       if (stillRuns || (effect.compensating.length > 0 && wasLeftBehind(call))) continue
+      // the process may have ended before this undo, and no later one continues a child run that has closed
+      const isLost = run.whole.isFromLog && run.whole.insideRun(run.id).inside !== undefined
+      if (wasLeftBehind(call) && (isLost || run.incomplete)) continue
       if (isUndoneLater(run, call, effect.key)) continue
       complain(`${effect.key} is ${state}, but the part of the plan around it was discarded`, [
         lost.lostBy,

@@ -31,6 +31,10 @@ export class Whole {
   readonly runs = new Map<string, Run>()
   readonly sessions = new Map<string, Session>()
   readonly events: ReadonlyArray<Event>
+  /** Whether `Session.journal` has read the events from a log. */
+  readonly isFromLog: boolean
+  /** In the journal of a log, each later process opens the program again. */
+  readonly restarts: ReadonlyArray<Event>
   private readonly places: ReadonlyMap<Event, number>
   private readonly byRun = new Map<string, Array<Event>>()
   private readonly opening = new Map<string, Of<"fanout.opened">>()
@@ -64,6 +68,10 @@ export class Whole {
         if (event.inside !== undefined) this.insides.set(event.run, event.inside)
       }
     }
+    this.isFromLog = this.events.some((event) => event.type === "session.opened" && event.fromLog === true)
+    this.restarts = [...this.sessionOpenings.values()].flatMap((openings) =>
+      openings.slice(1).filter(({ fromLog, program }) => fromLog === true && program === true)
+    )
     for (const id of this.byRun.keys()) {
       const { inside } = this.insideRun(id)
       if (inside === undefined) continue

@@ -194,7 +194,7 @@ ${table(
     ],
     [
       "[programs](../packages/core/test/proof/programs.test.ts)",
-      "runs 1,500 random programs through crashes and handovers; they use child runs, sessions, budgets and questions"
+      "runs 1,500 random programs with child runs, sessions, budgets and questions through crashes and handovers, and checks the laws after each process"
     ],
     [
       "[parts](../packages/core/test/proof/parts.test.ts)",
@@ -206,7 +206,7 @@ ${table(
     ],
     [
       "[kill](../packages/durable/test/proof/kill.test.ts)",
-      "kills a process with SIGKILL at every write to its SQLite log"
+      "kills a process with SIGKILL at every write to its SQLite or PostgreSQL log, and checks the laws"
     ]
   ]
 )}`)

@@ -1,7 +1,7 @@
 /**
  * Logs that earlier versions have written. `golden/VERSION.sql` holds one, with the tables of that version, and is never changed once the version is
  * published. If the first test fails, this version writes something else than the last published one: older processes that share the log must be able
- * to read it, or refuse it because of a new migration. Then `npx vitest run -u` stores the new log, under the version in package.json.
+ * to read it, or refuse it because of a new migration. Then `npx vitest run --config vitest.workspace.ts golden -u` stores the new log, under the version in package.json.
  */
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, describe, expect, it, vi } from "@effect/vitest"

@@ -182,3 +182,26 @@ it.effect("ends the calls of a suspended child run with their caller, if the ses
       assert.include(draw(events), "1 cancelled; 1 ended with caller; Nothing was left running")
   })
 )
+
+it.effect("does not draw the call of a child run as running while no process ran", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const child = Fanout.run(Plan.all({ search: Plan.effect(Effect.sleep(100), Contract.readOnly) }))
+    // the next process must not run this handler again, so the child run never continues
+    const program = Fanout.run(Plan.all({ agent: Plan.effect(child, Contract.irreversible) }))
+    for (let i = 0; i < 2; i++) {
+      const running = yield* Effect.forkChild(Session.run(program, { id: "s", log, onInterrupt: "handOver", drain: 0 }))
+      yield* TestClock.adjust(10)
+      running.interruptUnsafe()
+      yield* TestClock.adjust("1 hour")
+    }
+    const [trace] = Trace.make(yield* Session.journal(log, "s"))
+    const kinds = trace!.fanouts[0]!.rows.flatMap((row) =>
+      row.kind === "call" ? [row.spans.map(({ kind }) => kind)] : []
+    )
+    assert.deepStrictEqual(kinds, [
+      ["attempt", "gap"],
+      ["attempt", "gap"]
+    ])
+  })
+)

@@ -1,3 +1,4 @@
+import { Laws } from "@toolscope/testing"
 import { assert, describe, it } from "vitest"
 import { execFile } from "node:child_process"
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
@@ -33,7 +34,9 @@ const killAt = async (boundary: string, databaseIn: (folder: string) => string):
     const wasKilled = first.signal === "SIGKILL"
     const { errors, output } = wasKilled ? await run(database, ledger) : first
     assert.notStrictEqual(output, "", `killed at ${boundary}: ${errors}`)
-    const { booked, found, paid } = JSON.parse(output)
+    const { booked, found, journal, paid } = JSON.parse(output)
+    // the tolerance is so large that a busy machine cannot break a law about time
+    assert.deepStrictEqual(Laws.check(journal, { tolerance: 60_000 }).map(Laws.show), [], `killed at ${boundary}`)
     const outcomes = { ...found, ...booked, paid } as { readonly [call: string]: Outcome }
     return {
       outcomes: Object.fromEntries(Object.entries(outcomes).map(([call, { _tag }]) => [call, _tag])),
@@ -76,7 +79,7 @@ const killAtEach = async (databaseIn: (folder: string) => string) => {
 }
 
 describe("a program killed with SIGKILL at any boundary of its log", () => {
-  const title = "repeats no effect, loses no outcome and reports no false status when it runs again"
+  const title = "repeats no effect, loses no outcome, reports no false status and breaks no law when it runs again"
 
   it(`${title}, on SQLite`, () => killAtEach((folder) => join(folder, "log.db")))
 

@@ -19,6 +19,7 @@ interface Run {
   readonly items: ReadonlyArray<Item>
   readonly lanes: ReadonlyMap<string, LaneBuilder>
   readonly decisions: Map<string, Decided>
+  readonly children: Array<Run>
   readonly startedAt: number
   lastAt: number
   stoppedAt: number | undefined
@@ -57,7 +58,7 @@ export class Sessions {
     if (run === undefined) return
     switch (event.type) {
       case "fanout.resumed":
-        for (const lane of run.lanes.values()) lane.gap(run.lastAt, event.time)
+        this.pause(run, event.time)
         run.closedAt = run.report = undefined
         break
       case "fanout.closed":
@@ -75,6 +76,16 @@ export class Sessions {
     run.lastAt = Math.max(run.lastAt, event.time)
   }
 
+  /** No process has run this fan-out until `now`. The same holds for its child runs, which may never continue. */
+  private pause(top: Run, now: number): void {
+    const family = new Set([top])
+    for (const run of family) {
+      for (const child of run.children) if (child.closedAt === undefined) family.add(child)
+      for (const lane of run.lanes.values()) lane.gap(run.lastAt, now)
+      run.lastAt = now
+    }
+  }
+
   private open({ contracts, epoch, inside, plan, run: id, session, time }: Extract<Event, { type: "fanout.opened" }>) {
     const around = inside ?? this.callers.get(session)
     // only the calls of the same session have the path of their caller
@@ -87,12 +98,14 @@ export class Sessions {
       items,
       lanes: new Map(items.flatMap((item) => (item.call === undefined ? [] : [[item.path, new LaneBuilder(item)]]))),
       decisions: new Map(),
+      children: [],
       startedAt: time,
       lastAt: time,
       stoppedAt: undefined,
       closedAt: undefined,
       report: undefined
     }
+    if (around !== undefined) this.current.get(around.run)?.children.push(run)
     this.current.set(id, run)
     this.runs.push(run)
   }

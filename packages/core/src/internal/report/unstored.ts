@@ -2,7 +2,7 @@
  * The log stores no end for an attempt whose run is suspended or handed over, because its call stays open. `Unstored`
  * infers these ends for the journal of a log. It owns the attempts of one run that the current process has started.
  *
- * - **E1 No invented ends.** If a process ends without suspending its run, its attempts get no end. They are orphans.
+ * - **S1 No invented ends.** If a process ends without suspending its run, its attempts get no end. They are orphans.
  */
 import type { Event, Note } from "../run/event.ts"
 import type { Run } from "../run/run.ts"
@@ -35,7 +35,7 @@ export class Unstored {
     else if (event.type === "ended" && event.attempt > attempts) this.end(event.node, "stopped")
   }
 
-  /** Called when the process has ended (E1). */
+  /** Called when the process has ended (S1). */
   endProcess(isSuspended: boolean): void {
     for (const node of this.started)
       if (isSuspended || this.run.calls.get(node)!.history.orphan === "notBegun") this.end(node, "stopped")

@@ -4,7 +4,7 @@
 import type { Record } from "../../Ledger.ts"
 import { endsCall, isFromAbove } from "./above.ts"
 import { type Complain, law } from "./law.ts"
-import { began, type CallTrace, type Event, isSuspended, leftInside, type Of, type Run } from "./run.ts"
+import { began, type CallTrace, type Event, isEndUnknown, isSuspended, leftInside, type Of, type Run } from "./run.ts"
 import { derive, type Derived } from "./decisions.ts"
 import { expectedEffects } from "./effects.ts"
 import { scopesOf } from "./scopes.ts"
@@ -119,7 +119,7 @@ export const everyFailureKept = law(
       if (!goesOn && last?.error !== undefined && !isKept(last.error, undefined))
         complain(`${call.id} ended with an error that is missing from its report`, [last, ...attributedTo(call, run)])
       for (const attempt of call.attempts) {
-        if (attempt.leftBehind.length > 0) continue
+        if (attempt.leftBehind.length > 0 || isEndUnknown(run, attempt)) continue
         for (const record of attempt.records) {
           const { at, detached, error } = record
           if (error === undefined || detached !== undefined || at > closed.time + run.tolerance) continue
@@ -320,6 +320,7 @@ export const cleanup = law(
     const drain = run.index.opened!.limits.drain + run.tolerance
     for (const call of run.index.calls) {
       for (const attempt of call.attempts) {
+        if (isEndUnknown(run, attempt)) continue
         const over = attempt.ended[0] ?? attempt.leftBehind[0]
         const record = attempt.records.find(({ what }) => what === "ended" || what === "aborted")
         if (

@@ -11,6 +11,7 @@ import {
   type CallTrace,
   type Event,
   isAgain,
+  isEndUnknown,
   leftInside,
   type Of,
   overOf,
@@ -32,7 +33,7 @@ const isEarlier = (run: Run, a: Event, b: Event): boolean => run.whole.place(a) 
 export const owned = law(
   "G1",
   "Owned",
-  "When a fan-out closes, every attempt that started has ended or is listed as left behind. An attempt that has ended does nothing more.",
+  "When a fan-out closes, every attempt that started has ended, has lost its process, or is listed as left behind. An attempt that has ended does nothing more.",
   (run, complain) => {
     const { closed, report } = run.index
     for (const [call, attempt] of attemptsOf(run)) {
@@ -52,7 +53,7 @@ export const owned = law(
         ({ at, detached, what }) =>
           ended !== undefined && detached === undefined && !undoes.has(what) && at > ended.time + run.tolerance
       )
-      if (after.length > 0) {
+      if (after.length > 0 && !isEndUnknown(run, attempt)) {
         complain(`attempt ${attempt.number} of ${call.id} had ended, but continued to work`, [ended], after)
       }
     }
@@ -64,8 +65,11 @@ export const owned = law(
       // in the journal, an undo that was left behind has failed
       const isUndo = call.report?.leftBehind === true && failedUndos(call).length > 0
       const isLeft = left.length > 0 || (call.report?.leftBehind === true && leftInside(call))
-      // if its caller was left behind too, this came too late for the stored report
-      const isUnknown = isInside && resumed !== undefined && left.every((event) => isBefore(run, event, resumed))
+      // the next process does not learn of it after a handover, or if the caller was left behind too
+      const isUnknown =
+        (isInside || run.whole.isFromLog) &&
+        resumed !== undefined &&
+        left.every((event) => isBefore(run, event, resumed))
       if (call.report !== undefined && call.report.leftBehind !== isLeft && !isUndo && !(isUnknown && isLeft)) {
         complain(
           `${call.id} is ${call.report.leftBehind ? "" : "not "}reported as left behind, but the journal says the opposite`,
@@ -85,7 +89,9 @@ export const owned = law(
     )
     // the journal does not say when an undo in a child run has ended
     const mayBeInside = run.index.calls.some(leftInside)
-    if (report.drained !== (still.length === 0) && !((mayBeUndo || mayBeInside) && !report.drained))
+    // a log does not say whether a late end came before or after the suspension
+    const mayBeEarlier = run.whole.isFromLog && report.status === "suspended"
+    if (report.drained !== (still.length === 0) && !((mayBeUndo || mayBeInside || mayBeEarlier) && !report.drained))
       complain(`the report says drained: ${report.drained}, but the journal says the opposite`, [closed])
     for (const call of run.index.calls) {
       if (call.lateUndos.length > 0 && call.report?.leftBehind === false)

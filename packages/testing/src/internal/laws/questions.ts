@@ -178,7 +178,8 @@ const checkWithdrawn = (
 const checkAsker = (run: Run, question: QuestionTrace, asked: Of<"question.asked">, complain: Complain): void => {
   const call = run.index.call(asked.call)
   const attempt = call?.attempts.find(({ number }) => number === asked.attempt)
-  const over = attempt === undefined || attempt.isSuspended ? undefined : overOf(attempt)
+  const staysOpen = attempt?.isSuspended === true || (call?.settled.length === 0 && wasCutOff(run))
+  const over = attempt === undefined || staysOpen ? undefined : overOf(attempt)
   for (const end of [over, call?.settled[0]]) {
     if (end === undefined || isBefore(run, end, asked) || stateAt(run, question, end) !== "open") continue
     complain(`${question.id} was still open after the call or attempt that asked had ended`, [asked, end])

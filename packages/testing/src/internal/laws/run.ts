@@ -142,11 +142,17 @@ const sort = (draft: Draft, event: Event, before: () => ReadonlyArray<Event>): v
     case "attempt.started":
       return void attemptOf(draft, event.attempt).started.push(event)
     case "attempt.refused":
+      // a stop cancels the repetition of an attempt that was being suspended
+      if (lastOf(draft)?.number === event.attempt - 1 && lastOf(draft)!.ended[0]?.result === "stopped")
+        suspend(draft, undefined)
       return void attemptOf(draft, event.attempt).refused.push(event)
     case "attempt.ended":
       return void attemptOf(draft, event.attempt).ended.push(event)
     case "attempt.leftBehind":
-      return void attemptOf(draft, event.attempt).leftBehind.push(event)
+      attemptOf(draft, event.attempt).leftBehind.push(event)
+      // without a stop, only a suspension gives up on an attempt that is waiting for a person
+      if (attemptOf(draft, event.attempt).stops.length === 0 && hasOpen(before())) suspend(draft, undefined)
+      return
     case "stop.delivered":
       return void attemptOf(draft, event.attempt).delivered.push(event)
     case "response.late":
@@ -279,6 +285,10 @@ export const makeIndex = (
 export const overOf = ({ ended, leftBehind, orphaned, refused }: AttemptTrace): Event | undefined =>
   ended[0] ?? leftBehind[0] ?? refused[0] ?? orphaned
 
+/** Nobody saw the end of an orphan, and a log does not store when or how a suspended attempt ended. */
+export const isEndUnknown = ({ whole }: Run, { isSuspended, orphaned }: AttemptTrace): boolean =>
+  orphaned !== undefined || (isSuspended && whole.isFromLog)
+
 /** Did another process take over between these events? It may have done so after the run had closed. */
 export const wasResumed = ({ index, whole }: Run, since: Event, until: Event): boolean =>
   [...index.resumes, ...whole.restarts].some(
@@ -294,8 +304,14 @@ export const beganBefore = ({ index: { opened, resumes }, whole }: Run, event: E
  * show whether the process of a handler that was left behind has ended, so we assume that it has.
  */
 export const wasCutOff = ({ id, whole }: Run): boolean => {
+  const isAskedHere = (question: string) =>
+    whole.events.some(
+      (e) => e.type === "question.asked" && e.question === question && whole.isWithin(whole.idOf(e.run), id)
+    )
   for (let { inside } = whole.insideRun(id); inside !== undefined; inside = whole.insideRun(inside.run).inside) {
-    const { attempts = [] } = whole.runs.get(inside.run)?.index.call(inside.call) ?? {}
+    const { attempts = [], events = [] } = whole.runs.get(inside.run)?.index.call(inside.call) ?? {}
+    // a caller withdraws the questions of a child run only if that run was suspended
+    if (events.some((event) => event.type === "question.withdrawn" && isAskedHere(event.question))) return true
     if (attempts.some(({ isSuspended, leftBehind }) => isSuspended || (whole.isFromLog && leftBehind.length > 0)))
       return true
   }

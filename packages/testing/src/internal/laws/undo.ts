@@ -80,7 +80,9 @@ const checkOnce = (run: Run, { compensated, compensating, events, key }: EffectT
   // the next process repeats an undo whose end was not stored
   const isRepeated = compensating.some((event, i) => i > 0 && !wasResumed(run, compensating[i - 1]!, event))
   if (isRepeated) complain(`the undo of ${key} started twice`, compensating)
-  if (andOver !== undefined) complain(`the undo of ${key} ended twice`, compensated)
+  // the caller of a child run may not have learned of a late undo before its process ended
+  const isUnseen = andOver !== undefined && andOver.run !== over!.run && wasResumed(run, over!, andOver)
+  if (andOver !== undefined && !isUnseen) complain(`the undo of ${key} ended twice`, compensated)
   if (over !== undefined && begun === undefined && over.type === "effect.compensated")
     complain(`${key} is reported as undone, but its undo never started`, [over])
   if (over !== undefined && begun !== undefined && isBefore(run, over, begun))
@@ -334,7 +336,7 @@ const checkFinished = (run: Run, call: CallTrace, complain: Complain): void => {
 export const neverSilent = law(
   "Z17",
   "Every undo is reported",
-  "When a call in a discarded part of the plan settles, each of its effects that can be undone is `compensated` or `compensationFailed`. The effects of a call that was left behind are undone when it has ended.",
+  "When a call in a discarded part of the plan settles, each of its effects that can be undone is `compensated` or `compensationFailed`. An undo that was interrupted is finished first. The effects of a call that was left behind are undone when it has ended.",
   (run, complain) => {
     for (const call of run.index.calls) checkFinished(run, call, complain)
     for (const { call, effect } of effectsOf(run)) {

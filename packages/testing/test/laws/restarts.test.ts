@@ -1,0 +1,89 @@
+/**
+ * The laws accept what a restart adds to the journal of a log, but still find the faults that a restart must not cause.
+ */
+import { assert, beforeAll, describe, it } from "@effect/vitest"
+import { Commit, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as TestClock from "effect/testing/TestClock"
+import { alter, check, drop, duplicate, fromFile, indexOf, type Material, renumber } from "./material.ts"
+
+const acts = { effect: "additive" } as const
+const call = (name: string, contract: Contract.Contract, effect: Effect.Effect<void> = Effect.sleep(100)) =>
+  Plan.settled(Plan.call(Tool.make(name, { contract, cost: { dollars: 1 }, handler: () => effect }), {}))
+
+const plan = Plan.all({
+  probed: call("probed", Contract.make({ ...acts, probe: () => Effect.succeed(false) })),
+  undone: call("undone", Contract.make({ ...acts, compensate: () => Effect.sleep(100) })),
+  gated: call(
+    "gated",
+    Contract.make({ ...acts, commit: "marked" }),
+    Effect.andThen(Commit.run(Effect.void), Effect.sleep(100))
+  )
+})
+
+/** The first process leaves three orphans. The second one leaves while it undoes one of them, and the third one finishes. */
+const restarts = Effect.gen(function* () {
+  const log = Log.memory()
+  const program = Fanout.run(plan, { budget: { costs: { dollars: 3 } } })
+  for (const millis of [50, 50, 1_000]) {
+    const running = yield* Effect.forkChild(Session.run(program, { id: "s", log, onInterrupt: "handOver", drain: 0 }))
+    yield* TestClock.adjust(millis)
+    running.interruptUnsafe()
+    yield* TestClock.adjust("1 hour")
+    yield* Fiber.await(running)
+  }
+  return { journal: yield* Session.journal(log, "s"), ledger: [] }
+})
+
+let base: Parameters<typeof fromFile>[0]
+beforeAll(async () => {
+  base = await Effect.runPromise(Effect.provide(restarts, TestClock.layer()))
+})
+
+const commitsAgain = ({ journal }: Material): void => {
+  const [intended, committed] = ["effect.intended", "effect.committed"].map(
+    (type) => journal[indexOf(journal, { type })]
+  )
+  const at = indexOf(journal, { type: "attempt.started", call: "/gated", attempt: 2 })
+  const { time } = journal[at]
+  journal.splice(at + 1, 0, { ...intended, time, attempt: 2 }, { ...committed, time })
+  renumber(journal)
+}
+
+const hidesRestarts = ({ journal }: Material): void => {
+  const kept = journal.filter(({ seq, type }) => seq === 0 || !["fanout.resumed", "session.opened"].includes(type))
+  journal.splice(0, Infinity, ...kept)
+}
+
+const faults: ReadonlyArray<readonly [fault: string, law: string, breaks: (material: Material) => void]> = [
+  ["repeats an orphan without asking its probe", "Z15", drop({ type: "effect.probed" })],
+  ["repeats an orphan that has acted", "Z15", alter({ type: "effect.probed" }, { happened: "yes" })],
+  ["repeats a committed effect", "G10", commitsAgain],
+  ["starts an undo twice in one process", "Z16", duplicate({ type: "effect.compensating" })],
+  ["undoes an orphan that is not in doubt", "Z16", alter({ type: "effect.unknown" }, { type: "effect.committed" })],
+  ["does not finish an interrupted undo", "Z17", drop({ type: "effect.compensated" })],
+  ["never charges a repetition", "G9", drop({ type: "budget.settled", call: "/gated" })],
+  ["forgets an attempt although no process has ended", "G1", hidesRestarts]
+]
+
+describe("after two restarts", () => {
+  it("the journal of a log obeys all laws", () => {
+    const material = fromFile(base)
+    assert.lengthOf(
+      material.journal.filter(({ type }) => type === "fanout.resumed"),
+      2
+    )
+    assert.deepStrictEqual(check(material), [])
+  })
+
+  for (const [fault, law, breaks] of faults)
+    it(`${law} finds a runtime that ${fault}`, () => {
+      const material = fromFile(base)
+      breaks(material)
+      assert.include(
+        check(material).map(({ law }) => law),
+        law
+      )
+    })
+})

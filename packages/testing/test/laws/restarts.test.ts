@@ -1,5 +1,5 @@
 /**
- * The laws accept what a restart adds to the journal of a log, but still find the faults that a restart must not cause.
+ * The laws accept what a restart adds to a journal, but still find the faults that a restart must not cause.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
@@ -22,7 +22,7 @@ const plan = Plan.all({
   )
 })
 
-/** The first process leaves three orphans. The second one leaves while it undoes one of them, and the third one finishes. */
+/** The first process leaves three orphans. The second hands over while undoing one of them. The third finishes the program. */
 const restarts = Effect.gen(function* () {
   const log = Log.memory()
   const program = Fanout.run(plan, { budget: { costs: { dollars: 3 } } })
@@ -68,7 +68,7 @@ const faults: ReadonlyArray<readonly [fault: string, law: string, breaks: (mater
 ]
 
 describe("after two restarts", () => {
-  it("the journal of a log obeys all laws", () => {
+  it("the journal rebuilt from the log obeys all laws", () => {
     const material = fromFile(base)
     assert.lengthOf(
       material.journal.filter(({ type }) => type === "fanout.resumed"),

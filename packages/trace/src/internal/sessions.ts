@@ -76,7 +76,7 @@ export class Sessions {
     run.lastAt = Math.max(run.lastAt, event.time)
   }
 
-  /** No process has run this fan-out until `now`. The same holds for its child runs, which may never continue. */
+  /** Marks the time since this fan-out's last event as a gap. Also marks its open child runs, which may never resume. */
   private pause(top: Run, now: number): void {
     const family = new Set([top])
     for (const run of family) {

@@ -278,7 +278,7 @@ export interface Identity {
 export interface Opening extends Identity {
   /** The place of the outermost run, which may be this one. */
   readonly top: string
-  /** The epoch of the run in journals. A refused plan uses up an epoch, so counting the stored runs would not find it. */
+  /** The run's number in its session. We cannot count the stored runs instead, because a refused plan uses up a number. */
   readonly epoch: number
   /** Only for runs that a session has begun. */
   readonly session?: { readonly id: string; readonly epoch: number }

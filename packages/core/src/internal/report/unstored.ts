@@ -1,6 +1,7 @@
 /**
- * The log stores no end for an attempt whose run is suspended or handed over, because its call stays open. `Unstored`
- * infers these ends for the journal of a log. It owns the attempts of one run that the current process has started.
+ * When a run is suspended or handed over, its calls stay open, so the log does not record how their attempts ended.
+ * `Unstored` infers the missing events for a journal that is rebuilt from the log. It tracks the attempts of one run
+ * that were started since the last restart.
  *
  * - **S1 No invented ends.** If a process ends without suspending its run, its attempts get no end. They are orphans.
  */

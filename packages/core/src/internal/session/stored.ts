@@ -188,7 +188,7 @@ const replayAll = (
     unstored.endProcess(true)
     recorder.suspended((call) => board.openOf(run.opening, call))
     close(replayed, questionsIn(run))
-    // a process that is still waiting, or died while it waited, has not passed these effects to the caller
+    // report these effects to the caller: the process has not done so if it is still waiting, or died while waiting
     const caller = callerOf(run.opening, runs)
     const effects = run.calls.values().flatMap((call) => forCaller(run, call).map(asSeen))
     caller?.run.note({ type: "childClosed", node: caller.node, effects, hasLeftBehind: false }, caller.run.now)

@@ -1,6 +1,6 @@
 /**
  * Plays a scenario: runs its program in one process after the other, answers its questions in between, and then compares
- * the log with the world. After each process, the journal of the log must obey the laws.
+ * the log with the world. After each process, the journal rebuilt from the log must obey the laws.
  */
 import { Journal, Log, type Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"

@@ -14,7 +14,7 @@ export interface Owner {
 
 export interface Ledger {
   readonly used: ReadonlyMap<string, number>
-  /** The most that attempts without a charge may have cost, if they were suspended or lost their process. */
+  /** The maximum cost of attempts that were never charged, because their run was suspended or their process ended. */
   readonly owed: ReadonlyMap<string, number>
   /** Events after which more was used and reserved than the limit allows. */
   readonly excesses: ReadonlyArray<{ readonly event: Event; readonly at: string; readonly amount: number }>

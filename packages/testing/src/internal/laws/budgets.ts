@@ -60,7 +60,7 @@ const checkLedger = (
   // the two clocks may differ by a rounding error
   const end = opened.time + wallClock.limit + tolerance + 1
   for (const run of runs) {
-    // time without a process does not count, and the journal does not say how much time was left
+    // downtime does not count, and the journal does not say how much time was left
     const late = run.events.filter(
       (event) => event.type === "attempt.started" && event.time > end && !wasResumed(run, opened, event)
     )
@@ -97,7 +97,7 @@ const checkAttempts = (run: Run, complain: Complain): void => {
       const settled = of("budget.settled", attempt.number)
       const what = `attempt ${attempt.number} of ${call.id}`
       if (reserved.length > 1) complain(`${what} reserved ${reserved.length} times`, reserved)
-      // a repetition may be charged for the attempt before it, even if it does not start itself
+      // an attempt that inherits a reservation may be charged for the previous attempt, even if it never starts
       const isRepetition = reserverOf(call, attempt.number) !== attempt.number
       if (settled.length > (isRepetition ? 1 : reserved.length))
         complain(`${what} was charged without a reservation`, settled)

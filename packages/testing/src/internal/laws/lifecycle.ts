@@ -33,7 +33,7 @@ const isEarlier = (run: Run, a: Event, b: Event): boolean => run.whole.place(a) 
 export const owned = law(
   "G1",
   "Owned",
-  "When a fan-out closes, every attempt that started has ended, has lost its process, or is listed as left behind. An attempt that has ended does nothing more.",
+  "When a fan-out closes, every attempt that started has ended, was orphaned when its process ended, or is listed as left behind. An attempt that has ended does nothing more.",
   (run, complain) => {
     const { closed, report } = run.index
     for (const [call, attempt] of attemptsOf(run)) {
@@ -65,7 +65,7 @@ export const owned = law(
       // in the journal, an undo that was left behind has failed
       const isUndo = call.report?.leftBehind === true && failedUndos(call).length > 0
       const isLeft = left.length > 0 || (call.report?.leftBehind === true && leftInside(call))
-      // the next process does not learn of it after a handover, or if the caller was left behind too
+      // after a handover, or if the caller was also left behind, the next process does not know that this attempt was left behind
       const isUnknown =
         (isInside || run.whole.isFromLog) &&
         resumed !== undefined &&
@@ -130,7 +130,7 @@ export const bounded = law(
     }
     const decision = decided(root)
     if (decision === undefined || closed === undefined) return
-    // time without a process does not count, and the next process starts its limits again
+    // downtime does not count, and the `drain` and `undo` timers restart in the next process
     const took = closed.time - Math.max(decision.time, beganBefore(run, closed).time)
     const undoes = run.events.some(({ type }) => type.startsWith("effect.compensat"))
     if (took > drain + (undoes ? opened!.limits.undo : 0))

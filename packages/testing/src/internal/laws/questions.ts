@@ -277,7 +277,7 @@ const checkClose = (run: Run, close: Close, began: Event, complain: Complain): v
     const { events, id } = question
     const reported = close.report.questions.find((one) => one.id === id)
     if (state === "none") continue
-    // a log stores the close of a run before the withdrawal for a child run that did not continue
+    // if a child run never resumed, its question may be withdrawn only after the outer run has closed
     const isGone = reported?.state === "withdrawn" && events.at(-1)!.type === "question.withdrawn"
     if (reported?.state !== state && !(isGone && wasCutOff(run.whole.runOf(events[0]!)!)))
       complain(`${id} is ${state}, but the report says ${reported?.state ?? "nothing"}`, [...events, close])

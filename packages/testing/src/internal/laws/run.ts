@@ -27,7 +27,7 @@ export interface AttemptTrace {
   readonly records: ReadonlyArray<Record>
   /** True if its call stayed open when the run was suspended or its process ended. The handler may run again after the resume. */
   readonly isSuspended: boolean
-  /** The resume that found this attempt without an end. Such an attempt is an **orphan**, and counts as over from then on. */
+  /** The next `fanout.resumed`, if this attempt had not ended by then. The laws treat that event as the end of such an **orphan**. */
   readonly orphaned: Of<"fanout.resumed"> | undefined
 }
 
@@ -150,7 +150,7 @@ const sort = (draft: Draft, event: Event, before: () => ReadonlyArray<Event>): v
       return void attemptOf(draft, event.attempt).ended.push(event)
     case "attempt.leftBehind":
       attemptOf(draft, event.attempt).leftBehind.push(event)
-      // without a stop, only a suspension gives up on an attempt that is waiting for a person
+      // if an attempt with an open question is left behind without a stop, its run must have been suspended
       if (attemptOf(draft, event.attempt).stops.length === 0 && hasOpen(before())) suspend(draft, undefined)
       return
     case "stop.delivered":
@@ -295,13 +295,13 @@ export const wasResumed = ({ index, whole }: Run, since: Event, until: Event): b
     (event) => whole.place(since) < whole.place(event) && whole.place(event) < whole.place(until)
   )
 
-/** The opening or resume with which the process that wrote this event began its part of the run. */
+/** The last `fanout.resumed` before this event, or `fanout.opened` if there is none. */
 export const beganBefore = ({ index: { opened, resumes }, whole }: Run, event: Event): Event =>
   resumes.findLast((resumed) => whole.place(resumed) < whole.place(event)) ?? opened!
 
 /**
- * Does the run belong to a handler that was suspended or lost its process? Such a run stays open unless the handler runs again. A log does not
- * show whether the process of a handler that was left behind has ended, so we assume that it has.
+ * Was the handler that started this run suspended, or did its process end? Such a run stays open unless the handler runs again.
+ * If the handler was left behind, a log does not show whether its process ended, so we assume that it did.
  */
 export const wasCutOff = ({ id, whole }: Run): boolean => {
   const isAskedHere = (question: string) =>

@@ -151,8 +151,8 @@ const checkLost = (
 }
 
 /**
- * A call that cannot continue after a suspension or a crash is undone outside of any scope. Either one of its effects is in doubt, or the
- * effect belongs to a child run that could not undo it any more.
+ * If a call cannot continue after a suspension or a crash, recovery may undo its effects although no scope was discarded. This happens if
+ * the call has an `unknown` effect, or if this effect belongs to a child run that can no longer undo it.
  */
 const isRecovered = (run: Run, { attempts, effects, inner }: CallTrace, key: string, begun: Event): boolean => {
   const isCutOff = attempts.some(({ isSuspended, started: [start] }) => isSuspended && isBefore(run, start!, begun))
@@ -346,7 +346,7 @@ export const neverSilent = law(
       if (lost === undefined || (state !== "committed" && state !== "unknown")) continue
       const stillRuns = call.attempts.some(({ late, leftBehind }) => leftBehind.length > 0 && late.length === 0)
       if (stillRuns || (effect.compensating.length > 0 && wasLeftBehind(call))) continue
-      // the process may have ended before this undo, and no later one continues a child run that has closed
+      // the process may have ended before it ran this undo, and later processes never resume a closed child run
       const isLost = run.whole.isFromLog && run.whole.insideRun(run.id).inside !== undefined
       if (wasLeftBehind(call) && (isLost || run.incomplete)) continue
       if (isUndoneLater(run, call, effect.key)) continue

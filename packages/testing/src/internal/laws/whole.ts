@@ -33,7 +33,7 @@ export class Whole {
   readonly events: ReadonlyArray<Event>
   /** Whether `Session.journal` has read the events from a log. */
   readonly isFromLog: boolean
-  /** In the journal of a log, each later process opens the program again. */
+  /** The `session.opened` events that mark restarts. Only a journal rebuilt from a log has them. */
   readonly restarts: ReadonlyArray<Event>
   private readonly places: ReadonlyMap<Event, number>
   private readonly byRun = new Map<string, Array<Event>>()

@@ -314,6 +314,8 @@ export const setEffect = (state: State, call: number, effect: number): void => {
     state.undoable++
     countBelow(state, state.undoableBelow, call, 1)
   }
+  // after a crash, a child run may find that an effect in doubt never happened
+  if (was === stuck) countBelow(state, state.stuckBelow, call, -1)
   if (effect !== stuck) return
   state.hasStuck = true
   countBelow(state, state.stuckBelow, call, 1)

@@ -237,6 +237,8 @@ const checkResumes = (run: Run, call: CallTrace, complain: Complain): void => {
   for (const resumed of run.index.resumes) {
     const next = call.attempts.find(({ started }) => started.some((event) => isBefore(run, resumed, event)))
     if (next === undefined) continue
+    // a retry repeats the commits of the attempt that failed
+    if (call.attempts.find(({ number }) => number === next.number - 1)?.isSuspended !== true) continue
     for (const { events, key } of call.effects) {
       const before = events.filter((event) => isBefore(run, event, resumed))
       const state = stateAfter(before)

@@ -1,0 +1,29 @@
+/**
+ * The laws raise no false alarm for these programs, at whichever tick their process dies.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Commit, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+import { Laws } from "@toolscope/testing"
+import * as Effect from "effect/Effect"
+import { dyingLog, runProcess } from "./process.ts"
+
+const obeysLaws = async (plan: Plan.Plan<unknown, unknown>): Promise<void> => {
+  for (let ticks = 0, hasCrashed = true; hasCrashed; ticks++) {
+    const memory = Log.memory()
+    const { isAlive, log } = dyingLog(memory, ticks)
+    await runProcess(Session.run(Fanout.run(plan), { id: "s", log }), isAlive)
+    hasCrashed = !isAlive()
+    await runProcess(Session.run(Fanout.run(plan), { id: "s", log: memory }))
+    const journal = await Effect.runPromise(Session.journal(memory, "s"))
+    assert.deepStrictEqual(Laws.check(journal).map(Laws.show), [], `after ${ticks} ticks`)
+  }
+}
+
+const marked = { effect: "additive", commit: "marked" } as const
+
+describe("after a crash at any tick, the laws accept", () => {
+  it("a retry that repeats the commit of a failed attempt", () => {
+    const handler = Effect.andThen(Commit.run(Effect.void), Effect.fail("no"))
+    return obeysLaws(Plan.effect(handler, Contract.make({ ...marked, repeat: "keyed" }), { retry: 1 }))
+  })
+})

@@ -26,4 +26,14 @@ describe("after a crash at any tick, the laws accept", () => {
     const handler = Effect.andThen(Commit.run(Effect.void), Effect.fail("no"))
     return obeysLaws(Plan.effect(handler, Contract.make({ ...marked, repeat: "keyed" }), { retry: 1 }))
   })
+
+  it("the undo of a commit in doubt, before the rest of its atomic is undone", () => {
+    const compensate = () => Effect.void
+    const pay = Plan.effect(
+      Commit.run(Effect.sleep(10), { compensate }),
+      Contract.make({ ...marked, compensate: "atCommit" })
+    )
+    const book = Plan.effect(Effect.sleep(50), Contract.make({ effect: "additive", repeat: "keyed", compensate }))
+    return obeysLaws(Plan.atomic(Plan.all({ pay, book })))
+  })
 })

@@ -242,7 +242,8 @@ const isTogether = (run: Run, a: Effect, b: Effect): boolean => {
   const lostOf = ({ call }: Effect) => scopesOf(run, call.node).filter(({ readyBy }) => readyBy !== undefined)
   const [ofA, ofB] = [lostOf(a), lostOf(b)]
   const common = ofA.find((scope) => ofB.includes(scope))
-  if (common === undefined) return false
+  // recovery may undo a call before its scope is discarded
+  if (common === undefined || isBefore(run, a.effect.compensating[0]!, common.readyBy!)) return false
   const isInner = (scope: Scope, all: ReadonlyArray<Scope>) => all.indexOf(scope) < all.indexOf(common)
   return [ofA, ofB].every((all) =>
     all.filter((scope) => isInner(scope, all)).every(({ readyBy }) => readyBy === common.readyBy)

@@ -36,4 +36,9 @@ describe("after a crash at any tick, the laws accept", () => {
     const book = Plan.effect(Effect.sleep(50), Contract.make({ effect: "additive", repeat: "keyed", compensate }))
     return obeysLaws(Plan.atomic(Plan.all({ pay, book })))
   })
+
+  it("a commit after a stop, whose refusal was not stored", () => {
+    const contract = Contract.make({ ...marked, interruption: "never" })
+    return obeysLaws(Plan.deadline(Plan.effect(Effect.delay(Commit.run(Effect.void), 20), contract), 10))
+  })
 })

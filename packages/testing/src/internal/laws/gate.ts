@@ -4,7 +4,7 @@
 import { endsCall } from "./above.ts"
 import { atGate, type EffectTrace, type Passage } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
-import { type AttemptTrace, type CallTrace, type Event, marks, type Of, type Run } from "./run.ts"
+import { type AttemptTrace, type CallTrace, type Event, marks, type Of, type Run, wasResumed } from "./run.ts"
 
 const isBefore = (run: Run, a: Event, b: Event): boolean => run.index.place(a) < run.index.place(b)
 
@@ -22,6 +22,8 @@ export const nothingAfterAStop = law(
         for (const { attempt, fates, intended } of passages) {
           const [fate] = fates
           if (fate === undefined || (fate.type === "effect.refused" && atGate(fate))) continue
+          // the process may have ended before it stored the refusal
+          if (wasResumed(run, intended, fate)) continue
           const { leftBehind = [] } = call.attempts.find(({ number }) => number === attempt) ?? {}
           const stop = stopBefore(run, call, attempt, intended) ?? leftBehind.find((e) => isBefore(run, e, intended))
           if (stop !== undefined)

@@ -78,6 +78,8 @@ interface AtGate {
   /** How many effects are passing now. */
   passing: number
   hasPassed: boolean
+  /** The key of the effect in doubt for which the call is undone. No further effect passes, because the undo would miss it. */
+  undoneFor?: string
   /** Passing effects delay a suspension until this time. The timeout cannot end them, because a question pauses it. */
   holdsUntil: number
   /** Progress postpones `holdsUntil`, but not beyond this time. */

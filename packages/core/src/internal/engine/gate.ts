@@ -94,13 +94,15 @@ const pass = (
     const needsValue = known.isProbed === true && !known.hasValue && mayRepeat
     if (known.state === "committed" && !needsValue) return Effect.succeed(known.value)
     if (known.state !== "absent" && !mayRepeat) {
-      const refused = Effect.die(new CallError({ reason: new NotRepeated({ key }) }))
       // undo the whole call or nothing, so that a booking is not cancelled while its payment stays
       const hasUndo = (effect: EffectFact) => !hasActed(effect) || engine.undos.has(effect.order)
       const canUndo = Contract.canUndo(spec.contract) || live.callOf(attempt).effects.every(hasUndo)
-      return canUndo ? Effect.andThen(undone(live, attempt), refused) : refused
+      if (!canUndo) return notRepeated(key)
+      gate.undoneFor = key
+      return Effect.andThen(undone(live, attempt), notRepeated(key))
     }
   }
+  if (gate.undoneFor !== undefined) return notRepeated(gate.undoneFor)
   const order = engine.nextOrder()
   const undoBefore = known === undefined ? undefined : engine.undos.get(known.order)
   // keep the undo of the earlier attempt, in case this effect does not pass
@@ -176,6 +178,8 @@ const begin = (
     )
   )
 }
+
+const notRepeated = (key: string) => Effect.die(new CallError({ reason: new NotRepeated({ key }) }))
 
 const undone = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
   Effect.callback((resume) => {

@@ -61,13 +61,13 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
   const effect = implicitEffect(live, attempt, event.end, probed)
   const inside = isLeftBehind ? seenInside(live, attempt) : []
   if (probed !== undefined) event.probed = probed
-  if (effect !== undefined) event.effect = effect.fact
+  if (effect !== undefined) event.effect = effect
   if (inside.length > 0) event.inside = inside
   // the attempt ends after its child runs, which register their own late undos when they close
   if (inside.some(({ isUndoneLate }) => isUndoneLate))
     for (const child of live.childrenOf(attempt)) preventRetries(child, attempt.fiber)
-  const before = call.effects.filter(({ order }) => order !== effect?.replaces)
-  const effects = [...before, ...(effect === undefined ? [] : [effect.fact]), ...inside]
+  const { adopted, own } = call.history
+  const effects = [...(effect === undefined ? own : withImplicit(own, effect)), ...adopted, ...inside]
   event.acted = actedOf(effects, ({ order }) => live.engine.undos.has(order), isLeftBehind || call.history.leftBehind)
 }
 
@@ -132,7 +132,7 @@ const implicitEffect = (
   attempt: Attempt,
   end: AttemptEnd,
   probed: ProbeAnswer | undefined
-): { readonly fact: EffectFact; readonly replaces: number | undefined } | undefined => {
+): EffectFact | undefined => {
   const { spec } = attempt
   if (!mayHaveActed(spec.contract, end)) return undefined
   const known = live.callOf(attempt).history.own.find(({ ordinal }) => ordinal === 0)
@@ -140,14 +140,13 @@ const implicitEffect = (
   const state = isCommitted ? "committed" : probed === "no" ? "absent" : "unknown"
   const answered = end._tag === "success" ? { value: end.value, hasValue: true } : { hasValue: false }
   const before = known?.state === "committed" ? known : undefined
-  const fact: EffectFact = {
+  return {
     ordinal: 0,
     key: keyOf(live.run.opening, spec, 0),
     order: orderOf(live, attempt, known?.order),
     state: before?.state ?? state,
     ...(before?.hasValue === true && end._tag !== "success" ? { value: before.value, hasValue: true } : answered)
   }
-  return { fact, replaces: known?.order }
 }
 
 /** Numbers the implicit effect and registers its undo. `before` is the order of the effect that it repeats. */
@@ -191,7 +190,7 @@ const seenOf = (live: LiveRun, { history, spec }: CallFacts, end: Over | undefin
   const attempt = live.attempts[spec.index]
   const running = attempt?.isOver === false && attempt.phase !== "starting" ? attempt : undefined
   const answer = { _tag: running?.guards === 0 ? "noAnswer" : "notReached" } as const
-  const effect = end?.effect ?? (running && implicitEffect(live, running, answer, undefined)?.fact)
+  const effect = end?.effect ?? (running && implicitEffect(live, running, answer, undefined))
   const own = effect === undefined ? history.own : withImplicit(history.own, effect)
   const inside = end?.inside ?? (running === undefined ? [] : seenInside(live, running))
   return [...own.map(asSeen), ...history.adopted.map(asSeen), ...inside].filter(({ state }) => state !== "absent")

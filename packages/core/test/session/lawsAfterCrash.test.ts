@@ -7,12 +7,15 @@ import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import { dyingLog, runProcess } from "./process.ts"
 
-const obeysLaws = async (plan: Plan.Plan<unknown, unknown>): Promise<void> => {
+/** With `first`, an earlier process has already died after that many ticks. */
+const obeysLaws = async (plan: Plan.Plan<unknown, unknown>, first?: number): Promise<void> => {
   for (let ticks = 0, hasCrashed = true; hasCrashed; ticks++) {
     const memory = Log.memory()
-    const { isAlive, log } = dyingLog(memory, ticks)
-    await runProcess(Session.run(Fanout.run(plan), { id: "s", log }), isAlive)
-    hasCrashed = !isAlive()
+    for (const limit of first === undefined ? [ticks] : [first, ticks]) {
+      const { isAlive, log } = dyingLog(memory, limit)
+      await runProcess(Session.run(Fanout.run(plan), { id: "s", log }), isAlive)
+      hasCrashed = !isAlive()
+    }
     await runProcess(Session.run(Fanout.run(plan), { id: "s", log: memory }))
     const journal = await Effect.runPromise(Session.journal(memory, "s"))
     assert.deepStrictEqual(Laws.check(journal).map(Laws.show), [], `after ${ticks} ticks`)
@@ -40,5 +43,10 @@ describe("after a crash at any tick, the laws accept", () => {
   it("a commit after a stop, whose refusal was not stored", () => {
     const contract = Contract.make({ ...marked, interruption: "never" })
     return obeysLaws(Plan.deadline(Plan.effect(Effect.delay(Commit.run(Effect.void), 20), contract), 10))
+  })
+
+  it("a commit that stays in doubt, because its repetition has failed", () => {
+    const contract = Contract.make({ ...marked, repeat: "keyed", failure: "nothing" })
+    return obeysLaws(Plan.effect(Commit.run(Effect.delay(Effect.fail("no"), 10)), contract))
   })
 })

@@ -65,15 +65,17 @@ export const tracesOf = (events: ReadonlyArray<Event>): ReadonlyArray<EffectTrac
   return [...traces.values()]
 }
 
-/** The state of an effect after these events. */
+/** The state of an effect after these events. A repetition that did not happen leaves the earlier state. */
 export const stateAfter = (events: ReadonlyArray<EffectEvent>): EffectState => {
   let state: EffectState = "absent"
+  let earlier: EffectState = "absent"
   for (const event of events) {
-    if (event.type === "effect.committed") state = "committed"
+    if (event.type === "effect.intended") earlier = state
+    else if (event.type === "effect.committed") state = "committed"
     else if (event.type === "effect.unknown") state = "unknown"
     else if (event.type === "effect.compensated") state = "compensated"
     else if (event.type === "effect.compensationFailed") state = "compensationFailed"
-    else if (event.type === "effect.refused" && !atGate(event)) state = "absent"
+    else if (event.type === "effect.refused" && !atGate(event)) state = earlier
   }
   return state
 }

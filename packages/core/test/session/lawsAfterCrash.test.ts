@@ -45,6 +45,11 @@ describe("after a crash at any tick, the laws accept", () => {
     return obeysLaws(Plan.deadline(Plan.effect(Effect.delay(Commit.run(Effect.void), 20), contract), 10))
   })
 
+  it("the repetition of a commit whose value a probe could not supply", () => {
+    const contract = Contract.make({ ...marked, repeat: "keyed", probe: () => Effect.succeed(true) })
+    return obeysLaws(Plan.effect(Commit.run(Effect.sleep(10)), contract), 3)
+  })
+
   it("a commit that stays in doubt, because its repetition has failed", () => {
     const contract = Contract.make({ ...marked, repeat: "keyed", failure: "nothing" })
     return obeysLaws(Plan.effect(Commit.run(Effect.delay(Effect.fail("no"), 10)), contract))

@@ -31,7 +31,7 @@ export interface KnownEffect extends EffectFact {
   /** Whether this call has begun to undo it. */
   readonly isUndoing?: boolean
   /** Whether a probe has confirmed it, which supplies no value. */
-  readonly isProbed?: true
+  readonly isProbed?: boolean
 }
 
 /** A question and its reply. A later attempt that asks the same question gets the same reply. */
@@ -283,7 +283,8 @@ export class CallFacts {
       ...(orderBefore !== undefined && note.state === "absent" && note.why !== "failure" ? { orderBefore } : {}),
       state: note.state === "absent" ? effect.before : strongest(effect, note.state),
       ...("value" in note ? { value: note.value, hasValue: true } : {}),
-      ...(note.probed === "yes" ? { isProbed: true } : {}),
+      // the log omits a value that is `undefined`, so `hasValue` cannot show that a repetition has supplied it
+      ...(note.state === "committed" ? { isProbed: note.probed === "yes" } : {}),
       ...(note.error === undefined ? {} : { error: note.error }),
       // if nothing happened, the journal may still lack the earlier state
       isTold: note.state === "absent" ? effect.isTold : true

@@ -242,7 +242,11 @@ const checkResumes = (run: Run, call: CallTrace, complain: Complain): void => {
     for (const { events, key } of call.effects) {
       const before = events.filter((event) => isBefore(run, event, resumed))
       const state = stateAfter(before)
-      const isDone = state === "committed" || (state === "unknown" && mustNotBeRepeated(call))
+      // a probe confirms an effect, but only a repetition supplies its value
+      const isProbed =
+        before[before.findLastIndex(({ type }) => type === "effect.committed") - 1]?.type === "effect.probed"
+      const isOpen = state === "unknown" || (state === "committed" && isProbed)
+      const isDone = isOpen ? mustNotBeRepeated(call) : state === "committed"
       const again = intentOf(next, key)
       if (isDone && again !== undefined)
         complain(`${key} was ${state} before the resume, but reached the gate again`, [...before, resumed, again])

@@ -3,6 +3,7 @@
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
@@ -36,9 +37,10 @@ const restarts = Effect.gen(function* () {
   return { journal: yield* Session.journal(log, "s"), ledger: [] }
 })
 
-let base: Parameters<typeof fromFile>[0]
+let base: Material
 beforeAll(async () => {
-  base = await Effect.runPromise(Effect.provide(restarts, TestClock.layer()))
+  // the first process leaves three orphans, the second one leaves while it undoes one of them, and the third one finishes
+  base = await afterProcesses(Fanout.run(plan, { budget: { costs: { dollars: 3 } } }), [50, 50, 1_000])
 })
 
 const commitsAgain = ({ journal }: Material): void => {
@@ -86,4 +88,19 @@ describe("after two restarts", () => {
         law
       )
     })
+})
+
+describe("an effect that was inside the gate when its process ended", () => {
+  const keyed = Contract.make({ ...acts, commit: "marked", repeat: "keyed", probe: () => Effect.succeed(true) })
+  const commits = (contract: Contract.Contract) => Fanout.run(call("gated", contract, Commit.run(Effect.never)))
+
+  it("may be repeated under its key after a probe has confirmed it, because its value is missing", async () => {
+    const material = await afterProcesses(commits(keyed), [50, 50])
+    const { journal } = material
+    // the process dies between the probe and the repetition
+    const restart = journal.filter(({ seq, type }) => seq > 0 && ["session.opened", "fanout.resumed"].includes(type))
+    journal.splice(indexOf(journal, { type: "effect.committed" }) + 1, 0, ...restart.map((event) => ({ ...event })))
+    renumber(journal)
+    assert.deepStrictEqual(Laws.check(journal, { incomplete: true }), [])
+  })
 })

@@ -103,4 +103,15 @@ describe("an effect that was inside the gate when its process ended", () => {
     renumber(journal)
     assert.deepStrictEqual(Laws.check(journal, { incomplete: true }), [])
   })
+
+  it("breaks G10 if it is repeated although its contract forbids that", async () => {
+    const { journal } = await afterProcesses(
+      commits(Contract.make({ ...acts, commit: "marked", repeat: "keyed" })),
+      [50, 50]
+    )
+    const broken = () => Laws.check(journal, { incomplete: true }).map(({ law }) => law)
+    assert.deepStrictEqual(broken(), [])
+    journal[indexOf(journal, { type: "fanout.opened" })].contracts.gated.repeat = "never"
+    assert.deepStrictEqual(broken(), ["G10"])
+  })
 })

@@ -240,7 +240,8 @@ const checkResumes = (run: Run, call: CallTrace, complain: Complain): void => {
     // a retry repeats the commits of the attempt that failed
     if (call.attempts.find(({ number }) => number === next.number - 1)?.isSuspended !== true) continue
     for (const { events, key } of call.effects) {
-      const before = events.filter((event) => isBefore(run, event, resumed))
+      // includes what recovery has found out about an effect that was inside the gate
+      const before = events.filter((event) => isBefore(run, event, next.started[0]!))
       const state = stateAfter(before)
       // a probe confirms an effect, but only a repetition supplies its value
       const isProbed =

@@ -115,3 +115,22 @@ describe("an effect that was inside the gate when its process ended", () => {
     assert.deepStrictEqual(broken(), ["G10"])
   })
 })
+
+describe("a child run that its handler continues after a restart", () => {
+  const child = Fanout.run(call("reads", Contract.readOnly))
+  const program = Fanout.run(Plan.effect(child, Contract.readOnly), { budget: { costs: { dollars: 3 } } })
+
+  for (const [law, duty, type] of [
+    ["L18", "close", "fanout.closed"],
+    ["G9", "be charged", "budget.settled"]
+  ] as const)
+    it(`must ${duty} (${law})`, async () => {
+      const material = await afterProcesses(program, [50, 1_000])
+      assert.deepStrictEqual(check(material), [])
+      drop({ type, run: "s.1@1" })(material)
+      assert.include(
+        check(material).map(({ law }) => law),
+        law
+      )
+    })
+})

@@ -318,8 +318,10 @@ export const wasCutOff = ({ id, whole }: Run): boolean => {
     const { attempts = [], events = [] } = whole.runs.get(inside.run)?.index.call(inside.call) ?? {}
     // a caller withdraws the questions of a child run only if that run was suspended
     if (events.some((event) => event.type === "question.withdrawn" && isAskedHere(event.question))) return true
-    if (attempts.some(({ isSuspended, leftBehind }) => isSuspended || (whole.isFromLog && leftBehind.length > 0)))
-      return true
+    // an earlier attempt does not count, because this one has continued the run
+    const { attempt } = inside
+    if (attempts.some(({ isSuspended, number }) => isSuspended && number >= attempt)) return true
+    if (whole.isFromLog && attempts.some(({ leftBehind }) => leftBehind.length > 0)) return true
   }
   return false
 }

@@ -58,6 +58,11 @@ const hidesRestarts = ({ journal }: Material): void => {
   journal.splice(0, Infinity, ...kept)
 }
 
+const skipsUndo = ({ journal }: Material): void => {
+  journal.splice(0, Infinity, ...journal.filter(({ type }) => !type.startsWith("effect.compensat")))
+  renumber(journal)
+}
+
 const faults: ReadonlyArray<readonly [fault: string, law: string, breaks: (material: Material) => void]> = [
   ["repeats an orphan without asking its probe", "Z15", drop({ type: "effect.probed" })],
   ["repeats an orphan that has acted", "Z15", alter({ type: "effect.probed" }, { happened: "yes" })],
@@ -65,6 +70,7 @@ const faults: ReadonlyArray<readonly [fault: string, law: string, breaks: (mater
   ["starts an undo twice in one process", "Z16", duplicate({ type: "effect.compensating" })],
   ["undoes an orphan that is not in doubt", "Z16", alter({ type: "effect.unknown" }, { type: "effect.committed" })],
   ["does not finish an interrupted undo", "Z17", drop({ type: "effect.compensated" })],
+  ["does not undo an orphan that is in doubt", "Z17", skipsUndo],
   ["never charges a repetition", "G9", drop({ type: "budget.settled", call: "/gated" })],
   ["forgets an attempt although no process has ended", "G1", hidesRestarts]
 ]

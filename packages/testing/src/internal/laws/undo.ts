@@ -334,12 +334,28 @@ const checkFinished = (run: Run, call: CallTrace, complain: Complain): void => {
   }
 }
 
+/** Recovery undoes an orphan if it cannot find out whether the orphan has acted, and must not repeat it. */
+const checkOrphan = (run: Run, call: CallTrace, complain: Complain): void => {
+  const { attempts, contract, effects, settled } = call
+  const orphaned = attempts.at(-1)?.orphaned
+  if (orphaned === undefined || settled.length === 0 || contract === undefined || contract.effect === "none") return
+  if (contract.repeat !== "never" || contract.compensate !== "custom") return
+  for (const { events, key } of effects) {
+    const last = events.at(-1)!
+    if (last.type === "effect.unknown" && isBefore(run, orphaned, last))
+      complain(`${key} is in doubt after a restart, but was not undone`, [orphaned, last, ...settled])
+  }
+}
+
 export const neverSilent = law(
   "Z17",
   "Every undo is reported",
   "When a call in a discarded part of the plan settles, each of its effects that can be undone is `compensated` or `compensationFailed`. An undo that was interrupted is finished first. The effects of a call that was left behind are undone when it has ended.",
   (run, complain) => {
-    for (const call of run.index.calls) checkFinished(run, call, complain)
+    for (const call of run.index.calls) {
+      checkFinished(run, call, complain)
+      checkOrphan(run, call, complain)
+    }
     for (const { call, effect } of effectsOf(run)) {
       if (!canUndo(call) || run.index.closed === undefined) continue
       const lost = scopesOf(run, call.node).find(({ lostBy }) => lostBy !== undefined)

@@ -2,10 +2,11 @@
  * The laws accept what a restart adds to a journal, but still find the faults that a restart must not cause.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Journal, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { alter, check, drop, duplicate, fromFile, indexOf, type Material, renumber } from "./material.ts"
 
@@ -139,4 +140,28 @@ describe("a child run that its handler continues after a restart", () => {
         law
       )
     })
+})
+
+describe("in the journal of a process, a child run whose handler is suspended later", () => {
+  const ask = Question.ask({ prompt: "Go on?", schema: Schema.String })
+  const handler = Effect.andThen(Fanout.run(call("reads", Contract.readOnly, Effect.void)), ask)
+  const program = Fanout.run(Plan.effect(handler, Contract.readOnly), { budget: { costs: { dollars: 3 } } })
+
+  for (const [law, duty, type] of [
+    ["L18", "close", "fanout.closed"],
+    ["G9", "be charged", "budget.settled"]
+  ] as const)
+    it.effect(`must ${duty} (${law})`, () =>
+      Effect.gen(function* () {
+        const journal = Journal.memory()
+        yield* Effect.flip(Effect.provideService(Session.run(program, { id: "s" }), Journal.Current, journal))
+        const material = fromFile({ journal: journal.events, ledger: [] })
+        assert.deepStrictEqual(check(material), [])
+        drop({ type, run: "s.1@1" })(material)
+        assert.include(
+          check(material).map(({ law }) => law),
+          law
+        )
+      })
+    )
 })

@@ -103,7 +103,7 @@ export const ledgerOf = ({ limits, runs }: Owner, until: Event | undefined): Led
   const all = [...reserved.values()].flatMap(({ event }) => (event === undefined || until === undefined ? [] : [event]))
   const isOwed = (event: Of<"budget.reserved">): boolean => {
     const run = whole!.runOf(event)!
-    return isUncharged(run.index.call(event.call)!, event.attempt) || wasCutOff(run)
+    return isUncharged(run.index.call(event.call)!, event.attempt) || (run.index.closed === undefined && wasCutOff(run))
   }
   const owed = new Map<string, number>()
   for (const { amounts } of all.filter(isOwed))

@@ -405,7 +405,7 @@ export const closes = law(
   "Every run and session that was opened closes, whatever policies and callbacks do.",
   (run, complain) => {
     const { closed, opened } = run.index
-    if (closed === undefined && !run.incomplete && !wasCutOff(run))
+    if (closed === undefined && !run.incomplete && !(run.whole.isFromLog && wasCutOff(run)))
       complain("the run was opened, but never closed", [opened, run.events.at(-1)])
   },
   ({ closed, cohorts, events, incomplete, opened }, complain) => {

@@ -258,8 +258,9 @@ export const beginsWith = (log: Log, id: string, plan: Plan.Any): Effect.Effect<
  * Reads the journal of a session from its log, in any process, without the program or its tools. `@toolscope/trace` can
  * draw the journal, and the laws of `@toolscope/testing` can check it, even after a crash.
  *
- * The only session event in this journal is `session.opened`, once for each process that continued the session. It has
- * `fromLog: true`, and its `budget` and `limits` are empty. An earlier suspension appears only as `fanout.resumed`.
+ * The only session event in this journal is `session.opened`. Each process that wrote to the log has one for the
+ * program, and one for each session whose fan-outs it ran. The event has `fromLog: true`, and its `budget` and `limits`
+ * are empty. An earlier suspension appears only as `fanout.resumed`.
  *
  * @example
  * ```ts

@@ -165,3 +165,8 @@ describe("in the journal of a process, a child run whose handler is suspended la
       })
     )
 })
+
+it("L8 accepts an error that has a tag and no message", async () => {
+  const fails = Plan.effect(Effect.fail({ _tag: "NoRoom" }), Contract.readOnly)
+  assert.deepStrictEqual(check(await afterProcesses(Fanout.run(fails), [50])), [])
+})

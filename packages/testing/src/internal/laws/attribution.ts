@@ -109,7 +109,9 @@ export const everyFailureKept = law(
       if (report === undefined) continue
       const undone = report.effects.map(({ error }) => error)
       const late = call.events.map((event) => (event.type === "effect.compensationFailed" ? event.error : undefined))
-      const reported = [report.error?.message, report.afterStop?.message, report.cleanup, ...undone, ...late]
+      // the journal names an error without a message by its tag
+      const own = report.error?.message === "" ? report.error._tag : report.error?.message
+      const reported = [own, report.afterStop?.message, report.cleanup, ...undone, ...late]
       const isKept = (error: string, also: string | undefined) =>
         [...reported, also].some((text) => text?.includes(error) === true)
       const attempt = call.attempts.filter(began).at(-1)

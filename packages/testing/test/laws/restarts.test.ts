@@ -170,3 +170,12 @@ it("L8 accepts an error that has a tag and no message", async () => {
   const fails = Plan.effect(Effect.fail({ _tag: "NoRoom" }), Contract.readOnly)
   assert.deepStrictEqual(check(await afterProcesses(Fanout.run(fails), [50])), [])
 })
+
+it("Z11 accepts a crash between the intent of a stopped attempt and its refusal", async () => {
+  const twice = Effect.uninterruptible(Effect.andThen(Commit.run(Effect.sleep(20)), Commit.run(Effect.void)))
+  const fails = Plan.effect(Effect.delay(Effect.fail("no"), 10), Contract.readOnly)
+  const program = Fanout.run(Plan.all([call("gated", Contract.make({ ...acts, commit: "marked" }), twice), fails]))
+  const { journal } = await afterProcesses(program, [50, 50], (tick) => tick.includes('"state":"absent"'))
+  assert.strictEqual(journal.findLast(({ type }) => type.startsWith("effect.")).type, "effect.unknown")
+  assert.deepStrictEqual(Laws.check(journal), [])
+})

@@ -169,3 +169,20 @@ it("suspends a child run together with its parent run", async () => {
     events.flatMap((event) => (event.type === "fanout.closed" ? [`${event.run} ${event.report.status}`] : [])).sort()
   assert.deepStrictEqual(closed(await Effect.runPromise(Session.journal(log, "trip"))), closed(written.events))
 })
+
+it("lists the effects of a child run in the report of a run whose process died while it waited for an answer", async () => {
+  const ask = Question.ask({ prompt: "Which room?", schema: Schema.Number })
+  const child = Fanout.run(Plan.effect(Effect.andThen(book, ask), undoable))
+  const program = Fanout.run(Plan.all({ agent: Plan.effect(child, undoable) }))
+  let suspended = 0
+  for (let ticks = 1; ticks <= 12; ticks++) {
+    const log = Log.memory()
+    const dying = dyingLog(log, ticks)
+    await runProcess(Session.run(program, { id: "trip", log: dying.log }), dying.isAlive)
+    const [{ report, state }] = (await Effect.runPromise(Session.runs(log, "trip"))) as [Session.StoredRun]
+    if (state !== "suspended") continue
+    if (!dying.isAlive()) suspended++
+    assert.lengthOf(report.calls[0]!.effects, 1, `after ${ticks} ticks`)
+  }
+  assert.isAbove(suspended, 0)
+})

@@ -24,19 +24,33 @@ const plan = Plan.all({
   )
 })
 
-/** The first process leaves three orphans. The second hands over while undoing one of them. The third finishes the program. */
-const restarts = Effect.gen(function* () {
-  const log = Log.memory()
-  const program = Fanout.run(plan, { budget: { costs: { dollars: 3 } } })
-  for (const millis of [50, 50, 1_000]) {
-    const running = yield* Effect.forkChild(Session.run(program, { id: "s", log, onInterrupt: "handOver", drain: 0 }))
-    yield* TestClock.adjust(millis)
-    running.interruptUnsafe()
-    yield* TestClock.adjust("1 hour")
-    yield* Fiber.await(running)
-  }
-  return { journal: yield* Session.journal(log, "s"), ledger: [] }
-})
+/** Runs a program in one process after the other. Each leaves after its number of milliseconds, or dies at a fatal tick. */
+const afterProcesses = (
+  program: Effect.Effect<unknown, unknown>,
+  lives: ReadonlyArray<number>,
+  isFatal = (_tick: string) => false
+): Promise<Material> =>
+  Effect.gen(function* () {
+    const memory = Log.memory()
+    const open: Log.Log["open"] = (id) =>
+      Effect.map(memory.open(id), (opened) => {
+        let isAlive = true
+        const append: Log.Opened["append"] = (tick) => {
+          isAlive &&= !isFatal(JSON.stringify(tick))
+          if (isAlive) opened.append(tick)
+        }
+        return { ...opened, append }
+      })
+    const log = { ...memory, open }
+    for (const millis of lives) {
+      const running = yield* Effect.forkChild(Session.run(program, { id: "s", log, onInterrupt: "handOver", drain: 0 }))
+      yield* TestClock.adjust(millis)
+      running.interruptUnsafe()
+      yield* TestClock.adjust("1 hour")
+      yield* Fiber.await(running)
+    }
+    return fromFile({ journal: yield* Session.journal(log, "s"), ledger: [] })
+  }).pipe(Effect.provide(TestClock.layer()), Effect.runPromise)
 
 let base: Material
 beforeAll(async () => {

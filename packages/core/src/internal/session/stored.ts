@@ -188,10 +188,6 @@ const replayAll = (
     unstored.endProcess(true)
     recorder.suspended((call) => board.openOf(run.opening, call))
     close(replayed, questionsIn(run))
-    // report these effects to the caller: the process has not done so if it is still waiting, or died while waiting
-    const caller = callerOf(run.opening, runs)
-    const effects = run.calls.values().flatMap((call) => forCaller(run, call).map(asSeen))
-    caller?.run.note({ type: "childClosed", node: caller.node, effects, hasLeftBehind: false }, caller.run.now)
   }
 
   /** Only an outermost run lists questions, including those of its child runs. */
@@ -228,6 +224,7 @@ const replayAll = (
     if (run.isClosed) close(replayed, questionsIn(run))
     else if (asking.has(run.opening.place)) suspend(replayed)
     else replayed.report = reportIn(replayed, questionsIn(run))
+    if (asking.has(run.opening.top)) passEffectsUp(run, runs)
   }
   return [...runs.values()]
 }
@@ -235,6 +232,14 @@ const replayAll = (
 /** A stopped call settles only once its questions are withdrawn. That may happen one tick after its run closes. */
 const hasSettled = (run: Run): boolean =>
   run.isClosed && run.calls.values().every(({ conclusion }) => conclusion !== undefined)
+
+/** Reports the effects of a child run to its caller. A process that is still waiting, or died while waiting, has not done so. */
+const passEffectsUp = (run: Run, runs: ReadonlyMap<string, Replayed>): void => {
+  const caller = callerOf(run.opening, runs)
+  if (caller?.run.calls.get(caller.node)!.isRunning !== true) return
+  const effects = run.calls.values().flatMap((call) => forCaller(run, call).map(asSeen))
+  caller.run.note({ type: "childClosed", node: caller.node, effects, hasLeftBehind: false }, caller.run.now)
+}
 
 /** The attempt that began a child run. */
 const callerOf = (

@@ -123,7 +123,9 @@ export const bounded = law(
     for (const [call, attempt] of attemptsOf(run)) {
       const [stop] = attempt.stops
       const over = overOf(attempt)
-      if (stop === undefined || over === undefined || attempt.orphaned !== undefined) continue
+      if (stop === undefined || over === undefined || isEndUnknown(run, attempt)) continue
+      // a log shows that a handover left an attempt behind only when that attempt ends
+      if (run.whole.isFromLog && attempt.late[0]?.time === over.time) continue
       const took = over.time - stop.time
       if (took > drain)
         complain(`attempt ${attempt.number} of ${call.id} was over only ${took} ms after its stop`, [stop, over])

@@ -146,6 +146,8 @@ const change = (line: Line, event: OfCall): void => {
     }
     case "attempt.ended":
       if (event.result === "success") return void set("✓", "green", "answered")
+      // a suspension ends the handler, but its question stays open
+      if (event.result === "stopped" && line.sign === "?") return
       // a failed call that does not run again settles or is undone at once
       return void set(
         "↻",

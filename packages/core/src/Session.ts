@@ -260,7 +260,7 @@ export const beginsWith = (log: Log, id: string, plan: Plan.Any): Effect.Effect<
  *
  * The only session event in this journal is `session.opened`. Each process that wrote to the log has one for the
  * program, and one for each session whose fan-outs it ran. The event has `fromLog: true`, and its `budget` and `limits`
- * are empty. An earlier suspension appears only as `fanout.resumed`.
+ * are empty. An earlier suspension appears only as `fanout.resumed`. Fails with a `LogError` if the log cannot be read.
  *
  * @example
  * ```ts

@@ -21,13 +21,13 @@ const statesOf = (plan: Plan.Plan<unknown, unknown>) =>
       error._tag === "FanoutError" ? error.report.calls[0]!.effects.map(({ state }) => state).join() : error._tag
   })
 
-it.live("an atomic undoes an effect that an earlier attempt left in doubt", () =>
+it.effect("an atomic undoes an effect that an earlier attempt left in doubt", () =>
   Effect.gen(function* () {
     assert.strictEqual(yield* statesOf(Plan.atomic(inDoubt({ compensate: () => Effect.void }))), "compensated")
   })
 )
 
-it.live("no fallback follows an effect that an earlier attempt left in doubt", () =>
+it.effect("no fallback follows an effect that an earlier attempt left in doubt", () =>
   Effect.gen(function* () {
     const fallback = Plan.effect(Effect.void, Contract.readOnly)
     assert.strictEqual(yield* statesOf(Plan.firstSuccess([inDoubt(), fallback], { stagger: Infinity })), "unknown")

@@ -315,7 +315,7 @@ const endAfterUndo = (live: LiveRun, call: CallFacts): void => {
   })
 }
 
-/** What recovery has learned about the one effect of a tool that commits at start. */
+/** The effect of an orphan whose tool commits at start, and the answer of its probe. */
 type Findings = Pick<Over, "effect" | "probed">
 
 const end = (live: LiveRun, call: CallFacts, result: "retry" | "failure", findings: Findings = {}): void => {

@@ -160,8 +160,10 @@ const replayAll = (
     recorder.closed(report.drained, () => report)
   }
 
+  const unfinishedRuns = () => [...runs.values()].filter(({ state }) => state === "unfinished")
+
   const restart = (time: number): void => {
-    const unfinished = [...runs.values()].filter(({ state }) => state === "unfinished")
+    const unfinished = unfinishedRuns()
     for (const { unstored } of unfinished) unstored.endProcess(false)
     now = time
     epochs.clear()
@@ -209,7 +211,7 @@ const replayAll = (
       if (replayed.state === "unfinished" && hasSettled(replayed.run)) close(replayed, questionsIn(replayed.run))
     }
   }
-  const unfinished = [...runs.values()].filter(({ state }) => state === "unfinished")
+  const unfinished = unfinishedRuns()
   const asking = new Set<string>()
   for (const { run } of unfinished) {
     const { opening } = run

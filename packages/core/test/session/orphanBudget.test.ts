@@ -2,10 +2,12 @@
  * An attempt may have spent its reservation before its process ended. No other call may spend that budget again.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { afterEveryCrash, type Program } from "./everyCrash.ts"
+import { runProcess } from "./process.ts"
 import { finish, runOnce } from "./replays.ts"
 
 const budget = { costs: { usd: 1 } }
@@ -92,3 +94,45 @@ it.effect("a resumed fan-out keeps the budget with which it began", () =>
     assert.strictEqual(attempts, 3)
   })
 )
+
+describe("a child run keeps the budget that it has reserved for a call that has not started", () => {
+  const ask = Question.ask({ prompt: "Go on?", schema: Schema.Boolean })
+  const inHandler = (handler: Effect.Effect<unknown, unknown>) => Plan.settled(Plan.effect(handler, marked))
+
+  /** After the restart, `other` asks for the only dollar before the handlers of `first` have reopened their child runs. */
+  const playWith = (depth: number, beforeReopening: Effect.Effect<unknown, unknown>) =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const paid: Array<string> = []
+      const pays = (name: string, options = {}) => {
+        const handler = () => Effect.sync(() => void paid.push(name))
+        return Plan.call(Tool.make(name, { contract: Contract.irreversible, cost, handler, ...options }))
+      }
+      const run = (before: Effect.Effect<unknown, unknown>) => {
+        let first = inHandler(Effect.andThen(before, Fanout.run(pays("reserved", { approval: "always" }))))
+        for (let i = 1; i < depth; i++) first = inHandler(Effect.delay(Fanout.run(first), 10))
+        const tries = Effect.retry(Fanout.run(pays("other")), { times: 1, schedule: Schedule.spaced(500) })
+        const plan = Plan.all({ first, other: inHandler(Effect.andThen(ask, tries)) })
+        const program = Effect.flatMap(Fanout.start(plan, { budget }), ({ report }) => report)
+        const stored = Session.run(Effect.provide(Effect.scoped(program), Questions.suspend), { id: "s", log })
+        return Effect.promise(() => runProcess(stored))
+      }
+      yield* run(Effect.void)
+      for (const { id } of yield* Session.questions(log, "s")) yield* Session.answer(log, "s", id, true)
+      const { exit } = yield* run(Effect.delay(beforeReopening, 10))
+      return { paid, usage: (yield* exit!).budget["usd"] }
+    })
+
+  for (const depth of [1, 2, 3]) {
+    it.effect(`until its handler reopens it, at depth ${depth}`, () =>
+      Effect.map(playWith(depth, Effect.void), (played) => {
+        assert.deepStrictEqual(played, { paid: ["reserved"], usage: { limit: 1, used: 1, reserved: 0 } })
+      })
+    )
+    it.effect(`but not after its handler has ended without it, at depth ${depth}`, () =>
+      Effect.map(playWith(depth, Effect.fail("changed its mind")), (played) => {
+        assert.deepStrictEqual(played, { paid: ["other"], usage: { limit: 1, used: 1, reserved: 0 } })
+      })
+    )
+  }
+})

@@ -24,7 +24,7 @@
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Fault } from "../../PlanError.ts"
 import { resourcePermit, sessionPermit, toolPermit } from "../plan/limits.ts"
-import type { CallSpec, Compiled } from "../plan/node.ts"
+import type { CallSpec, Compiled, Reservations } from "../plan/node.ts"
 import { type Account, amountsOf, budgetExceeded } from "./account.ts"
 
 /** Says whether a tool that fails may be called again. */
@@ -52,6 +52,8 @@ interface Ticket {
   reservation: Amounts | undefined
   /** The amount that an orphan or a suspended attempt may have spent. We charge it unless a rerun reports a cost. */
   owed: Amounts | undefined
+  /** After a restart: the reservations of child runs that the handler has not reopened yet, by place. */
+  inside: Map<string, ReadonlyArray<Amounts>> | undefined
   /** Has an attempt been granted under this reservation? */
   hasBegun: boolean
   isFirstAttempt: boolean
@@ -111,10 +113,9 @@ export class Member {
     const { account } = this
     if (account === undefined) return []
     const faults: Array<Fault> = []
-    for (const spec of compiled.calls()) {
-      const { index } = spec
-      if (!isUnconditional(compiled.nodes, index) || !isNeeded(index)) continue
-      const reservation = amountsOf(spec, true)
+    for (const [index, reservation] of essentialCosts(compiled)) {
+      if (!isNeeded(index)) continue
+      const spec = compiled.callAt(index)!
       const shortage = account.reserve(reservation, now)
       if (shortage === undefined) this.tickets.set(index, makeTicket(this, spec, reservation))
       else {
@@ -130,6 +131,25 @@ export class Member {
   hold(spec: CallSpec, amounts: Amounts, known: Account | undefined): void {
     this.account!.restore(amounts, known)
     this.tickets.set(spec.index, { ...makeTicket(this, spec, amounts), owed: amounts })
+  }
+
+  /** Holds the reservations of a stored run inside this call, until the run is reopened or the attempt ends. */
+  holdInside(call: number, place: string, reservations: ReadonlyArray<Amounts>): void {
+    const ticket = this.tickets.get(call)
+    if (ticket === undefined) return
+    for (const amounts of reservations) this.account!.restore(amounts, undefined)
+    ticket.inside ??= new Map()
+    ticket.inside.set(place, reservations)
+  }
+
+  /** Releases the reservations that {@link holdInside} holds for these runs. */
+  releaseInside(call: number, places: Iterable<string>): void {
+    const inside = this.tickets.get(call)?.inside
+    if (inside === undefined) return
+    for (const place of places) {
+      for (const amounts of inside.get(place) ?? []) this.account!.settle(amounts, {})
+      inside.delete(place)
+    }
   }
 
   /** The cost of a call if no further attempt of it runs. */
@@ -180,6 +200,7 @@ export class Member {
     const ticket = this.tickets.get(call)
     if (ticket === undefined) return
     this.admission.free(ticket)
+    if (ticket.inside !== undefined) this.releaseInside(call, ticket.inside.keys())
     this.tickets.delete(call)
     if (ticket.reservation !== undefined) this.account!.settle(ticket.reservation, charged)
   }
@@ -378,8 +399,14 @@ const isBefore = (a: Ticket, b: Ticket): boolean =>
 
 const makeTicket = (member: Member, spec: CallSpec, reservation: Amounts | undefined): Ticket => ({
   ...{ member, spec, reservation, phase: "paused", need: undefined, order: 0 },
-  ...{ owed: undefined, hasBegun: false, isFirstAttempt: true, isCounted: false }
+  ...{ owed: undefined, inside: undefined, hasBegun: false, isFirstAttempt: true, isCounted: false }
 })
+
+/** The amounts that a run reserves when it opens: one attempt of each call that the plan cannot succeed without. */
+export const essentialCosts = (compiled: Compiled): Reservations =>
+  compiled
+    .calls()
+    .flatMap((spec) => (isUnconditional(compiled.nodes, spec.index) ? [[spec.index, amountsOf(spec, true)]] : []))
 
 /** Must this call start, and succeed, for the plan to succeed? */
 const isUnconditional = (nodes: Compiled["nodes"], call: number): boolean => {

@@ -77,20 +77,40 @@ export const undoFromJson = (tool: Tool.Any | undefined, key: string, json: unkn
     compensate({ key, params: params.success, value: Option.flatMap(value, (value) => Result.getSuccess(read(value))) })
 }
 
+/** Splits the place of a child run into the prefix that names its calling call, and the number of the attempt. */
+const callerOf = ({ opening: { place } }: Run): { readonly inside: string; readonly attempt: number } => {
+  const at = place.lastIndexOf("@") + 1
+  return { inside: place.slice(0, at), attempt: Number.parseInt(place.slice(at)) }
+}
+
+/** The stored runs inside a call, at any depth, that continue if their handlers run again. */
+export const unfinishedInside = ({ engine, run: { opening } }: LiveRun, call: CallFacts): ReadonlyArray<Run> => {
+  if (!call.isRunning) return []
+  const running = new Map([[placeInside(opening, call.spec), call.tries]])
+  const unfinished: Array<Run> = []
+  for (const run of engine.storage!.past.inside(opening, call.spec)) {
+    const { attempt, inside } = callerOf(run)
+    if (run.isClosed || running.get(inside) !== attempt) continue
+    unfinished.push(run)
+    for (const { isRunning, spec, tries } of run.calls.values())
+      if (isRunning) running.set(placeInside(run.opening, spec), tries)
+  }
+  return unfinished
+}
+
 /** Adds what the child runs of an orphan did to the effects of its call. */
 export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   const { past } = live.engine.storage!
-  const inside = placeInside(live.run.opening, call.spec)
   const runs = past.inside(live.run.opening, call.spec)
   const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
   const effects: Array<EffectFact> = []
-  const callers = new Map([[inside, { running: call.tries, mustGo: false }]])
+  const callers = new Map([[placeInside(live.run.opening, call.spec), { running: call.tries, mustGo: false }]])
   for (const run of runs) {
     const { place } = run.opening
-    const at = place.lastIndexOf("@") + 1
-    const caller = callers.get(place.slice(0, at))
+    const { attempt, inside } = callerOf(run)
+    const caller = callers.get(inside)
     // an attempt that has ended lists the effects of its runs itself, in a newer state
-    const isListed = caller !== undefined && caller.running !== Number.parseInt(place.slice(at))
+    const isListed = caller !== undefined && caller.running !== attempt
     for (const call of run.calls.values()) {
       const mustGo = caller?.mustGo === true || (!run.isClosed && isDiscarded(run, call))
       callers.set(placeInside(run.opening, call.spec), {

@@ -19,6 +19,7 @@ import type { FanoutError } from "../../FanoutError.ts"
 import { PlanError } from "../../PlanError.ts"
 import type { QuestionError } from "../../QuestionError.ts"
 import type * as Questions from "../../Questions.ts"
+import { essentialCosts } from "../admission/admission.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
 import { isSamePlan } from "../log/encode.ts"
@@ -38,7 +39,6 @@ import {
   type Engine,
   IsInRun,
   LiveRun,
-  type Placement,
   placeOfAttempt,
   type Request,
   RunContext
@@ -105,7 +105,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   // a stored run keeps its budget, as the reports from its log do
   const kept = stored && { ...limits, budget: stored.opening.budget && new Map(stored.opening.budget) }
   const context = new RunContext(request, place, program, kept ?? limits, permits, stored?.opening.budgetSince)
-  const opening = stored?.opening ?? openingOf(place, program, context, placement)
+  const opening = stored?.opening ?? openingOf(place, program, context, request)
   const run = new Run(program, opening)
   const tracer = tracerOf(fiber)
   const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer)
@@ -166,13 +166,15 @@ const openingOf = (
   { id, keys, place, questionIds }: Identity,
   program: Compiled,
   context: RunContext,
-  placement: Placement | undefined
+  { caller, engine, placement }: Request
 ): Opening => {
   const { epoch, isLimited: isShared, limits, ownAccount, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
   const own = { id, place, keys, questionIds, top, epoch, drain, undo, timeout, concurrency, approvals, isShared }
-  const opening = placement?.session === undefined ? own : { ...own, session: placement.session }
+  const inSession = placement?.session === undefined ? own : { ...own, session: placement.session }
+  const isInBudget = engine.storage !== undefined && caller?.live.context.account !== undefined
+  const opening = isInBudget ? { ...inSession, reserved: essentialCosts(program) } : inSession
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
 }
 

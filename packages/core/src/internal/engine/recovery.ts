@@ -24,7 +24,7 @@ import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
 import { askAgain, compensateOf, refuse, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
-import { adoptInside, restoreUndos } from "./inside.ts"
+import { adoptInside, restoreUndos, unfinishedInside } from "./inside.ts"
 import type { LiveRun } from "./live.ts"
 import { approve, decideApproval, restoreQuestion } from "./questions.ts"
 import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
@@ -125,10 +125,21 @@ const restoreBudget = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
     if (phase === "ended" || phase === "skipped") account.settle({}, amounts, known)
     else live.member!.hold(live.run.compiled.callAt(node)!, amounts, known)
   }
-  for (const spec of live.run.compiled.calls())
-    for (const place of stored.placesInside(live.run.opening, spec)) chargeAgain(account, stored.of(place)!, known)
+  const { caller, member, run } = live
+  const places = run.compiled.calls().flatMap((spec) => stored.placesInside(run.opening, spec))
+  for (const place of places) chargeAgain(account, stored.of(place)!, known)
+  // this run takes over the reservations that its caller has held for it
+  caller?.live.member?.releaseInside(caller.own.spec.index, [run.opening.place, ...places])
+  for (const call of run.calls.values())
+    for (const child of unfinishedInside(live, call)) {
+      const needed = child.opening.reserved?.flatMap(([node, amounts]) => (mayYetStart(child, node) ? [amounts] : []))
+      member!.holdInside(call.spec.index, child.opening.place, needed ?? [])
+    }
   watchBudget(live, account)
 }
+
+const mayYetStart = ({ calls, core }: Run, call: number): boolean =>
+  calls.get(call)!.attempts === 0 && Decision.decision(core, call) === undefined
 
 const stillOpen = new Set<Decision.Phase>(["waiting", "returning", "running", "stopping", "leaving"])
 
@@ -182,11 +193,7 @@ const isNote = (event: Event | Note): event is Note => notes.has(event.type)
 /** Continues a run that is still open. */
 const revive = (live: LiveRun): void => {
   const { engine, member, run } = live
-  member?.reserveEssential(
-    run.compiled,
-    engine.age(),
-    (call) => run.calls.get(call)!.attempts === 0 && Decision.decision(run.core, call) === undefined
-  )
+  member?.reserveEssential(run.compiled, engine.age(), (call) => mayYetStart(run, call))
   for (const call of run.calls.values()) restoreUndos(live, call)
   for (const due of run.due.values()) arm(live, due)
   for (const call of run.calls.values()) {

@@ -274,6 +274,8 @@ export interface Identity {
   readonly questionIds: string
 }
 
+export type Reservations = ReadonlyArray<readonly [call: number, amounts: Amounts]>
+
 /** The settings of a run, beside its plan. */
 export interface Opening extends Identity {
   /** The place of the outermost run, which may be this one. */
@@ -292,6 +294,8 @@ export interface Opening extends Identity {
   readonly budget?: ReadonlyArray<readonly [name: string, limit: number]>
   /** The age of the session when that budget was opened. */
   readonly budgetSince?: number
+  /** The amounts that a stored child run reserved in its caller's budget. The log has no other record of its tools' costs. */
+  readonly reserved?: Reservations
   /** The prompt for each call that needs an approval. */
   readonly approvals: ReadonlyMap<number, string>
   /** Does every attempt need a grant of the session, because its permits or budgets are limited? */

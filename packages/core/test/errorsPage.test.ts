@@ -108,6 +108,7 @@ const document = {
 
 const inline = (contract: Contract.Contract) => Plan.effect(Effect.succeed(1), contract, { name: "pay" })
 const cheap = Tool.make("ask", { contract: Contract.readOnly, cost: { usd: -1 }, handler })
+const withSymbol = Schema.Struct({ [Symbol("key")]: Schema.String })
 const refused: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
   Fanout.run(Effect.void as never),
   Fanout.run(inline(Contract.make({ effect: "additive", repeat: false as never }))),
@@ -119,6 +120,9 @@ const refused: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
   Fanout.run(Plan.all({ "1": inline(Contract.readOnly) })),
   Fanout.run(inline(Contract.make({ effect: "additive", compensate: "atCommit" }))),
   Fanout.run(Plan.call(cheap)),
+  Fanout.run(
+    Plan.call(Tool.make("ask", { success: withSymbol, contract: Contract.readOnly, handler: () => Effect.never }))
+  ),
   Fanout.run(Plan.all([1, 2, 3].map(() => inline(Contract.readOnly))), { budget: { attempts: 2 } })
 ]
 

@@ -73,11 +73,11 @@ describe.each([
     })
   )
 
-  it.effect.each(["success", "parameters"])("reports a %s schema that has no JSON form", (which) =>
+  it.effect("reports a parameters schema that has no JSON form", () =>
     Effect.gen(function* () {
       const handler = () => Effect.succeed({})
       const { error } = yield* failureOf(
-        Tool.make("book", { [which]: WithoutJson, contract: Contract.readOnly, handler })
+        Tool.make("book", { parameters: WithoutJson, contract: Contract.readOnly, handler })
       )
       assert.include((error as Error).message, "the schema cannot be applied")
     })
@@ -89,6 +89,9 @@ describe("a schema without a JSON form", () => {
   const success = WithoutJson
   const uses: Record<string, (act: Effect.Effect<object>) => Effect.Effect<unknown, unknown>> = {
     "a question is asked": () => Fanout.run(Plan.effect(Question.ask({ prompt: "?", schema: WithoutJson }), marked)),
+    "a tool acts": (act) =>
+      Fanout.run(Plan.call(Tool.make("book", { success, contract: Contract.irreversible, handler: () => act }))),
+    "a step runs": (act) => Session.step("ask", act, { success }),
     "a commit acts": (act) => Fanout.run(Plan.effect(Commit.run(act, { success }), marked)),
     "a part runs": (act) => Effect.scoped(Effect.flatMap(Session.make(), (session) => session.once(act, { success })))
   }

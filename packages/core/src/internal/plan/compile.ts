@@ -7,6 +7,7 @@ import * as Result from "effect/Result"
 import { isSchedule } from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type { Amounts } from "../../Budget.ts"
+import { describe } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { Policy } from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
@@ -208,6 +209,7 @@ const check = (
   else if (retry !== undefined && !isSchedule(retry))
     faults.add(`${call.pointer}/retry`, "BadSetting", mustBe("retry", "a number or a Schedule", retry))
   if (tool.approval !== undefined) faults.approval(`${call.pointer}/call`, tool.approval)
+  checkSuccess(call, faults)
   const wrong = wrongContract(contract)
   if (wrong !== undefined) faults.add(`${call.pointer}/call`, "BadContract", `${nameOf(tool)}: ${wrong}`)
   else if (contract.effect !== "none") checkActing(call, level, faults)
@@ -221,6 +223,16 @@ const check = (
     totalTimeout: limit("totalTimeout"),
     resource: isReadable && wrong === undefined ? resourceOf(call, faults) : undefined,
     cost: isReadable ? costOf(call, faults) : noCost
+  }
+}
+
+/** Without this check, a tool would act first, and only then would we fail to encode its result. */
+const checkSuccess = (call: CallSpec, faults: Faults): void => {
+  try {
+    codec.orThrow(call.tool.success)
+  } catch (defect) {
+    const message = `the success schema of ${nameOf(call.tool)} has no JSON form: ${describe(defect)}`
+    faults.add(`${call.pointer}/call`, "BadSetting", message)
   }
 }
 

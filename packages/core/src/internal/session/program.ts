@@ -393,6 +393,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       })
     const undos: Array<Fiber.Fiber<unknown, unknown>> = []
     const left = Effect.suspend(() => {
+      // store the session's age, so that pauses and deadlines keep the time that has passed since the last tick
+      if (this.hasAppended && this.open.size > 0) this.append([], this.engine.instant())
       for (const live of this.open) {
         undos.push(...leaveUndos(live))
         suspend(live, true)

@@ -5,6 +5,7 @@
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -212,7 +213,7 @@ const withPauses = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, 
       currentTimeNanos: clock.currentTimeNanos,
       monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe(),
       monotonicTimeNanos: clock.monotonicTimeNanos,
-      sleep: (duration) => pause(clock.sleep(duration))
+      sleep: (duration) => pause(clock, duration)
     }
     return Effect.provideService(program, Clock.Clock, stored)
   })
@@ -241,19 +242,28 @@ const isFinal = (exit: Exit.Exit<unknown, unknown>): boolean => {
   return !(error instanceof Suspended || error instanceof Diverged || error instanceof LogError)
 }
 
-const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
+const pause = (clock: Clock.Clock, duration: Duration.Duration): Effect.Effect<void> =>
   Effect.withFiber((fiber) => {
     const program = programOf(fiber)
+    const sleep = clock.sleep(duration)
     // a finalizer may sleep while its program is being suspended
     if (program === undefined || program.engine.storage!.hasEnded) return sleep
-    const storage = program.engine.storage!
+    const { engine, places } = program
+    const storage = engine.storage!
+    const first = places.pause()
+    // like a deadline, a pause continues after a restart with the time that it had left
+    const since = storage.past.of(first.place)?.[0]!.age ?? engine.age()
+    const rest = Effect.suspend(() => {
+      const left = Duration.subtract(duration, Duration.millis(engine.age() - since))
+      return clock.sleep(Duration.max(left, Duration.zero))
+    })
     const pauseAt = (placement: Placement, wait: Effect.Effect<void>): Effect.Effect<unknown> => {
       const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => wait })
       const stopped = (run: Run, error: FanoutError<unknown>) =>
         run.isLeftByProgram
           ? again({ ...placement, place: `${placement.place}~pause1` })
           : cannotContinue("a pause", error)
-      return Effect.orDie(runAlone(tool, stopped, { engine: program.engine, placement }))
+      return Effect.orDie(runAlone(tool, stopped, { engine, placement }))
     }
     // the stored interruption may only be late, so we store nothing until the pause has run to its end
     const again = (placement: Placement): Effect.Effect<unknown> =>
@@ -265,9 +275,9 @@ const pause = (sleep: Effect.Effect<void>): Effect.Effect<void> =>
     // a stop can abandon the suspension and so interrupt this pause; code that survives the stop must
     // still sleep and then continue
     const paused = Effect.catchCauseIf(
-      pauseAt(program.places.pause(), sleep),
+      pauseAt(first, rest),
       (cause) => Cause.hasInterruptsOnly(cause) && storage.isInterrupted && !storage.isEnding,
-      () => sleep
+      () => rest
     )
     // do not trace a pause as a fan-out
     return Effect.withTracerEnabled(Effect.asVoid(paused), false)

@@ -16,9 +16,9 @@ import * as Decision from "../../Decision.ts"
 import type { Account } from "../admission/account.ts"
 import type { Pace } from "../admission/admission.ts"
 import { defined } from "../data/json.ts"
-import { costsIn, decodeEvent, decodeOpening, isSamePlan, type PastPart } from "../log/encode.ts"
+import { costsIn, decodeEvent, decodeOpening, isSamePlan, type Part, type PastPart } from "../log/encode.ts"
 import { keyOf } from "../plan/node.ts"
-import type { EffectFact, Event, Note, Over, ProbeAnswer } from "../run/event.ts"
+import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
@@ -93,7 +93,7 @@ const takeToken = (pace: Pace, { attempts, history, spec, tries }: CallFacts): v
 /** Applies one part of a tick, which restores the live state (invariant I1). Returns the calls that start or settle. */
 export const replayPart = (
   run: Run,
-  part: PastPart
+  part: Part & Instant
 ): { readonly starts: ReadonlyArray<number>; readonly settled: ReadonlyArray<CallFacts> } => {
   const { age, events: stored, opened, time } = part
   const events = stored.map((event) => decodeEvent(event, run.compiled))

@@ -348,10 +348,21 @@ const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<Kn
   return !effects.some((effect) => hasActed(effect) && orders.has(effect.order))
 }
 
+/** Whether an undo of this run has been decided, and has not ended. Ignores late undos, which `undoLate` tracks. */
+export const isUndoing = ({ calls, core }: Run): boolean =>
+  Decision.undoing(core).length > 0 ||
+  calls.values().some(({ effects, history, isRunning, leftovers }) => {
+    if (history.leftBehind) return false
+    const hasBegun = effects.some(({ isUndoing, state }) => isUndoing === true && state === "unknown")
+    return hasBegun || leftovers.length > 0 || (isRunning && history.orphan === "undoing")
+  })
+
 /** Whether a child run of this call may still undo a change, in this process or for an earlier owner. */
 export const hasLateUndo = (live: LiveRun, call: CallFacts): boolean => {
   const { engine, lateUndos } = live
   if (lateUndos.some(({ fiber, node }) => node === call.spec.index && fiber?.pollUnsafe() === undefined)) return true
+  // the log cannot tell a dead owner from a replaced one, whose undo may still reach its service
+  if (engine.storage?.past.changedOwnerInUndo(live.run.opening, call.spec) === true) return true
   const isUndoneHere = (effect: KnownEffect) =>
     engine.storage!.overtaken.earlier([effect]).some(({ fiber, isDue }) => isDue && fiber!.pollUnsafe() !== undefined)
   const inherited = call.history.adopted.filter(

@@ -86,18 +86,22 @@ export interface Tick {
   readonly end?: Exclude<Status, "open">
 }
 
-export type PastPart = Part & Instant
+/** `owner` counts the processes that had stored ticks before the one that stored this part. */
+export type PastPart = Part & Instant & { readonly owner: number }
 export type PastTurn = Turn & Pick<Instant, "age">
 
 /** The parts of each run, in order, by its place. */
 export const partsByRun = (ticks: ReadonlyArray<Tick>): ReadonlyMap<string, ReadonlyArray<PastPart>> => {
   const runs = new Map<string, Array<PastPart>>()
-  for (const { age, parts, time } of ticks)
+  let owner = 0
+  for (const { age, isResumed, parts, time } of ticks) {
+    if (isResumed === true) owner++
     for (const part of parts) {
       const known = runs.get(part.run)
-      if (known === undefined) runs.set(part.run, [{ ...part, age, time }])
-      else known.push({ ...part, age, time })
+      if (known === undefined) runs.set(part.run, [{ ...part, age, time, owner }])
+      else known.push({ ...part, age, time, owner })
     }
+  }
   return runs
 }
 

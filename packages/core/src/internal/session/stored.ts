@@ -21,7 +21,7 @@ import { undoFromJson } from "../engine/inside.ts"
 import { isPause } from "../engine/program.ts"
 import { replayPart } from "../engine/recovery.ts"
 import type { Past } from "../engine/storage.ts"
-import { forCaller } from "../engine/undo.ts"
+import { forCaller, isUndoing } from "../engine/undo.ts"
 import { Faults } from "../plan/limits.ts"
 import {
   costsIn,
@@ -299,6 +299,17 @@ export class StoredPast implements Past {
     return this.placesInside(run, call).map((at) => replayed(this.of(at)!))
   }
 
+  changedOwnerInUndo(run: Identity, call: CallSpec): boolean {
+    return this.placesInside(run, call).some((at) => {
+      const parts = this.of(at)!
+      const child = beforeFirstPart(parts)
+      return parts.some((part, i) => {
+        replayPart(child, part)
+        return part.owner !== parts[i + 1]?.owner && isUndoing(child)
+      })
+    })
+  }
+
   turnsOf(ownerPlace: string): ReadonlyArray<PastTurn> {
     return this.turns.get(ownerPlace) ?? []
   }
@@ -315,9 +326,13 @@ export class StoredPast implements Past {
 }
 
 /** The run keeps its secrets, because its undos need them. */
-const replayed = (parts: ReadonlyArray<PastPart>): Run => {
+const beforeFirstPart = (parts: ReadonlyArray<PastPart>): Run => {
   const opened = decodeOpening(parts[0]!.opened!)
-  const run = restore(opened, opened.plan)
+  return restore(opened, opened.plan)
+}
+
+const replayed = (parts: ReadonlyArray<PastPart>): Run => {
+  const run = beforeFirstPart(parts)
   for (const part of parts) replayPart(run, part)
   return run
 }

@@ -1,0 +1,66 @@
+/**
+ * A replaced process may still be running an undo. A retry would act under the same key, and that undo would then remove its change.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Attempt, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
+import { TestClock } from "effect/testing"
+import { untilQuiet } from "../support.ts"
+
+const inHandler = (handler: Effect.Effect<unknown, unknown>, retry = 0) =>
+  Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" }), { retry })
+
+/**
+ * The first attempt books at 0 ms, fails at 10 ms, and undoes its booking. New owners take over at the given times.
+ * The undo takes a second in the first process, and 10 ms in the others.
+ */
+const play = Effect.fn(function* (depth: number, takeovers: ReadonlyArray<number>) {
+  const log = Log.memory()
+  const booked = new Set<string>()
+  const own = (undoMillis: number) => {
+    const book = Plan.effect(
+      Effect.map(Attempt.current, ({ idempotencyKey }) => void booked.add(idempotencyKey)),
+      Contract.compensable({
+        repeat: "keyed",
+        compensate: ({ key }) => Effect.uninterruptible(Effect.map(Effect.sleep(undoMillis), () => booked.delete(key)))
+      })
+    )
+    const handler = Effect.flatMap(Attempt.current, ({ attempt }) => {
+      // a repetition after a takeover has a higher number too, so the step stores which attempt this is
+      const isFirst = Session.step(
+        "count",
+        Effect.sync(() => attempt === 1),
+        { success: Schema.Boolean }
+      )
+      return Effect.flatMap(isFirst, (isFirst) => {
+        const pay = Plan.effect(Effect.delay(isFirst ? Effect.fail("busy") : Effect.void, 10), Contract.readOnly)
+        let plan: Plan.Plan<unknown, unknown> = Plan.atomic(Plan.all({ book, pay }))
+        for (let i = 1; i < depth; i++) plan = inHandler(Fanout.run(plan))
+        return Effect.onError(Fanout.run(plan), () => Effect.sleep(10))
+      })
+    })
+    return Effect.forkChild(Effect.exit(Session.run(Fanout.run(inHandler(handler, 1)), { id: "s", log })))
+  }
+  let owner = yield* own(1_000)
+  for (let now = 0; now < 1_200; now++) {
+    if (takeovers.includes(now)) owner = yield* own(10)
+    yield* Effect.andThen(now < 100 ? untilQuiet : Effect.void, TestClock.adjust(1))
+  }
+  return { isBooked: booked.size > 0, exit: (yield* Fiber.join(owner))._tag }
+})
+
+for (const depth of [1, 2])
+  describe(`a handler whose child run at depth ${depth} has undone a booking`, () => {
+    it.effect.each([
+      ["is retried if one owner has run the whole undo", [], { isBooked: true, exit: "Success" }],
+      ["is retried if the takeover came before the undo", [5], { isBooked: true, exit: "Success" }],
+      ["is not retried if the takeover came during the undo", [15], { isBooked: false, exit: "Failure" }],
+      ["is not retried by a third owner either", [15, 30], { isBooked: false, exit: "Failure" }]
+    ] as const)("%s", ([, takeovers, expected]) =>
+      Effect.map(play(depth, takeovers), (played) => {
+        assert.deepStrictEqual(played, expected)
+      })
+    )
+  })

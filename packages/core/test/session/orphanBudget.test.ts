@@ -6,7 +6,7 @@ import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session, Tool
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { afterEveryCrash, type Program } from "./everyCrash.ts"
+import { afterEveryCrash, play, type Program } from "./everyCrash.ts"
 import { runProcess } from "./process.ts"
 import { finish, runOnce } from "./replays.ts"
 
@@ -51,6 +51,21 @@ describe("a budget for one call never pays for two after a crash", () => {
         true
       )
     )
+})
+
+it("a call that is stopped in the instant of its grant costs nothing, even after another crash", async () => {
+  const slowUndo = Contract.compensable({ compensate: () => Effect.sleep(10) })
+  const pay = (contract: Contract.Contract) => Plan.effect(Effect.sleep(100), contract)
+  const program = () =>
+    Effect.gen(function* () {
+      const session = yield* Session.make({ budget: { calls: 2 }, limits: { concurrency: 1 } })
+      yield* Effect.ignore(session.fanout(Plan.all([pay(slowUndo), pay(Contract.irreversible)])))
+      const started = session.reports()[0]!.calls.filter(({ attempts }) => attempts > 0)
+      return session.usage()["calls"]!.used - started.length
+    })
+  for (let first = 0; first < 5; first++)
+    for (let second = 0; second < 8; second++)
+      assert.strictEqual((await play(program, [first, second])).end, 0, `after ${first} and ${second} ticks`)
 })
 
 it.effect("a call that waits for an answer keeps its budget across a suspension", () =>

@@ -133,9 +133,10 @@ export const costsIn = (parts: ReadonlyArray<Part>): Costs => {
   const reserved = new Map<number, Amounts>()
   for (const part of parts) {
     const events = part.events as unknown as ReadonlyArray<Event>
-    // grants come first here, because a call that ends in the instant of its grant never starts
-    for (const event of events) if (event.type === "granted" && event.reserved) reserved.set(event.node, event.reserved)
+    const starts = new Set(part.starts)
     for (const event of events) {
+      // a call that is stopped in the instant of its grant never starts, and costs nothing
+      if (event.type === "granted" && event.reserved && starts.has(event.node)) reserved.set(event.node, event.reserved)
       if (event.type !== "ended" && event.type !== "leftBehind") continue
       if (event.isOrphan !== true || event.result !== "retry") reserved.delete(event.node)
       if (event.charged !== undefined) charged.push(event.charged)

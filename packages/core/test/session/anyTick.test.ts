@@ -4,6 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Attempt, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 import { no, reading } from "../support.ts"
@@ -41,19 +42,36 @@ it.effect("a suspension lists no question that was withdrawn after the restart",
   })
 )
 
-it.effect("the question of a child run is withdrawn if its caller is stopped before it runs again", () =>
+for (const [when, programOf] of Object.entries({
+  "its run closes": thenAsks,
+  "its run stays open": (first: Plan.Plan<unknown, unknown>) =>
+    Effect.orDie(Fanout.run(Plan.all({ first: Plan.settled(first), needed: ask("needed") })))
+}))
+  it.effect(`the question of a child run is withdrawn if its caller is stopped before it runs again, and ${when}`, () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const asks = Plan.effect(Fanout.run(ask("not needed")), reading)
+      const pay = Tool.make("pay", { contract: reading, approval: "always", handler: () => Effect.void })
+      const program = programOf(Plan.all({ approved: Plan.call(pay), asks }))
+      const approvalIn = (log: Log.Log) =>
+        Effect.map(Session.questions(log, "s"), (questions) => questions.find(({ kind }) => kind === "approval"))
+      yield* promptsOf(program, log)
+      yield* Session.deny(log, "s", (yield* approvalIn(log))!.id)
+      yield* promptsOf(program, log)
+      for (const prefix of yield* prefixesOf(log))
+        if ((yield* approvalIn(prefix))?.state === "denied")
+          assert.deepStrictEqual(yield* promptsOf(program, prefix), ["needed"])
+    })
+  )
+
+it.effect("a retry follows even if the process dies while its schedule is deciding", () =>
   Effect.gen(function* () {
     const log = Log.memory()
-    const asks = Plan.effect(Fanout.run(ask("not needed")), reading)
-    const approved = Plan.call(Tool.make("pay", { contract: reading, approval: "always", handler: () => Effect.void }))
-    const program = thenAsks(Plan.all({ approved, asks }))
-    yield* promptsOf(program, log)
-    yield* Session.deny(log, "s", "s.1/approved?approval")
-    yield* promptsOf(program, log)
-    for (const prefix of yield* prefixesOf(log)) {
-      const [approval] = yield* Session.questions(prefix, "s")
-      if (approval?.state === "denied") assert.deepStrictEqual(yield* promptsOf(program, prefix), ["needed"])
-    }
+    const retry = Schedule.tap(Schedule.recurs(1), () => Effect.sleep(5))
+    const flaky = Effect.flatMap(Attempt.current, ({ attempt }) => (attempt === 1 ? Effect.fail("busy") : Effect.void))
+    const program = Effect.timeout(Fanout.run(Plan.effect(flaky, reading, { retry })), 1_000)
+    yield* resultOf(program, log)
+    for (const prefix of yield* prefixesOf(log)) yield* resultOf(program, prefix)
   })
 )
 

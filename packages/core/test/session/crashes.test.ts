@@ -31,6 +31,11 @@ const cases: Record<string, Shape> = {
     child(doomed(child(["gate", 0, 5], 0, 5))),
     fragile
   ],
+  "a child run that does not continue keeps the changes that no policy discards": [
+    "all",
+    child(["all", ["keyed", 0, 0], ["probed", 0, 40]], 20),
+    fragile
+  ],
   "a child run resolves its own doubts": child(doomed(["all", ["probed", 5, 5], ["keyed", 5, 5]]))
 }
 
@@ -38,4 +43,9 @@ describe("after a crash at any tick", () => {
   it.each(Object.entries(cases))("%s", async (_, shape) => {
     for (const later of [[], [2], [4]]) assert.deepStrictEqual(await faultsOf(shape, later), [])
   })
+})
+
+it("an atomic whose caller was stopped on the way to it is undone, wherever a second crash comes", async () => {
+  const shape = cases["an atomic is undone if its caller is stopped on the way to it"]!
+  for (let second = 5; second < 16; second++) assert.deepStrictEqual(await faultsOf(shape, [second]), [])
 })

@@ -42,11 +42,14 @@ const programOf = (shape: Shape, { booked, faults }: World, isAlive: () => boole
           faults.push(`${path} was booked beside ${other}`)
       booked.set(key, path)
     })
-  const undo = ({ key }: Contract.Done) =>
-    Effect.delay(
-      change(() => booked.delete(key)),
-      7
-    )
+  const cancel = (key: string) =>
+    change(() => {
+      const path = booked.get(key) ?? ""
+      // a crash never leaves these tools in doubt, so only a policy may undo them
+      if (/(probed|keyed)$/.test(path) && !/atomic|race|inTurn/.test(path)) faults.push(`${path} was undone needlessly`)
+      booked.delete(key)
+    })
+  const undo = ({ key }: Contract.Done) => Effect.delay(cancel(key), 7)
   const atStart = { effect: "additive", compensate: undo } as const
   const gate = { ...atStart, commit: "marked" } as const
   const contracts = {

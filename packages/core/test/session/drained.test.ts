@@ -4,6 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Report, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import { play } from "./everyCrash.ts"
 import { read, runOnce } from "./replays.ts"
 
 const options = { drain: 100, undo: 100 }
@@ -35,3 +36,12 @@ for (const [name, stray] of Object.entries(strays))
         assert.deepStrictEqual(yield* runOnce(program, log), first)
       })
     )
+
+for (const [name, stray] of Object.entries(strays))
+  it(`${name} is left behind, and ends with its process before its run closes`, async () => {
+    const plan = Plan.all([Plan.settled(stray), read(Effect.sleep(2_000))])
+    for (let ticks = 0; ticks < 12; ticks++) {
+      const { runs } = await play(() => Fanout.run(plan, options), [ticks])
+      assert.isTrue(runs[0]!.report.drained, `after ${ticks} ticks`)
+    }
+  })

@@ -103,6 +103,11 @@ const pass = (
     }
   }
   if (gate.undoneFor !== undefined) return notRepeated(gate.undoneFor)
+  if (attempt.phase === "leftBehind") {
+    // store no intent, because it would replace the effect of a retry
+    live.note({ type: "effectRefused", node, attempt: number, key, why: "stop" })
+    return Effect.interrupt
+  }
   const order = engine.nextOrder()
   const undoBefore = known === undefined ? undefined : engine.undos.get(known.order)
   // keep the undo of the earlier attempt, in case this effect does not pass
@@ -115,11 +120,6 @@ const pass = (
   }
   const { pending } = gate
   pending.set(order, refuse)
-  if (attempt.phase === "leftBehind") {
-    // at once: the report may be made before the store has answered
-    refuse("stop")
-    return Effect.interrupt
-  }
   const stored = Effect.onExit(Effect.orDie(restore(recorder.kept)), (exit) =>
     Effect.sync(() => {
       if (exit._tag === "Failure") refuse(Cause.hasInterruptsOnly(exit.cause) ? "stop" : "journal")

@@ -284,7 +284,9 @@ const conclude = (
     })
   const [answer] = answers
   const mayHaveActed = actsAtStart && answer !== "no"
-  const isInDoubt = actsAtStart ? mayHaveActed : doubtful.length > 0 && answers.some((answer) => answer !== "no")
+  // read the findings from the log, because an earlier process may have stored some of them before it died
+  const cutOff = call.history.own.filter(({ cutOffIn }) => cutOffIn === call.attempts)
+  const isInDoubt = actsAtStart ? mayHaveActed : cutOff.length > 0 && hasProbe(contract)
   const effect: EffectFact | undefined = mayHaveActed
     ? {
         ordinal: 0,
@@ -294,9 +296,7 @@ const conclude = (
         hasValue: false
       }
     : undefined
-  const isUnknown = actsAtStart
-    ? mayHaveActed && answer !== "yes"
-    : doubtful.some((_, i) => (answers[i] ?? "unknown") === "unknown")
+  const isUnknown = actsAtStart ? mayHaveActed && answer !== "yes" : cutOff.some(({ state }) => state === "unknown")
   if (isUnknown && !canRepeat && compensateOf(contract) !== undefined) {
     live.note({ type: "undoingOrphan", node, ...defined({ effect }) })
     return endAfterUndo(live, call)

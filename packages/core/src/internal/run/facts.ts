@@ -32,6 +32,8 @@ export interface KnownEffect extends EffectFact {
   readonly isUndoing?: boolean
   /** Whether a probe has confirmed it, which supplies no value. */
   readonly isProbed?: boolean
+  /** The orphan that was inside the gate with this effect, unless recovery has found that nothing happened. */
+  readonly cutOffIn?: number
 }
 
 /** A question and its reply. A later attempt that asks the same question gets the same reply. */
@@ -285,6 +287,7 @@ export class CallFacts {
       ...("value" in note ? { value: note.value, hasValue: true } : {}),
       // the log omits a value that is `undefined`, so `hasValue` cannot show that a repetition has supplied it
       ...(note.state === "committed" ? { isProbed: note.probed === "yes" } : {}),
+      ...(note.why === "probe" && note.state !== "absent" ? { cutOffIn: note.attempt } : {}),
       ...(note.error === undefined ? {} : { error: note.error }),
       // if nothing happened, the journal may still lack the earlier state
       isTold: note.state === "absent" ? effect.isTold : true

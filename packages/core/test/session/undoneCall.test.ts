@@ -18,3 +18,23 @@ it("starts no further commit of a call that is being undone after a crash", asyn
   const { done, runs } = await play(program, [3])
   assert.deepStrictEqual([done, runs[0]!.report.calls[0]!.outcome], [["book", "undo book"], "Failed"])
 })
+
+const atCommit = Contract.make({ effect: "additive", commit: "marked", compensate: "atCommit" })
+
+const commitOf = ({ act }: World, name: string, millis: number) =>
+  Commit.run(Effect.andThen(act(name), Effect.sleep(millis)), {
+    compensate: () => Effect.delay(act(`undo ${name}`), 30)
+  })
+
+it("undoes two parallel commits in doubt once each, the last one first", async () => {
+  const program = (world: World) => {
+    const handler = Effect.all([commitOf(world, "book", 40), commitOf(world, "pay", 40)], { concurrency: 2 })
+    return Fanout.run(Plan.effect(handler, atCommit))
+  }
+  const { done, runs } = await play(program, [5])
+  assert.deepStrictEqual(done, ["book", "pay", "undo pay", "undo book"])
+  assert.deepStrictEqual(
+    runs[0]!.report.calls[0]!.effects.map(({ error, state }) => error ?? state),
+    ["compensated", "compensated"]
+  )
+})

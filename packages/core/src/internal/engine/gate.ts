@@ -85,7 +85,9 @@ const pass = (
     // after a stop, this may be a finalizer's commit that merely shares the stored commit's number
     if (attempt.signal.reason !== undefined) return Effect.interrupt
     // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
-    if (undo !== undefined) engine.undos.set(known.order, undo(context))
+    const isClaimed = gate.undoneFor !== undefined && !engine.undos.has(known.order)
+    if (undo !== undefined && !isClaimed) engine.undos.set(known.order, undo(context))
+    if (gate.undoneFor !== undefined) return notRepeated(gate.undoneFor)
     const failure = failures.get(known.order)
     // the handler must take the same path as before
     if (failure !== undefined) return failure.isDefect ? Effect.die(failure.error) : Effect.fail(failure.error)
@@ -99,7 +101,8 @@ const pass = (
       const canUndo = Contract.canUndo(spec.contract) || live.callOf(attempt).effects.every(hasUndo)
       if (!canUndo) return notRepeated(key)
       gate.undoneFor = key
-      return Effect.andThen(undone(live, attempt), notRepeated(key))
+      // yield first, so that parallel commits can pass their undos
+      return Effect.yieldNow.pipe(Effect.andThen(undone(live, attempt)), Effect.andThen(notRepeated(key)))
     }
   }
   if (gate.undoneFor !== undefined) return notRepeated(gate.undoneFor)

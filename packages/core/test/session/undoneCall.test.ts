@@ -38,3 +38,9 @@ it("undoes two parallel commits in doubt once each, the last one first", async (
     ["compensated", "compensated"]
   )
 })
+
+it("does not retry a call that was undone after a crash, even if its attempt timed out meanwhile", async () => {
+  const program = (world: World) =>
+    Fanout.run(Plan.effect(commitOf(world, "book", 10), atCommit, { retry: 1, timeout: 20 }))
+  assert.deepStrictEqual((await play(program, [3])).done, ["book", "undo book"])
+})

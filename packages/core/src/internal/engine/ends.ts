@@ -212,6 +212,8 @@ const chooseRetry = (live: LiveRun, call: CallFacts, error: unknown): Choice | u
   const { index: node } = spec
   // a retry would act under the keys that this undo is going to release
   if (hasLateUndo(live, call)) return {}
+  // a call that was undone after a crash changes nothing more
+  if (call.history.own.some(({ isUndoing }) => isUndoing === true)) return {}
   let retry = retries.get(node)
   if (retry === undefined) retries.set(node, (retry = Retry.make(spec.retry!)))
   const asked = Effect.runForkWith(context.services)(bounded(retry(error, tries - 1), context.limits.drain))

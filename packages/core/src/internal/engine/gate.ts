@@ -93,7 +93,8 @@ const pass = (
     if (failure !== undefined) return failure.isDefect ? Effect.die(failure.error) : Effect.fail(failure.error)
     const mayRepeat = Contract.mayRepeat(spec.contract, true)
     // a probe may have confirmed the effect, but only a repetition can supply its value
-    const needsValue = known.isProbed === true && !known.hasValue && mayRepeat
+    const needsValue = known.isProbed === true && !known.hasValue
+    if (needsValue && known.state === "committed" && !mayRepeat) return notRepeated(key)
     if (known.state === "committed" && !needsValue) return Effect.succeed(known.value)
     if (known.state !== "absent" && !mayRepeat) {
       // undo the whole call or nothing, so that a booking is not cancelled while its payment stays

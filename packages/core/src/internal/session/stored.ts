@@ -223,8 +223,7 @@ const replayAll = (
   // child runs close before their callers
   for (const replayed of unfinished.reverse()) {
     const { run } = replayed
-    if (run.isClosed) close(replayed, questionsIn(run))
-    else if (asking.has(run.opening.place)) suspend(replayed)
+    if (asking.has(run.opening.place)) suspend(replayed)
     else replayed.report = reportIn(replayed, questionsIn(run))
     if (asking.has(run.opening.top)) passEffectsUp(run, runs)
   }

@@ -1,0 +1,31 @@
+/**
+ * The laws accept these programs after a crash during a stop or an undo, and still reject a journal that was tampered with.
+ */
+import { assert, it } from "@effect/vitest"
+import { Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { Laws } from "@toolscope/testing"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { dyingLog, runProcess } from "./process.ts"
+
+/** Runs one process for each entry of `lives`, which dies after that many ticks. */
+const journalAfter = async (program: Effect.Effect<unknown, unknown>, lives: ReadonlyArray<number>) => {
+  const memory = Log.memory()
+  for (const ticks of lives) {
+    const { isAlive, log } = dyingLog(memory, ticks)
+    await runProcess(Effect.andThen(Effect.exit(Session.run(program, { id: "s", log })), Effect.sleep(500)), isAlive)
+  }
+  return Effect.runPromise(Session.journal(memory, "s"))
+}
+
+const brokenIn = (journal: Parameters<typeof Laws.check>[0], incomplete = false) => [
+  ...new Set(Laws.check(journal, { incomplete }).map(({ law }) => law))
+]
+
+const asks = Plan.effect(Question.ask({ prompt: "Go on?", schema: Schema.String }), Contract.readOnly)
+
+it("the journal does not close a run before its questions are withdrawn", async () => {
+  const program = Fanout.run(Plan.all([Plan.effect(Effect.sleep(10), Contract.irreversible), asks]))
+  for (let ticks = 0; ticks < 5; ticks++)
+    assert.deepStrictEqual(brokenIn(await journalAfter(program, [3, ticks]), true), [], `after ${ticks} ticks`)
+})

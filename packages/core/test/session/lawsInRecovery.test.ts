@@ -22,10 +22,17 @@ const brokenIn = (journal: Parameters<typeof Laws.check>[0], incomplete = false)
   ...new Set(Laws.check(journal, { incomplete }).map(({ law }) => law))
 ]
 
+const marked = { effect: "additive", commit: "marked" } as const
 const asks = Plan.effect(Question.ask({ prompt: "Go on?", schema: Schema.String }), Contract.readOnly)
 
 it("the journal does not close a run before its questions are withdrawn", async () => {
   const program = Fanout.run(Plan.all([Plan.effect(Effect.sleep(10), Contract.irreversible), asks]))
   for (let ticks = 0; ticks < 5; ticks++)
     assert.deepStrictEqual(brokenIn(await journalAfter(program, [3, ticks]), true), [], `after ${ticks} ticks`)
+})
+
+it("the journal says that a run has drained only after the late end of its attempt", async () => {
+  const program = Fanout.run(Plan.effect(Fanout.run(asks), Contract.make(marked)), { drain: 0 })
+  for (let ticks = 1; ticks < 12; ticks++)
+    assert.deepStrictEqual(brokenIn(await journalAfter(program, [ticks]), true), [], `after ${ticks} ticks`)
 })

@@ -446,7 +446,6 @@ const endedLate = (live: LiveRun, attempt: Attempt): void => {
   const { answer: known, number, spec } = attempt
   const exit = known?.exit
   live.leftBehind.delete(attempt)
-  live.noteDrained()
   const hasAnswered = exit !== undefined && (Exit.isSuccess(exit) || !Cause.hasInterruptsOnly(exit.cause))
   const answer = !hasAnswered ? "noAnswer" : Exit.isSuccess(exit) ? "success" : "failure"
   live.note({
@@ -456,6 +455,7 @@ const endedLate = (live: LiveRun, attempt: Attempt): void => {
     answer,
     ...(live.phase === "closed" ? { isAfterReport: true } : {})
   })
+  live.noteDrained()
 }
 
 // ---- the requests of a handler

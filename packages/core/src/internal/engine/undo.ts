@@ -129,8 +129,8 @@ class Undo implements Undoing {
     live.leftBehind.add(this)
     this.fiber!.addObserver(() => {
       live.leftBehind.delete(this)
-      live.noteDrained()
       live.note({ type: "late", node, attempt: current.call.attempts, answer: "noAnswer", isUndo: true })
+      live.noteDrained()
     })
     keepInQuarantine(live, current.call, this.fiber!)
   }

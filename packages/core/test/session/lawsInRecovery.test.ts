@@ -2,7 +2,7 @@
  * The laws accept these programs after a crash during a stop or an undo, and still reject a journal that was tampered with.
  */
 import { assert, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { Contract, type Journal, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -18,7 +18,7 @@ const journalAfter = async (program: Effect.Effect<unknown, unknown>, lives: Rea
   return Effect.runPromise(Session.journal(memory, "s"))
 }
 
-const brokenIn = (journal: Parameters<typeof Laws.check>[0], incomplete = false) => [
+const brokenIn = (journal: ReadonlyArray<Journal.Event>, incomplete = false) => [
   ...new Set(Laws.check(journal, { incomplete }).map(({ law }) => law))
 ]
 
@@ -35,4 +35,17 @@ it("the journal says that a run has drained only after the late end of its attem
   const program = Fanout.run(Plan.effect(Fanout.run(asks), Contract.make(marked)), { drain: 0 })
   for (let ticks = 1; ticks < 12; ticks++)
     assert.deepStrictEqual(brokenIn(await journalAfter(program, [ticks]), true), [], `after ${ticks} ticks`)
+})
+
+/** Changes some fields of the events of one type. */
+const altered = (journal: ReadonlyArray<Journal.Event>, type: Journal.Event["type"], fields: object) =>
+  journal.map((event) => (event.type === type ? { ...event, ...fields } : event))
+
+const undoable = (millis: number) => Contract.compensable({ compensate: () => Effect.sleep(millis) })
+
+it("Z16 accepts the undo of a failed choice that has not settled yet, but not that of a successful one", async () => {
+  const choices = [Plan.effect(Effect.fail("no"), undoable(10)), Plan.effect(Effect.void, Contract.readOnly)]
+  const journal = await journalAfter(Fanout.run(Plan.firstSuccess(choices, { stagger: Infinity })), [4])
+  assert.deepStrictEqual(brokenIn(journal, true), [])
+  assert.include(brokenIn(altered(journal, "attempt.ended", { result: "success" }), true), "Z16")
 })

@@ -41,7 +41,12 @@ const last = (run: Run, events: ReadonlyArray<Event>): Event | undefined =>
 
 /** The end of the failed call, or its stop if that came between two attempts. */
 const failureOf = (run: Run, { attempts, settled, stops }: CallTrace): Event | undefined => {
-  if (settled[0]?.verdict !== "failed") return undefined
+  // the call settles only after its undo, so the journal may end before its verdict
+  const attempt = attempts.at(-1)
+  const hasAnswered = attempt?.ended[0]?.result === "success" && attempt.stops.length === 0
+  const mayHaveFailed = attempt !== undefined && overOf(attempt) !== undefined && !hasAnswered
+  const isCutShort = run.incomplete && run.index.closed === undefined && settled.length === 0
+  if (isCutShort ? !mayHaveFailed : settled[0]?.verdict !== "failed") return undefined
   return last(run, [
     ...attempts.flatMap((attempt) => overOf(attempt) ?? []),
     ...stops.filter(({ attempt }) => attempt === undefined)

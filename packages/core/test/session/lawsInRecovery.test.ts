@@ -2,7 +2,7 @@
  * The laws accept these programs after a crash during a stop or an undo, and still reject a journal that was tampered with.
  */
 import { assert, it } from "@effect/vitest"
-import { Contract, type Journal, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { Commit, Contract, type Journal, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -48,4 +48,16 @@ it("Z16 accepts the undo of a failed choice that has not settled yet, but not th
   const journal = await journalAfter(Fanout.run(Plan.firstSuccess(choices, { stagger: Infinity })), [4])
   assert.deepStrictEqual(brokenIn(journal, true), [])
   assert.include(brokenIn(altered(journal, "attempt.ended", { result: "success" }), true), "Z16")
+})
+
+it("G2 and Z16 let recovery undo an orphan first, and then give the rest of its atomic a time limit of its own", async () => {
+  const twice = Effect.andThen(Commit.run(Effect.void), Commit.run(Effect.sleep(50)))
+  const orphan = Plan.effect(twice, Contract.make({ ...marked, compensate: () => Effect.sleep(15) }))
+  const fails = Plan.effect(Effect.delay(Effect.fail("no"), 10), undoable(35))
+  const program = Fanout.run(Plan.atomic(Plan.all([orphan, fails])), { drain: 20, undo: 40 })
+  const journal = await journalAfter(program, [7, Infinity])
+  assert.deepStrictEqual(brokenIn(journal), [])
+  const opened = journal.find((event) => event.type === "fanout.opened")!
+  const hurried = altered(journal, "fanout.opened", { limits: { ...opened.limits, drain: 0, undo: 30 } })
+  assert.includeMembers(brokenIn(hurried), ["G2", "Z16"])
 })

@@ -8,6 +8,7 @@ import {
   type AttemptTrace,
   began,
   beganBefore,
+  limitsSince,
   type CallTrace,
   type Event,
   isAgain,
@@ -133,7 +134,7 @@ export const bounded = law(
     const decision = decided(root)
     if (decision === undefined || closed === undefined) return
     // downtime does not count, and the `drain` and `undo` timers restart in the next process
-    const took = closed.time - Math.max(decision.time, beganBefore(run, closed).time)
+    const took = closed.time - Math.max(decision.time, limitsSince(run, closed))
     const undoes = run.events.some(({ type }) => type.startsWith("effect.compensat"))
     if (took > drain + (undoes ? opened!.limits.undo : 0))
       complain(`the fan-out closed only ${took} ms after its root had decided`, [decision, closed])

@@ -305,6 +305,28 @@ export const wasResumed = ({ index, whole }: Run, since: Event, until: Event): b
 export const beganBefore = ({ index: { opened, resumes }, whole }: Run, event: Event): Event =>
   resumes.findLast((resumed) => whole.place(resumed) < whole.place(event)) ?? opened!
 
+/** Whether recovery has probed or undone an orphan with this event. It undoes only a call that must not be repeated. */
+export const isOfRecovery = (run: Run, event: Event): boolean => {
+  if (event.type !== "effect.probed" && !event.type.startsWith("effect.compensat")) return false
+  const call = "call" in event ? run.index.call(event.call) : undefined
+  const orphan = call?.attempts.findLast(({ started: [start] }) => start !== undefined && start.seq < event.seq)
+  if (call === undefined || orphan?.orphaned !== beganBefore(run, event)) return false
+  const isInDoubt = call.effects.some(({ events }) => events.some(({ type }) => type === "effect.unknown"))
+  const { contract } = call
+  const mustBeUndone = isInDoubt && contract?.repeat === "never" && contract.compensate === "custom"
+  return (
+    event.type === "effect.probed" || mustBeUndone || call.inner.some(({ key }) => "key" in event && key === event.key)
+  )
+}
+
+/** When the time limits of a run began before this event. After a restart, the run waits until recovery is over. */
+export const limitsSince = (run: Run, event: Event): number => {
+  const began = beganBefore(run, event)
+  if (began.type !== "fanout.resumed") return began.time
+  const since = run.events.slice(run.index.place(began), run.index.place(event))
+  return (since.findLast((one) => isOfRecovery(run, one)) ?? began).time
+}
+
 /**
  * Was the handler that started this run suspended, or did its process end? Such a run stays open unless the handler runs again.
  * If the handler was left behind, a log does not show whether its process ended, so we assume that it did.

@@ -6,10 +6,11 @@ import { type EffectTrace, stateAfter, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import {
   began,
-  beganBefore,
   canUndo,
   type CallTrace,
   type Event,
+  isOfRecovery,
+  limitsSince,
   marks,
   overOf,
   type Run,
@@ -135,7 +136,7 @@ const checkLost = (
   }
   const limit = run.index.opened!.limits.undo
   for (const event of compensated) {
-    const since = ready.map(({ readyBy }) => event.time - Math.max(readyBy!.time, beganBefore(run, event).time))
+    const since = ready.map(({ readyBy }) => event.time - Math.max(readyBy!.time, limitsSince(run, event)))
     if (since.every((millis) => millis > limit + run.tolerance))
       complain(`the undo of ${key} was over only after ${Math.min(...since)} ms`, [ready.at(-1)!.readyBy, event])
     const isGivenUp = since.some((millis) => millis >= (shortenedLimit(run, event) ?? limit) - run.tolerance)
@@ -208,6 +209,8 @@ const checkOrder = (run: Run, effects: ReadonlyArray<Effect>, complain: Complain
       const secondSpan = spanOf(run, second)
       if (firstSpan === undefined || secondSpan === undefined || firstSpan[1] >= secondSpan[0]) continue
       if (areOfOneInstant(run, first, second)) continue
+      // recovery undoes a whole orphan before any other call
+      if (first.call !== second.call && isOfRecovery(run, first.effect.compensating[0]!)) continue
       if (!isTogether(run, first, second)) continue
       complain(`${first.effect.key} was undone before ${second.effect.key}, which came later`, [
         ...first.effect.events,

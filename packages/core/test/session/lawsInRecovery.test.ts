@@ -61,3 +61,18 @@ it("G2 and Z16 let recovery undo an orphan first, and then give the rest of its 
   const hurried = altered(journal, "fanout.opened", { limits: { ...opened.limits, drain: 0, undo: 30 } })
   assert.includeMembers(brokenIn(hurried), ["G2", "Z16"])
 })
+
+it("the laws accept a lost undo that only a handler knew, but not one that the contract declares", async () => {
+  const book = Commit.run(Effect.void, { compensate: () => Effect.sleep(10) })
+  const choice = Plan.effect(Effect.andThen(book, Effect.fail("no")), Contract.make(marked))
+  const journal = await journalAfter(Fanout.run(Plan.firstSuccess([choice], { stagger: Infinity })), [5, Infinity])
+  assert.deepStrictEqual(brokenIn(journal), [])
+  assert.include(brokenIn(withUndoInContract(journal)), "Z16")
+})
+
+const withUndoInContract = (journal: ReadonlyArray<Journal.Event>): ReadonlyArray<Journal.Event> =>
+  JSON.parse(
+    JSON.stringify(journal)
+      .replaceAll('"commit":"marked"', '"commit":"marked","compensate":"custom"')
+      .replaceAll('"atCommit"', '"custom"')
+  )

@@ -140,16 +140,16 @@ const checkLost = (
     if (since.every((millis) => millis > limit + run.tolerance))
       complain(`the undo of ${key} was over only after ${Math.min(...since)} ms`, [ready.at(-1)!.readyBy, event])
     const isGivenUp = since.some((millis) => millis >= (shortenedLimit(run, event) ?? limit) - run.tolerance)
-    const { contract, inner } = call
-    const isAtCommit =
-      inner.some((effect) => effect.key === key) ||
-      (contract !== undefined && contract.effect !== "none" && contract.compensate === "atCommit")
+    const isAtCommit = call.inner.some((effect) => effect.key === key) || hasUndoAtCommit(call)
     // only a handler in an earlier process knew how to undo it
     const isForgotten = isAtCommit && events[0] !== undefined && wasResumed(run, events[0], event)
     if (compensating.length === 0 && event.type === "effect.compensationFailed" && !isGivenUp && !isForgotten)
       complain(`the undo of ${key} was given up before its time limit`, [ready[0]!.readyBy, event])
   }
 }
+
+/** If the contract declares no undo, only the handler can pass one to a commit. */
+const hasUndoAtCommit = (call: CallTrace): boolean => marks(call) && call.contract?.compensate !== "custom"
 
 /**
  * If a call cannot continue after a suspension or a crash, recovery may undo its effects although no scope was discarded. This happens if

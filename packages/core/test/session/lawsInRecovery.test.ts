@@ -76,3 +76,22 @@ const withUndoInContract = (journal: ReadonlyArray<Journal.Event>): ReadonlyArra
       .replaceAll('"commit":"marked"', '"commit":"marked","compensate":"custom"')
       .replaceAll('"atCommit"', '"custom"')
   )
+
+it("an interrupted undo may stay unknown if only a handler knew it, but not if the contract declares it", async () => {
+  const book = Commit.run(Effect.void, { compensate: () => Effect.sleep(7) })
+  const atCommit = Contract.make({ ...marked, compensate: "atCommit" })
+  const program = Fanout.run(Plan.effect(Effect.delay(book, 25), atCommit, { timeout: 30 }))
+  const journal = await journalAfter(program, [3, 5, Infinity])
+  assert.deepStrictEqual(brokenIn(journal), [])
+  assert.include(brokenIn(withUndoInContract(journal)), "Z17")
+})
+
+it("G11 expects an effect to be unknown if its undo began in a child run that never continued", async () => {
+  const book = Commit.run(Effect.void, { compensate: () => Effect.sleep(10) })
+  const choice = Plan.effect(Effect.andThen(book, Effect.fail("no")), Contract.make(marked))
+  const agent = Plan.effect(Fanout.run(Plan.firstSuccess([choice], { stagger: Infinity })), Contract.make(marked))
+  const fails = Plan.effect(Effect.fail("no"), Contract.readOnly)
+  const journal = await journalAfter(Fanout.run(Plan.all([agent, fails]), { concurrency: 1 }), [7, Infinity])
+  assert.deepStrictEqual(brokenIn(journal), [])
+  assert.include(brokenIn(journal.filter(({ type }) => type !== "effect.compensating")), "G11")
+})

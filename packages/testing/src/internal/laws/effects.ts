@@ -6,7 +6,17 @@ import { type Record, world } from "../../Ledger.ts"
 import { outcomeSoFar } from "./decisions.ts"
 import { atGate, type EffectEvent, stateAfter } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
-import { acts, type AttemptTrace, began, type CallJson, type CallTrace, type Event, marks, type Run } from "./run.ts"
+import {
+  acts,
+  type AttemptTrace,
+  began,
+  type CallJson,
+  type CallTrace,
+  type Event,
+  marks,
+  type Run,
+  wasResumed
+} from "./run.ts"
 
 type Meaning = Contract.Data["failure"]
 
@@ -325,7 +335,11 @@ export const expectedEffects = (
   const until = settled === undefined ? Infinity : run.whole.place(settled)
   return [...call.effects, ...call.inner].flatMap(({ events, key }) => {
     const before = events.filter((event) => run.whole.place(event) < until)
-    const state = stateAfter(before.filter((event, i) => !changesNothing(event, before.slice(0, i))))
+    // an undo without an end may or may not have reached its service
+    const state =
+      before.at(-1)?.type === "effect.compensating" && wasResumed(run, before.at(-1)!, settled ?? run.events.at(-1)!)
+        ? "unknown"
+        : stateAfter(before.filter((event, i) => !changesNothing(event, before.slice(0, i))))
     if (state === "absent") return []
     const failed = before.findLast((event) => event.type === "effect.compensationFailed")
     return [{ key, state, error: failed?.type === "effect.compensationFailed" ? failed.error : undefined }]

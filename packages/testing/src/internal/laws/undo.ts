@@ -332,7 +332,10 @@ const checkFinished = (run: Run, call: CallTrace, complain: Complain): void => {
   if (settled === undefined || wasLeftBehind(call)) return
   for (const { events, key } of [...call.effects, ...call.inner]) {
     const last = events.at(-1)!
-    if (last.type === "effect.compensating" && isBefore(run, last, settled))
+    if (last.type !== "effect.compensating" || !isBefore(run, last, settled)) continue
+    // nobody can finish an undo that only a handler in an earlier process knew
+    const author = run.whole.runOf(events[0]!)!.index.call(events[0]!.call)!
+    if (!hasUndoAtCommit(author) || !wasResumed(run, last, settled))
       complain(`${call.id} settled before the undo of ${key} had ended`, [last, settled])
   }
 }

@@ -95,3 +95,12 @@ it("G11 expects an effect to be unknown if its undo began in a child run that ne
   assert.deepStrictEqual(brokenIn(journal), [])
   assert.include(brokenIn(journal.filter(({ type }) => type !== "effect.compensating")), "G11")
 })
+
+it("G11 expects the change of a first attempt to remain if recovery undoes only its repetition", async () => {
+  const handler = Effect.andThen(Fanout.run(Plan.effect(Effect.void, undoable(0))), Effect.fail("no"))
+  const program = Fanout.run(Plan.effect(handler, Contract.make({ ...marked, repeat: "keyed" }), { retry: 1 }))
+  const journal = await journalAfter(program, [7, Infinity])
+  assert.deepStrictEqual(brokenIn(journal), [])
+  const keyed = JSON.parse(JSON.stringify(journal).replaceAll('"repeat":"never"', '"repeat":"keyed"'))
+  assert.include(brokenIn(keyed), "G11")
+})

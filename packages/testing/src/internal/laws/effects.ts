@@ -17,6 +17,7 @@ import {
   type Run,
   wasResumed
 } from "./run.ts"
+import { remainingOf } from "./undo.ts"
 
 type Meaning = Contract.Data["failure"]
 
@@ -333,7 +334,7 @@ export const expectedEffects = (
 ): ReadonlyArray<{ readonly key: string; readonly state: string; readonly error: string | undefined }> => {
   const [settled] = call.settled
   const until = settled === undefined ? Infinity : run.whole.place(settled)
-  return [...call.effects, ...call.inner].flatMap(({ events, key }) => {
+  return [...call.effects, ...call.inner.map((effect) => remainingOf(run, effect))].flatMap(({ events, key }) => {
     const before = events.filter((event) => run.whole.place(event) < until)
     // an undo without an end may or may not have reached its service
     const state =

@@ -43,7 +43,7 @@ const undoneEffectsOf = (run: Run): ReadonlyArray<Effect> => [
  * Omits the child runs that undid their own change, if another attempt's change under the same key remains. This run
  * must still undo that one. For a keyed tool, an undo also covers all earlier changes.
  */
-const remainingOf = ({ id, whole }: Run, effect: EffectTrace): EffectTrace => {
+export const remainingOf = ({ id, whole }: Run, effect: EffectTrace): EffectTrace => {
   const byRun = Object.values(Arr.groupBy(effect.events, (event) => whole.idOf(event.run)))
   const remaining = byRun.findLastIndex((events) => ["committed", "unknown"].includes(stateAfter(events)))
   const undone = byRun.filter((events, i) => {

@@ -57,6 +57,7 @@ it("G2 and Z16 let recovery undo an orphan first, and then give the rest of its 
   const program = Fanout.run(Plan.atomic(Plan.all([orphan, fails])), { drain: 20, undo: 40 })
   const journal = await journalAfter(program, [7, Infinity])
   assert.deepStrictEqual(brokenIn(journal), [])
+  assert.deepStrictEqual(brokenIn(await journalAfter(program, [7, 1, Infinity])), [])
   const opened = journal.find((event) => event.type === "fanout.opened")!
   const hurried = altered(journal, "fanout.opened", { limits: { ...opened.limits, drain: 0, undo: 30 } })
   assert.includeMembers(brokenIn(hurried), ["G2", "Z16"])

@@ -310,8 +310,11 @@ export const isOfRecovery = (run: Run, event: Event): boolean => {
   if (event.type !== "effect.probed" && !event.type.startsWith("effect.compensat")) return false
   const call = "call" in event ? run.index.call(event.call) : undefined
   const orphan = call?.attempts.findLast(({ started: [start] }) => start !== undefined && start.seq < event.seq)
-  if (call === undefined || orphan?.orphaned !== beganBefore(run, event)) return false
-  const isInDoubt = call.effects.some(({ events }) => events.some(({ type }) => type === "effect.unknown"))
+  const orphaned = orphan?.orphaned
+  if (call === undefined || orphaned === undefined) return false
+  const isInDoubt = call.effects.some(({ events }) =>
+    events.some(({ seq, type }) => type === "effect.unknown" && seq > orphaned.seq)
+  )
   const { contract } = call
   const mustBeUndone = isInDoubt && contract?.repeat === "never" && contract.compensate === "custom"
   return (

@@ -6,6 +6,7 @@ import { type EffectTrace, stateAfter, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import {
   began,
+  beganBefore,
   canUndo,
   type CallTrace,
   type Event,
@@ -139,7 +140,9 @@ const checkLost = (
     const since = ready.map(({ readyBy }) => event.time - Math.max(readyBy!.time, limitsSince(run, event)))
     if (since.every((millis) => millis > limit + run.tolerance))
       complain(`the undo of ${key} was over only after ${Math.min(...since)} ms`, [ready.at(-1)!.readyBy, event])
-    const isGivenUp = since.some((millis) => millis >= (shortenedLimit(run, event) ?? limit) - run.tolerance)
+    // an undo that was ready before the restart does not wait for recovery
+    const longest = ready.map(({ readyBy }) => event.time - Math.max(readyBy!.time, beganBefore(run, event).time))
+    const isGivenUp = longest.some((millis) => millis >= (shortenedLimit(run, event) ?? limit) - run.tolerance)
     const isAtCommit = call.inner.some((effect) => effect.key === key) || hasUndoAtCommit(call)
     // only a handler in an earlier process knew how to undo it
     const isForgotten = isAtCommit && events[0] !== undefined && wasResumed(run, events[0], event)

@@ -105,3 +105,12 @@ it("G11 expects the change of a first attempt to remain if recovery undoes only 
   const keyed = JSON.parse(JSON.stringify(journal).replaceAll('"repeat":"never"', '"repeat":"keyed"'))
   assert.include(brokenIn(keyed), "G11")
 })
+
+it("Z16 accepts the undo of a failed choice in a child run that never continued", async () => {
+  const choices = [Plan.effect(Effect.fail("no"), undoable(10)), Plan.effect(Effect.sleep(10), undoable(0))]
+  const agent = Plan.effect(Fanout.run(Plan.firstSuccess(choices)), Contract.make(marked))
+  const program = Fanout.run(Plan.all([agent, Plan.effect(Effect.sleep(50), Contract.irreversible)]))
+  const journal = await journalAfter(program, [4, Infinity])
+  assert.deepStrictEqual(brokenIn(journal), [])
+  assert.include(brokenIn(altered(journal, "attempt.ended", { result: "success" })), "Z16")
+})

@@ -1,7 +1,7 @@
 /**
  * Finds the parts of a plan that were discarded. Their effects are undone once nothing in them runs any more.
  */
-import { type CallTrace, type Event, overOf, type Run } from "./run.ts"
+import { type CallTrace, type Event, overOf, type Run, wasCutOff } from "./run.ts"
 import { callsBelow, type PlanNode, upwards } from "./tree.ts"
 
 /** A part of the plan whose effects are undone together. */
@@ -45,7 +45,7 @@ const failureOf = (run: Run, { attempts, settled, stops }: CallTrace): Event | u
   const attempt = attempts.at(-1)
   const hasAnswered = attempt?.ended[0]?.result === "success" && attempt.stops.length === 0
   const mayHaveFailed = attempt !== undefined && overOf(attempt) !== undefined && !hasAnswered
-  const isCutShort = run.incomplete && run.index.closed === undefined && settled.length === 0
+  const isCutShort = settled.length === 0 && run.index.closed === undefined && (run.incomplete || wasCutOff(run))
   if (isCutShort ? !mayHaveFailed : settled[0]?.verdict !== "failed") return undefined
   return last(run, [
     ...attempts.flatMap((attempt) => overOf(attempt) ?? []),

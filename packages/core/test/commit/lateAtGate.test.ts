@@ -2,10 +2,12 @@
  * An attempt that was left behind may still reach the gate. The gate refuses it, and changes no effect of its call.
  */
 import { assert, it } from "@effect/vitest"
-import { Attempt, Commit, Contract, Fanout, Plan } from "@toolscope/core"
+import { Attempt, Commit, Contract, Fanout, Journal, Plan } from "@toolscope/core"
+import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { afterEveryCrash, play, type World } from "../session/everyCrash.ts"
+import { runProcess } from "../session/process.ts"
 import { no } from "../support.ts"
 
 const deaf = { effect: "additive", commit: "marked", interruption: "never" } as const
@@ -33,4 +35,15 @@ it("reports no effect after a crash, if only an attempt that was left behind has
     ({ runs }) => runs[0]!.report.calls[0]!.effects,
     []
   )
+})
+
+it("L4 gives the result of a commit to the retry, and still misses a result that is not in the journal", async () => {
+  const book = Commit.run(Effect.sleep(20))
+  const handler = Effect.flatMap(Attempt.current, ({ attempt }) => Effect.delay(book, attempt === 1 ? 50 : 0))
+  const journal = Journal.memory()
+  const run = Fanout.run(Plan.effect(handler, Contract.make(deaf), options), { drain: 10 })
+  await runProcess(Effect.provideService(run, Journal.Current, journal))
+  assert.deepStrictEqual(Laws.check(journal.events).map(Laws.show), [])
+  const forgetful = journal.events.filter(({ type }) => type !== "effect.committed")
+  assert.isNotEmpty(Laws.check(forgetful, { laws: ["L4"] }))
 })

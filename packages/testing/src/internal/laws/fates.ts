@@ -51,9 +51,16 @@ export const tracesOf = (events: ReadonlyArray<Event>): ReadonlyArray<EffectTrac
         break
       }
       case "effect.committed":
-      case "effect.unknown":
-        ;(trace.passages.at(-1)?.fates as Array<typeof event> | undefined)?.push(event)
+      case "effect.unknown": {
+        // the gate may refuse an attempt that was left behind while the effect of its retry is passing
+        const latest = Math.max(...trace.passages.map(({ attempt }) => attempt))
+        const passing = trace.passages.find(({ attempt, fates }) => attempt === latest && fates.length === 0)
+        const last = trace.passages.at(-1)
+        const own =
+          last?.fates[0]?.type === "effect.refused" && last.intended.run === passing?.intended.run ? passing : last
+        ;(own?.fates as Array<typeof event> | undefined)?.push(event)
         break
+      }
       case "effect.compensating":
         trace.compensating.push(event)
         break

@@ -114,3 +114,11 @@ it("Z16 accepts the undo of a failed choice in a child run that never continued"
   assert.deepStrictEqual(brokenIn(journal), [])
   assert.include(brokenIn(altered(journal, "attempt.ended", { result: "success" })), "Z16")
 })
+
+it("the report of a suspended run omits an effect that a probe in its child run has ruled out", async () => {
+  const probed = Contract.make({ effect: "additive", probe: () => Effect.delay(Effect.succeed(false), 1) })
+  const slow = Plan.effect(Effect.sleep(10), probed, { timeout: 8 })
+  const program = Fanout.run(Plan.effect(Fanout.run(Plan.all([asks, Plan.advisory(slow)])), Contract.make(marked)))
+  for (let ticks = 3; ticks < 8; ticks++)
+    assert.deepStrictEqual(brokenIn(await journalAfter(program, [6, ticks]), true), [], `after ${ticks} ticks`)
+})

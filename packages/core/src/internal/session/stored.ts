@@ -239,7 +239,8 @@ const passEffectsUp = (run: Run, runs: ReadonlyMap<string, Replayed>): void => {
   const caller = callerOf(run.opening, runs)
   if (caller?.run.calls.get(caller.node)!.isRunning !== true) return
   const effects = run.calls.values().flatMap((call) => forCaller(run, call).map(asSeen))
-  caller.run.note({ type: "childClosed", node: caller.node, effects, hasLeftBehind: false }, caller.run.now)
+  const { place } = run.opening
+  caller.run.note({ type: "childClosed", node: caller.node, effects, place, hasLeftBehind: false }, caller.run.now)
 }
 
 /** The attempt that began a child run. */

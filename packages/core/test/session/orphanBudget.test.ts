@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { afterEveryCrash, play, type Program } from "./everyCrash.ts"
-import { runProcess } from "./process.ts"
+import { dyingLog, runProcess } from "./process.ts"
 import { finish, runOnce } from "./replays.ts"
 
 const budget = { costs: { usd: 1 } }
@@ -115,7 +115,7 @@ describe("a child run keeps the budget that it has reserved for a call that has 
   const inHandler = (handler: Effect.Effect<unknown, unknown>) => Plan.settled(Plan.effect(handler, marked))
 
   /** After the restart, `other` asks for the only dollar before the handlers of `first` have reopened their child runs. */
-  const playWith = (depth: number, beforeReopening: Effect.Effect<unknown, unknown>) =>
+  const playWith = (depth: number, beforeReopening: Effect.Effect<unknown, unknown>, crashAfter = 0) =>
     Effect.gen(function* () {
       const log = Log.memory()
       const paid: Array<string> = []
@@ -123,16 +123,21 @@ describe("a child run keeps the budget that it has reserved for a call that has 
         const handler = () => Effect.sync(() => void paid.push(name))
         return Plan.call(Tool.make(name, { contract: Contract.irreversible, cost, handler, ...options }))
       }
-      const run = (before: Effect.Effect<unknown, unknown>) => {
+      const run = (before: Effect.Effect<unknown, unknown>, ticks = Infinity) => {
+        const dying = dyingLog(log, ticks)
         let first = inHandler(Effect.andThen(before, Fanout.run(pays("reserved", { approval: "always" }))))
         for (let i = 1; i < depth; i++) first = inHandler(Effect.delay(Fanout.run(first), 10))
         const tries = Effect.retry(Fanout.run(pays("other")), { times: 1, schedule: Schedule.spaced(500) })
         const plan = Plan.all({ first, other: inHandler(Effect.andThen(ask, tries)) })
         const program = Effect.flatMap(Fanout.start(plan, { budget }), ({ report }) => report)
-        const stored = Session.run(Effect.provide(Effect.scoped(program), Questions.suspend), { id: "s", log })
-        return Effect.promise(() => runProcess(stored))
+        const stored = Session.run(Effect.provide(Effect.scoped(program), Questions.suspend), {
+          id: "s",
+          log: dying.log
+        })
+        return Effect.promise(() => runProcess(stored, dying.isAlive))
       }
       yield* run(Effect.void)
+      if (crashAfter > 0) yield* run(Effect.void, crashAfter)
       for (const { id } of yield* Session.questions(log, "s")) yield* Session.answer(log, "s", id, true)
       const { exit } = yield* run(Effect.delay(beforeReopening, 10))
       return { paid, usage: (yield* exit!).budget["usd"] }
@@ -142,6 +147,16 @@ describe("a child run keeps the budget that it has reserved for a call that has 
     it.effect(`until its handler reopens it, at depth ${depth}`, () =>
       Effect.map(playWith(depth, Effect.void), (played) => {
         assert.deepStrictEqual(played, { paid: ["reserved"], usage: { limit: 1, used: 1, reserved: 0 } })
+      })
+    )
+    it.effect(`even if a second process dies before it repeats the handler, at depth ${depth}`, () =>
+      Effect.gen(function* () {
+        for (let ticks = 1; ticks <= 6 * depth; ticks++)
+          assert.deepStrictEqual(
+            (yield* playWith(depth, Effect.void, ticks)).paid,
+            ["reserved"],
+            `after ${ticks} ticks`
+          )
       })
     )
     it.effect(`but not after its handler has ended without it, at depth ${depth}`, () =>

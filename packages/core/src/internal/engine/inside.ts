@@ -83,17 +83,22 @@ const callerOf = ({ opening: { place } }: Run): { readonly inside: string; reado
   return { inside: place.slice(0, at), attempt: Number.parseInt(place.slice(at)) }
 }
 
+/** The number of the unfinished attempt of a call. That may be an orphan whose repetition has not started yet. */
+const unfinishedAttempt = ({ attempts, history, isRunning, settledAt, stop, tries }: CallFacts): number | undefined => {
+  if (isRunning) return tries
+  return history.repeats === attempts + 1 && (settledAt ?? stop) === undefined ? tries + 1 : undefined
+}
+
 /** The stored runs inside a call, at any depth, that continue if their handlers run again. */
 export const unfinishedInside = ({ engine, run: { opening } }: LiveRun, call: CallFacts): ReadonlyArray<Run> => {
-  if (!call.isRunning) return []
-  const running = new Map([[placeInside(opening, call.spec), call.tries]])
+  if (unfinishedAttempt(call) === undefined) return []
+  const running = new Map([[placeInside(opening, call.spec), unfinishedAttempt(call)]])
   const unfinished: Array<Run> = []
   for (const run of engine.storage!.past.inside(opening, call.spec)) {
     const { attempt, inside } = callerOf(run)
     if (run.isClosed || running.get(inside) !== attempt) continue
     unfinished.push(run)
-    for (const { isRunning, spec, tries } of run.calls.values())
-      if (isRunning) running.set(placeInside(run.opening, spec), tries)
+    for (const inner of run.calls.values()) running.set(placeInside(run.opening, inner.spec), unfinishedAttempt(inner))
   }
   return unfinished
 }

@@ -6,6 +6,7 @@ import { Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { untilQuiet } from "../support.ts"
 import { runProcess, virtualTime } from "./process.ts"
@@ -56,4 +57,17 @@ it("a pause does not count the time for which its program is suspended", async (
   await runProcess(run)
   await Effect.runPromise(Session.answer(log, "s", "s.2/?0", true))
   assert.strictEqual(await timeOf(run, 500), 70)
+})
+
+describe("a pause whose length depends on the clock does not end early after a handover", () => {
+  const programs: Record<string, Effect.Effect<unknown, unknown>> = {
+    "a pause until a given time": Effect.flatMap(Clock.currentTimeMillis, (now) => Effect.sleep(1_000 - now)),
+    "a cron schedule": Effect.repeat(wait(0), { schedule: Schedule.cron("* * * * * *"), times: 1 })
+  }
+  for (const [name, program] of Object.entries(programs))
+    it(name, async () => {
+      const run = Session.run(program, { id: "s", log: Log.memory(), onInterrupt: "handOver", drain: 0 })
+      await timeOf(Effect.timeoutOption(run, 400), 0)
+      assert.strictEqual(await timeOf(run, 500), 500)
+    })
 })

@@ -63,6 +63,7 @@ export interface Placement extends SessionContext {
   readonly runId: string
   readonly place: string
   readonly session?: NonNullable<Opening["session"]>
+  readonly pause?: number
   readonly onSettled?: ((run: Run, call: CallFacts) => void) | undefined
 }
 

@@ -20,6 +20,7 @@ import { PlanError } from "../../PlanError.ts"
 import type { QuestionError } from "../../QuestionError.ts"
 import type * as Questions from "../../Questions.ts"
 import { essentialCosts } from "../admission/admission.ts"
+import { defined } from "../data/json.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
 import { isSamePlan } from "../log/encode.ts"
@@ -172,7 +173,8 @@ const openingOf = (
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
   const own = { id, place, keys, questionIds, top, epoch, drain, undo, timeout, concurrency, approvals, isShared }
-  const inSession = placement?.session === undefined ? own : { ...own, session: placement.session }
+  const inSession =
+    placement === undefined ? own : { ...own, ...defined({ session: placement.session, pause: placement.pause }) }
   const isInBudget = engine.storage !== undefined && caller?.live.context.account !== undefined
   const opening = isInBudget ? { ...inSession, reserved: essentialCosts(program) } : inSession
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }

@@ -284,6 +284,8 @@ export interface Opening extends Identity {
   readonly epoch: number
   /** Only for runs that a session has begun. */
   readonly session?: { readonly id: string; readonly epoch: number }
+  /** Only for a finite pause: its length in milliseconds. */
+  readonly pause?: number
   readonly concurrency: number
   /** The timeout of an attempt, where neither the call nor its tool says otherwise; milliseconds. */
   readonly timeout: number

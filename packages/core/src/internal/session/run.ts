@@ -250,13 +250,13 @@ const pause = (clock: Clock.Clock, duration: Duration.Duration): Effect.Effect<v
     if (program === undefined || program.engine.storage!.hasEnded) return sleep
     const { engine, places } = program
     const storage = engine.storage!
-    const first = places.pause()
+    const first = { ...places.pause(), pause: Duration.toMillis(duration) }
     // like a deadline, a pause continues after a restart with the time that it had left
-    const since = storage.past.of(first.place)?.[0]!.age ?? engine.age()
-    const rest = Effect.suspend(() => {
-      const left = Duration.subtract(duration, Duration.millis(engine.age() - since))
-      return clock.sleep(Duration.max(left, Duration.zero))
-    })
+    const since = storage.past.of(first.place)?.[0]!.age ?? 0
+    const storedEnd = since + (storage.past.openingOf(first.place)?.opening.pause ?? Infinity)
+    // a pause until a given time asks for less on replay, because it has already subtracted the time that has passed
+    const end = Math.min(storedEnd, engine.age() + first.pause)
+    const rest = Effect.suspend(() => clock.sleep(Duration.millis(Math.max(0, end - engine.age()))))
     const pauseAt = (placement: Placement, wait: Effect.Effect<void>): Effect.Effect<unknown> => {
       const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => wait })
       const stopped = (run: Run, error: FanoutError<unknown>) =>

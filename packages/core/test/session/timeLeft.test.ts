@@ -25,6 +25,7 @@ describe("a wait of 100 ms ends after 100 ms of running, across handovers", () =
     "a pause": Effect.sleep(100),
     "a pause after a fan-out": Effect.andThen(wait(10), Effect.sleep(90)),
     "a timeout around a fan-out": Effect.timeoutOption(Fanout.run(never), 100),
+    "a pause in a nested program": Session.run(Effect.sleep(100), { id: "nested", log: Log.memory() }),
     "a deadline": Effect.ignore(Fanout.run(Plan.deadline(never, 100))),
     "the wall clock limit of a budget": Effect.ignore(Fanout.run(never, { budget: { wallClock: 100 } }))
   }

@@ -380,6 +380,11 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.state.handover?.onChange?.()
   }
 
+  /** Stores an empty tick, so that pauses and deadlines keep the time that has passed since the last one. */
+  storeAge(): void {
+    if (this.hasAppended && this.open.size > 0) this.append([], this.engine.instant())
+  }
+
   /** Leaves the session to its next owner (X3). Attempts that take longer than `millis` to end become orphans. */
   handOver(running: Fiber.Fiber<unknown, unknown>, millis: number): Effect.Effect<void> {
     const handover: Handover = { postponed: [] }
@@ -393,8 +398,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       })
     const undos: Array<Fiber.Fiber<unknown, unknown>> = []
     const left = Effect.suspend(() => {
-      // store the session's age, so that pauses and deadlines keep the time that has passed since the last tick
-      if (this.hasAppended && this.open.size > 0) this.append([], this.engine.instant())
+      this.storeAge()
       for (const live of this.open) {
         undos.push(...leaveUndos(live))
         suspend(live, true)

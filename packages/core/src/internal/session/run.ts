@@ -107,8 +107,9 @@ const runNow = <A, E, R>(
         return Effect.suspend(() => {
           // the enclosing handler or program will run this one again when it resumes
           if (caller?.signal.reason === suspension || parent?.engine.storage!.hasEnded === true) {
+            host.storeAge()
             host.leave("the program around this one continues later")
-            return Fiber.interrupt(running)
+            return Effect.andThen(Fiber.interrupt(running), bounded(Effect.ignore(stored), drain))
           }
           // flush first, which fails if the session has a new owner: a replay would take the session away from it
           const stopOnReplay = Effect.ignore(

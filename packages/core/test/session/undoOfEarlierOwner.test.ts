@@ -2,12 +2,13 @@
  * A replaced process may still be running an undo. A retry would act under the same key, and that undo would then remove its change.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Attempt, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+import { Attempt, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 import { untilQuiet } from "../support.ts"
+import { runProcess } from "./process.ts"
 
 const inHandler = (handler: Effect.Effect<unknown, unknown>, retry = 0) =>
   Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" }), { retry })
@@ -63,4 +64,24 @@ for (const depth of [1, 2])
         assert.deepStrictEqual(played, expected)
       })
     )
+  })
+
+for (const depth of [1, 2, 3])
+  it(`a handler is retried after a suspension inside an undo scope at depth ${depth}`, async () => {
+    const log = Log.memory()
+    const book = Plan.effect(Effect.void, Contract.compensable({ repeat: "keyed", compensate: () => Effect.void }))
+    let failures = 0
+    const question = Question.ask({ prompt: "Go on?", schema: Schema.Boolean })
+    const ask = Plan.effect(
+      Effect.suspend(() => (failures === 0 ? question : Effect.succeed(true))),
+      Contract.readOnly
+    )
+    let plan: Plan.Plan<unknown, unknown> = Plan.atomic(Plan.all({ book, ask }))
+    for (let i = 1; i < depth; i++) plan = inHandler(Fanout.run(plan))
+    const failOnce = Effect.suspend(() => (failures++ === 0 ? Effect.fail("busy") : Effect.void))
+    const run = Session.run(Fanout.run(inHandler(Effect.andThen(Fanout.run(plan), failOnce), 1)), { id: "s", log })
+    await runProcess(run)
+    for (const { id } of await Effect.runPromise(Session.questions(log, "s")))
+      await Effect.runPromise(Session.answer(log, "s", id, true))
+    assert.strictEqual((await runProcess(run)).exit!._tag, "Success")
   })

@@ -349,13 +349,23 @@ const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<Kn
 }
 
 /** Whether an undo of this run has been decided, and has not ended. Ignores late undos, which `undoLate` tracks. */
-export const isUndoing = ({ calls, core }: Run): boolean =>
+export const isUndoing = ({ calls, core, withLeftovers }: Run): boolean =>
   Decision.undoing(core).length > 0 ||
-  calls.values().some(({ effects, history, isRunning, leftovers }) => {
+  withLeftovers.length > 0 ||
+  calls.values().some((call) => {
+    const { effects, history, isRunning, leftovers } = call
     if (history.leftBehind) return false
     const hasBegun = effects.some(({ isUndoing, state }) => isUndoing === true && state === "unknown")
-    return hasBegun || leftovers.length > 0 || (isRunning && history.orphan === "undoing")
+    return hasBegun || (isRunning && (history.orphan === "undoing" || (leftovers.length > 0 && mayNotRunAgain(call))))
   })
+
+/** Whether recovery may end this orphan, and so undo its leftovers. Otherwise its handler reopens their child run. */
+const mayNotRunAgain = ({ history, spec: { contract }, stop }: CallFacts): boolean => {
+  const isInDoubt = history.own.some(
+    ({ isProbed, state }) => isProbed === true || state === "running" || state === "unknown"
+  )
+  return stop !== undefined || ((isInDoubt || Contract.actsAtStart(contract)) && !Contract.mayRepeat(contract, true))
+}
 
 /** Whether a child run of this call may still undo a change, in this process or for an earlier owner. */
 export const hasLateUndo = (live: LiveRun, call: CallFacts): boolean => {

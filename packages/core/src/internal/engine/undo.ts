@@ -133,6 +133,7 @@ class Undo implements Undoing {
       live.noteDrained()
     })
     keepInQuarantine(live, current.call, this.fiber!)
+    preventRetries(live, this.fiber)
   }
 
   /** Leaves the remaining effects to the next owner of the session. */

@@ -85,3 +85,33 @@ for (const depth of [1, 2, 3])
       await Effect.runPromise(Session.answer(log, "s", id, true))
     assert.strictEqual((await runProcess(run)).exit!._tag, "Success")
   })
+
+for (const depth of [1, 2])
+  it(`a handler is not retried if a replaced process may repeat the undo of a booking at depth ${depth}`, async () => {
+    const log = Log.memory()
+    const booked = new Set<string>()
+    let payments = 0
+    const own = (bookMillis: number, undoMillis: number) => {
+      const book = Plan.effect(
+        Effect.flatMap(Attempt.current, ({ idempotencyKey: key }) =>
+          Effect.delay(
+            Effect.sync(() => void booked.add(key)),
+            bookMillis
+          )
+        ),
+        Contract.compensable({
+          repeat: "keyed",
+          compensate: ({ key }) => Effect.map(Effect.sleep(undoMillis), () => booked.delete(key))
+        })
+      )
+      const failsTwice = Effect.suspend(() => (payments++ < 2 ? Effect.fail("busy") : Effect.void))
+      const pay = Plan.effect(Effect.delay(failsTwice, bookMillis + 5), Contract.readOnly)
+      let plan: Plan.Plan<unknown, unknown> = Plan.atomic(Plan.all({ book, pay }))
+      for (let i = 1; i < depth; i++) plan = inHandler(Fanout.run(plan))
+      return Effect.exit(Session.run(Fanout.run(inHandler(Fanout.run(plan), 1)), { id: "s", log }))
+    }
+    // the second owner takes over at 5 ms, and has undone the booking when the first owner's request ends at 50 ms
+    const owners = Effect.all([own(50, 1_000), Effect.delay(own(20, 5), 5)], { concurrency: 2 })
+    const [, exit] = Effect.runSync((await runProcess(owners)).exit!)
+    assert.deepStrictEqual([exit._tag, booked.size], ["Failure", 0])
+  })

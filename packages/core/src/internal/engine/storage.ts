@@ -44,8 +44,8 @@ export interface Past {
   readonly tools: ReadonlyMap<string, Tool.Any>
   /** Replays the runs inside a call, with stub tools. */
   readonly inside: (run: Identity, call: CallSpec) => ReadonlyArray<Run>
-  /** Whether the session changed its owner while a run inside this call was undoing effects. */
-  readonly changedOwnerInUndo: (run: Identity, call: CallSpec) => boolean
+  /** Whether the session changed its owner while `holds` was true of a run inside this call. */
+  readonly changedOwnerWhile: (run: Identity, call: CallSpec, holds: (child: Run) => boolean) => boolean
   /** The places of a run of the program, and of everything inside it. */
   readonly placesOf: (top: string) => ReadonlyArray<string>
 }

@@ -18,6 +18,7 @@ import * as Option from "effect/Option"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { describeCause, messageOf } from "../data/json.ts"
+import { keyOf } from "../plan/node.ts"
 import { asUndoneLate, type CallFacts, hasActed, type KnownEffect } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { Attempt } from "./attempt.ts"
@@ -350,7 +351,7 @@ const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<Kn
 }
 
 /** Whether an undo of this run has been decided, and has not ended. Ignores late undos, which `undoLate` tracks. */
-export const isUndoing = ({ calls, core, withLeftovers }: Run): boolean =>
+const isUndoing = ({ calls, core, withLeftovers }: Run): boolean =>
   Decision.undoing(core).length > 0 ||
   withLeftovers.length > 0 ||
   calls.values().some((call) => {
@@ -368,12 +369,23 @@ const mayNotRunAgain = ({ history, spec: { contract }, stop }: CallFacts): boole
   return stop !== undefined || ((isInDoubt || Contract.actsAtStart(contract)) && !Contract.mayRepeat(contract, true))
 }
 
+/** The keys of the effects that this run is making. If another owner undoes one, this owner repeats the undo (O1). */
+const keysInFlight = ({ calls, core, opening }: Run): ReadonlyArray<string> =>
+  calls.values().flatMap(({ history, isRunning, spec }) => {
+    if (!isRunning || history.orphan === "notBegun") return []
+    if (!Contract.actsAtStart(spec.contract))
+      return history.own.flatMap(({ key, state }) => (state === "running" ? [key] : []))
+    return Decision.phase(core, spec.index) === "waiting" ? [] : [keyOf(opening, spec, 0)]
+  })
+
 /** Whether a child run of this call may still undo a change, in this process or for an earlier owner. */
 export const hasLateUndo = (live: LiveRun, call: CallFacts): boolean => {
   const { engine, lateUndos } = live
   if (lateUndos.some(({ fiber, node }) => node === call.spec.index && fiber?.pollUnsafe() === undefined)) return true
   // the log cannot tell a dead owner from a replaced one, whose undo may still reach its service
-  if (engine.storage?.past.changedOwnerInUndo(live.run.opening, call.spec) === true) return true
+  const undone = new Set(call.history.adopted.flatMap(({ key, state }) => (state === "compensated" ? [key] : [])))
+  const mayUndo = (child: Run) => isUndoing(child) || keysInFlight(child).some((key) => undone.has(key))
+  if (engine.storage?.past.changedOwnerWhile(live.run.opening, call.spec, mayUndo) === true) return true
   const isUndoneHere = (effect: KnownEffect) =>
     engine.storage!.overtaken.earlier([effect]).some(({ fiber, isDue }) => isDue && fiber!.pollUnsafe() !== undefined)
   const inherited = call.history.adopted.filter(

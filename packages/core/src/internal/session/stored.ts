@@ -21,7 +21,7 @@ import { undoFromJson } from "../engine/inside.ts"
 import { isPause } from "../engine/program.ts"
 import { replayPart } from "../engine/recovery.ts"
 import type { Past } from "../engine/storage.ts"
-import { forCaller, isUndoing } from "../engine/undo.ts"
+import { forCaller } from "../engine/undo.ts"
 import { Faults } from "../plan/limits.ts"
 import {
   costsIn,
@@ -299,13 +299,13 @@ export class StoredPast implements Past {
     return this.placesInside(run, call).map((at) => replayed(this.of(at)!))
   }
 
-  changedOwnerInUndo(run: Identity, call: CallSpec): boolean {
+  changedOwnerWhile(run: Identity, call: CallSpec, holds: (child: Run) => boolean): boolean {
     return this.placesInside(run, call).some((at) => {
       const parts = this.of(at)!
       const child = beforeFirstPart(parts)
       return parts.some((part, i) => {
         replayPart(child, part)
-        return part.owner !== parts[i + 1]?.owner && isUndoing(child)
+        return part.owner !== parts[i + 1]?.owner && holds(child)
       })
     })
   }

@@ -44,10 +44,17 @@ export interface Past {
   readonly tools: ReadonlyMap<string, Tool.Any>
   /** Replays the runs inside a call, with stub tools. */
   readonly inside: (run: Identity, call: CallSpec) => ReadonlyArray<Run>
-  /** Whether the session changed its owner while `holds` was true of a run inside this call. */
-  readonly changedOwnerWhile: (run: Identity, call: CallSpec, holds: (child: Run) => boolean) => boolean
+  /** The work that the runs inside this call were doing whenever the session changed its owner. */
+  readonly cutOffInside: (run: Identity, call: CallSpec) => CutOff
   /** The places of a run of the program, and of everything inside it. */
   readonly placesOf: (top: string) => ReadonlyArray<string>
+}
+
+/** Work that a replaced owner may still be doing. */
+export interface CutOff {
+  readonly hasUndo: boolean
+  /** The keys of the effects that were in progress. */
+  readonly keys: ReadonlySet<string>
 }
 
 /** An effect that this process has run to its end, and can undo. */

@@ -351,7 +351,7 @@ const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<Kn
 }
 
 /** Whether an undo of this run has been decided, and has not ended. Ignores late undos, which `undoLate` tracks. */
-const isUndoing = ({ calls, core, withLeftovers }: Run): boolean =>
+export const isUndoing = ({ calls, core, withLeftovers }: Run): boolean =>
   Decision.undoing(core).length > 0 ||
   withLeftovers.length > 0 ||
   calls.values().some((call) => {
@@ -370,7 +370,7 @@ const mayNotRunAgain = ({ history, spec: { contract }, stop }: CallFacts): boole
 }
 
 /** The keys of the effects that this run is making. If another owner undoes one, this owner repeats the undo (O1). */
-const keysInFlight = ({ calls, core, opening }: Run): ReadonlyArray<string> =>
+export const keysInFlight = ({ calls, core, opening }: Run): ReadonlyArray<string> =>
   calls.values().flatMap(({ history, isRunning, spec }) => {
     if (!isRunning || history.orphan === "notBegun") return []
     if (!Contract.actsAtStart(spec.contract))
@@ -383,9 +383,9 @@ export const hasLateUndo = (live: LiveRun, call: CallFacts): boolean => {
   const { engine, lateUndos } = live
   if (lateUndos.some(({ fiber, node }) => node === call.spec.index && fiber?.pollUnsafe() === undefined)) return true
   // the log cannot tell a dead owner from a replaced one, whose undo may still reach its service
-  const undone = new Set(call.history.adopted.flatMap(({ key, state }) => (state === "compensated" ? [key] : [])))
-  const mayUndo = (child: Run) => isUndoing(child) || keysInFlight(child).some((key) => undone.has(key))
-  if (engine.storage?.past.changedOwnerWhile(live.run.opening, call.spec, mayUndo) === true) return true
+  const cutOff = engine.storage?.past.cutOffInside(live.run.opening, call.spec)
+  const isRepeated = ({ key, state }: KnownEffect) => state === "compensated" && cutOff?.keys.has(key) === true
+  if (cutOff?.hasUndo === true || call.history.adopted.some(isRepeated)) return true
   const isUndoneHere = (effect: KnownEffect) =>
     engine.storage!.overtaken.earlier([effect]).some(({ fiber, isDue }) => isDue && fiber!.pollUnsafe() !== undefined)
   const inherited = call.history.adopted.filter(

@@ -20,8 +20,8 @@ import { Board } from "../engine/board.ts"
 import { undoFromJson } from "../engine/inside.ts"
 import { isPause } from "../engine/program.ts"
 import { replayPart } from "../engine/recovery.ts"
-import type { Past } from "../engine/storage.ts"
-import { forCaller } from "../engine/undo.ts"
+import type { CutOff, Past } from "../engine/storage.ts"
+import { forCaller, isUndoing, keysInFlight } from "../engine/undo.ts"
 import { Faults } from "../plan/limits.ts"
 import {
   costsIn,
@@ -35,7 +35,7 @@ import {
   type Tick,
   topIn
 } from "../log/encode.ts"
-import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening } from "../plan/node.ts"
+import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening, placeInside } from "../plan/node.ts"
 import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
 import { Unstored } from "../report/unstored.ts"
@@ -266,6 +266,8 @@ export class StoredPast implements Past {
   private readonly turns = new Map<string, Array<PastTurn>>()
   /** The places of all stored runs, by their outermost run. */
   private byTop: Readonly<Record<string, ReadonlyArray<string>>> | undefined
+  /** Cached by call, or each retry would replay the runs of all earlier attempts. */
+  private readonly cutOff = new Map<string, CutOff>()
 
   readonly tools: ReadonlyMap<string, Tool.Any>
   readonly inputs = new Map<string, Schema.Json>()
@@ -299,15 +301,23 @@ export class StoredPast implements Past {
     return this.placesInside(run, call).map((at) => replayed(this.of(at)!))
   }
 
-  changedOwnerWhile(run: Identity, call: CallSpec, holds: (child: Run) => boolean): boolean {
-    return this.placesInside(run, call).some((at) => {
+  cutOffInside(run: Identity, call: CallSpec): CutOff {
+    const inside = placeInside(run, call)
+    const known = this.cutOff.get(inside)
+    if (known !== undefined) return known
+    const found = { hasUndo: false, keys: new Set<string>() }
+    for (const at of this.placesInside(run, call)) {
       const parts = this.of(at)!
       const child = beforeFirstPart(parts)
-      return parts.some((part, i) => {
+      parts.forEach((part, i) => {
         replayPart(child, part)
-        return part.owner !== parts[i + 1]?.owner && holds(child)
+        if (part.owner === parts[i + 1]?.owner) return
+        found.hasUndo ||= isUndoing(child)
+        for (const key of keysInFlight(child)) found.keys.add(key)
       })
-    })
+    }
+    this.cutOff.set(inside, found)
+    return found
   }
 
   turnsOf(ownerPlace: string): ReadonlyArray<PastTurn> {

@@ -197,6 +197,10 @@ ${table(
       "runs 1,500 random programs with child runs, sessions, budgets and questions through crashes and handovers, and checks the laws after each process"
     ],
     [
+      "[commits](../packages/core/test/proof/commits.test.ts)",
+      "kills 200 random plans after every tick, and again during recovery; their tools vary in contract, commits, probes, undos, timeouts and retries"
+    ],
+    [
       "[parts](../packages/core/test/proof/parts.test.ts)",
       "kills 40 random programs after every tick; they use parallel branches, parts, pauses and nested programs"
     ],

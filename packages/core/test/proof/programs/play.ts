@@ -4,30 +4,17 @@
  */
 import { Journal, Log, type Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
-import * as Cause from "effect/Cause"
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
-import { withSeed } from "effect/Random"
-import { setImmediate } from "node:timers/promises"
-import { dyingLog, virtualTime, wrapLog } from "../../session/process.ts"
+import { type End, endOf, type Fate, isCut, recordErrors, survives } from "./process.ts"
 import { programOf } from "./program.ts"
-import type { Fate, Random, Scenario } from "./scenario.ts"
+import type { Random, Scenario } from "./scenario.ts"
 import { toolsOf, World } from "./world.ts"
 
-type End =
-  | { readonly kind: "returned"; readonly value: ReadonlyArray<string> }
-  | { readonly kind: "suspended"; readonly questions: ReadonlyArray<Question.Question> }
-  | { readonly kind: "crashed" | "handedOver" }
-
-const survives: Fate = { kind: "survives" }
-
-const slowLog = (log: Log.Log) => wrapLog(log, ({ flush }) => ({ flush: Effect.andThen(Effect.yieldNow, flush) }))
+type Value = ReadonlyArray<string>
 
 export class Play {
   /** How each process ended. */
-  readonly ends: Array<End["kind"]> = []
+  readonly ends: Array<End<Value>["kind"]> = []
   private readonly world = new World()
   private readonly log = Log.memory()
   private readonly journal = Journal.memory()
@@ -42,20 +29,15 @@ export class Play {
   /** Returns everything that went wrong. */
   async faults(): Promise<ReadonlyArray<string>> {
     const { faults } = this.world
-    const onError = (error: unknown) => void faults.push(Cause.pretty(Cause.die(error)))
-    process.on("uncaughtException", onError)
-    try {
+    await recordErrors(faults, async () => {
       const value = await this.runToEnd()
       await this.judgeLog(value)
       await this.judgeReplay(value)
-    } catch (error) {
-      onError(error)
-    }
-    process.off("uncaughtException", onError)
+    })
     return faults
   }
 
-  private async runToEnd(): Promise<ReadonlyArray<string>> {
+  private async runToEnd(): Promise<Value> {
     for (let number = 0; number < 40; number++) {
       const end = await this.runProcess(this.scenario.fates[number] ?? survives)
       if (end.kind === "returned") return end.value
@@ -64,46 +46,23 @@ export class Play {
     throw new Error("the program has not ended after 40 processes")
   }
 
-  private async runProcess(fate: Fate): Promise<End> {
-    const end = await this.endOfProcess(fate)
-    this.ends.push(end.kind)
+  private async runProcess(fate: Fate): Promise<End<Value>> {
+    const { ends, log, scenario, world } = this
+    const end = await endOf({
+      number: ends.length,
+      fate,
+      session: scenario.session,
+      log,
+      isLogSlow: ends.length >= scenario.slowLogFrom,
+      load: (isAlive) => {
+        const tools = toolsOf(world, isAlive)
+        return { program: programOf(scenario, tools, world), tools: Object.values(tools) }
+      },
+      provide: Effect.provideService(Journal.Current, this.journal)
+    })
+    ends.push(end.kind)
     await this.judgeJournals(end)
     return end
-  }
-
-  private async endOfProcess(fate: Fate): Promise<End> {
-    const { ends, scenario, world } = this
-    const stored = ends.length >= scenario.slowLogFrom ? slowLog(this.log) : this.log
-    const { isAlive, log } = dyingLog(stored, fate.kind === "crashes" ? fate.afterTicks : Infinity)
-    const { advance, clock, hasTimers } = virtualTime(ends.length * 100_000)
-    const tools = toolsOf(world, isAlive)
-    const drain = fate.kind === "handsOver" ? fate.drain : 0
-    const options = { id: scenario.session, log, tools: Object.values(tools), drain, onInterrupt: "handOver" } as const
-    const fiber = Session.run(programOf(scenario, tools, world), options).pipe(
-      Effect.provideService(Clock.Clock, clock),
-      Effect.provideService(Journal.Current, this.journal),
-      withSeed(ends.length),
-      Effect.runFork
-    )
-    const handOverAt = fate.kind === "handsOver" ? fate.atStep : Infinity
-    for (let step = 0; step < 300; step++) {
-      // let every fiber run that is ready, before time moves
-      for (let turn = 0; turn < 14; turn++) await setImmediate()
-      if (!isAlive()) return { kind: "crashed" }
-      if (step === handOverAt) fiber.interruptUnsafe()
-      const exit = fiber.pollUnsafe()
-      // a call that was left behind keeps its process alive
-      if (exit === undefined || hasTimers()) {
-        if (step !== handOverAt) advance()
-        continue
-      }
-      if (Exit.isSuccess(exit)) return { kind: "returned", value: exit.value }
-      if (step >= handOverAt && Cause.hasInterruptsOnly(exit.cause)) return { kind: "handedOver" }
-      const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
-      if (error?._tag === "Suspended") return { kind: "suspended", questions: error.questions }
-      throw Cause.squash(exit.cause)
-    }
-    throw new Error(fiber.pollUnsafe() === undefined ? "the program hangs" : "timers outlive the program")
   }
 
   /** The answer to a question is its prompt, so the tool can tell whether it has received its own answer. */
@@ -123,8 +82,7 @@ export class Play {
   }
 
   /** The journal that processes write as they run is complete only if none of them crashes or hands its session over. */
-  private async judgeJournals({ kind }: End): Promise<void> {
-    const isCut = (kind: End["kind"]) => kind === "crashed" || kind === "handedOver"
+  private async judgeJournals({ kind }: End<Value>): Promise<void> {
     const read = await Effect.runPromise(Session.journal(this.log, this.scenario.session))
     const violations = [
       ...Laws.check(read, { incomplete: isCut(kind) }),
@@ -133,7 +91,7 @@ export class Play {
     this.world.faults.push(...violations.map(Laws.show))
   }
 
-  private async judgeLog(value: ReadonlyArray<string>): Promise<void> {
+  private async judgeLog(value: Value): Promise<void> {
     const { log, scenario } = this
     const { atomics, booked, bookers, faults } = this.world
     const runs = await Effect.runPromise(Session.runs(log, scenario.session))
@@ -167,7 +125,7 @@ export class Play {
   }
 
   /** A program that has ended returns the same value again, and starts no tool. */
-  private async judgeReplay(value: ReadonlyArray<string>): Promise<void> {
+  private async judgeReplay(value: Value): Promise<void> {
     const { world } = this
     const { starts } = world
     const again = await this.runProcess(survives)

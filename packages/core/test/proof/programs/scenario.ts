@@ -3,6 +3,7 @@
  * data, so a failing test can print it. All times are milliseconds.
  */
 import type { prng } from "../../support.ts"
+import type { Fate } from "./process.ts"
 
 export type Random = ReturnType<typeof prng>
 
@@ -79,12 +80,6 @@ export interface Planner {
 }
 
 export type Shape = Call | Policy | Caller | Planner
-
-/** How a process ends, unless its program returns or is suspended first. */
-export type Fate =
-  | { readonly kind: "survives" }
-  | { readonly kind: "crashes"; readonly afterTicks: number }
-  | { readonly kind: "handsOver"; readonly atStep: number; readonly drain: number }
 
 export interface Scenario {
   readonly session: string

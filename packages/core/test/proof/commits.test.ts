@@ -1,0 +1,58 @@
+/**
+ * Kills small random plans after every tick, hands them over at every step, and often ends the next process as well.
+ * `programs.test.ts` varies the program around fixed tools. This test varies the tools: their contracts, sequential and
+ * parallel commits, probes, undos, timeouts and retries.
+ *
+ * `TOOLSCOPE_SEEDS` sets the number of seeds, and `TOOLSCOPE_FIRST_SEED` the first one.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { prng } from "../support.ts"
+import { play } from "./commits/play.ts"
+import { scenarioOf } from "./commits/scenario.ts"
+import type { Fate } from "./programs/process.ts"
+
+const firstSeed = Number(process.env.TOOLSCOPE_FIRST_SEED ?? 0)
+const endSeed = firstSeed + Number(process.env.TOOLSCOPE_SEEDS ?? 200)
+
+/** Each test plays one batch, so more seeds do not reach the time limit of a test. */
+const batch = 100
+
+/** Describes the first way of ending processes that leads to a fault. */
+const failureOf = async (seed: number): Promise<string | undefined> => {
+  const random = prng(seed)
+  const scenario = scenarioOf(random)
+  const crash = (afterTicks: number): Fate => ({ kind: "crashes", afterTicks })
+  const handOver = (atStep: number): Fate => ({ kind: "handsOver", atStep, drain: random.pick([0, 0, 4, 2_000]) })
+  // recovery takes only a few ticks
+  const inRecovery = () => (random.int(4) === 0 ? handOver(random.int(4)) : crash(random.pick([1, 1, 2, 3, 4, 6])))
+
+  for (const fateAt of [crash, handOver])
+    for (let at = 0, isReached = true; isReached; at++) {
+      const first = fateAt(at)
+      const later = Array.from({ length: random.pick([1, 1, 1, 2]) }, inRecovery)
+      for (const fates of [[first], [first, ...later]]) {
+        const { cuts, faults } = await play(scenario, fates)
+        if (faults.length > 0) return [...new Set(faults), JSON.stringify({ fates, scenario })].join("\n")
+        isReached = cuts > 0
+        if (!isReached) break
+      }
+    }
+  return undefined
+}
+
+describe("a random tool acts at most as often as its contract allows, and its report is true", () => {
+  for (let from = firstSeed; from < endSeed; from += batch) {
+    const to = Math.min(from + batch, endSeed)
+    it(`for seeds ${from} to ${to - 1}`, async () => {
+      const failures: Array<string> = []
+      for (let seed = from; seed < to; seed++) {
+        const failure = await failureOf(seed)
+        if (failure !== undefined)
+          failures.push(`seed ${seed}: repeat it with TOOLSCOPE_FIRST_SEED=${seed} TOOLSCOPE_SEEDS=1\n${failure}`)
+      }
+      const shortest = failures.toSorted((a, b) => a.length - b.length).slice(0, 3)
+      if (failures.length > 0)
+        assert.fail([`${failures.length} of ${to - from} seeds failed`, ...shortest].join("\n\n"))
+    })
+  }
+})

@@ -122,3 +122,12 @@ it("the report of a suspended run omits an effect that a probe in its child run 
   for (let ticks = 3; ticks < 8; ticks++)
     assert.deepStrictEqual(brokenIn(await journalAfter(program, [6, ticks]), true), [], `after ${ticks} ticks`)
 })
+
+it("G11 expects an effect to be unknown if its attempt is left behind during the undo", async () => {
+  const compensate = () => Effect.sleep(20)
+  const twice = Effect.andThen(Commit.run(Effect.void, { compensate }), Commit.run(Effect.sleep(5), { compensate }))
+  const call = Plan.effect(twice, Contract.make({ ...marked, compensate: "atCommit" }), { timeout: 25 })
+  const journal = await journalAfter(Fanout.run(call, { drain: 5 }), [6, Infinity])
+  assert.deepStrictEqual(brokenIn(journal), [])
+  assert.include(brokenIn(journal.filter(({ type }) => type !== "effect.compensating")), "G11")
+})

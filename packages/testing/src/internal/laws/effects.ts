@@ -337,10 +337,13 @@ export const expectedEffects = (
   return [...call.effects, ...call.inner.map((effect) => remainingOf(run, effect))].flatMap(({ events, key }) => {
     const before = events.filter((event) => run.whole.place(event) < until)
     // an undo without an end may or may not have reached its service
-    const state =
-      before.at(-1)?.type === "effect.compensating" && wasResumed(run, before.at(-1)!, settled ?? run.events.at(-1)!)
-        ? "unknown"
-        : stateAfter(before.filter((event, i) => !changesNothing(event, before.slice(0, i))))
+    const last = before.at(-1)
+    const isCutOff =
+      last?.type === "effect.compensating" &&
+      (wasResumed(run, last, settled ?? run.events.at(-1)!) || call.attempts.at(-1)?.leftBehind[0] !== undefined)
+    const state = isCutOff
+      ? "unknown"
+      : stateAfter(before.filter((event, i) => !changesNothing(event, before.slice(0, i))))
     if (state === "absent") return []
     const failed = before.findLast((event) => event.type === "effect.compensationFailed")
     return [{ key, state, error: failed?.type === "effect.compensationFailed" ? failed.error : undefined }]

@@ -35,7 +35,8 @@ export const play = async (program: (world: World) => Program, crashes: Readonly
     hasCrashed ||= !isAlive()
     end = exit === undefined ? "hangs" : exit._tag === "Success" ? exit.value : String(Cause.squash(exit.cause))
   }
-  return { done, end, hasCrashed, runs: Effect.runSync(Session.runs(memory, "s")) }
+  const journal = () => Effect.runSync(Session.journal(memory, "s"))
+  return { done, end, hasCrashed, journal, runs: Effect.runSync(Session.runs(memory, "s")) }
 }
 
 export type Played = Awaited<ReturnType<typeof play>>

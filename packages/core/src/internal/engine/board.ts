@@ -115,6 +115,12 @@ export class Board implements Answers {
     this.put({ question: () => question, of, run, hasLeft: () => true }, undefined)
   }
 
+  /** Gives a remembered question back to its run, which this process continues. That run withdraws it, not its caller. */
+  reclaim(id: string, hasLeft: Source["hasLeft"]): void {
+    const entry = this.entries.get(id)
+    if (entry !== undefined) this.put({ ...entry, hasLeft }, entry.waiter)
+  }
+
   private put(source: Source, waiter: Waiter | undefined): void {
     const { call, id } = source.question()
     const entry: Entry = { ...source, waiter, position: this.entries.get(id)?.position ?? this.entries.size }

@@ -205,6 +205,7 @@ const revive = (live: LiveRun): void => {
       continue
     }
     const questions = call.openQuestions
+    for (const { id } of questions) live.context.board.reclaim(id, () => live.phase === "suspended")
     if (!call.isRunning) restoreStart(live, call)
     else if (
       phase !== "waiting" ||

@@ -1,0 +1,23 @@
+/**
+ * After a crash, the report and the rebuilt journal list what has happened: nothing is lost, and nothing appears twice.
+ */
+import { it } from "@effect/vitest"
+import { Commit, Contract, Fanout, Plan, Question } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { afterEveryCrash, type Played } from "./everyCrash.ts"
+
+const marked = { effect: "additive", commit: "marked" } as const
+
+const countOf = ({ journal }: Played, type: string) => journal().filter((event) => event.type === type).length
+
+it("withdraws a question once, if the caller is left behind before the restarted handler asks again", () => {
+  const ask = Question.ask({ prompt: "Go on?", schema: Schema.String })
+  const child = Fanout.run(Plan.effect(Effect.delay(ask, 40), Contract.make(marked)))
+  const program = Fanout.run(Plan.deadline(Plan.effect(child, Contract.make(marked)), 50), { drain: 0 })
+  return afterEveryCrash(
+    () => program,
+    (played) => countOf(played, "question.withdrawn") <= 1,
+    true
+  )
+})

@@ -4,6 +4,7 @@
 import { it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Plan, Question } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { afterEveryCrash, type Played } from "./everyCrash.ts"
 
@@ -19,5 +20,25 @@ it("withdraws a question once, if the caller is left behind before the restarted
     () => program,
     (played) => countOf(played, "question.withdrawn") <= 1,
     true
+  )
+})
+
+it("reports an effect that a child run has undone, even if a probe rules out its repetition", () => {
+  const probe = () => Effect.succeed(false)
+  const contract = Contract.make({ ...marked, probe, compensate: () => Effect.void })
+  const book = Plan.effect(Commit.run(Effect.sleep(20)), contract)
+  const fails = Plan.effect(
+    Effect.delay(Effect.fail("no"), 10),
+    Contract.compensable({ compensate: () => Effect.void })
+  )
+  const child = Fanout.run(Plan.atomic(Plan.all({ book, fails })))
+  const program = Fanout.run(Plan.effect(child, Contract.make(marked), { retry: Schedule.recurs(1) }))
+  return afterEveryCrash(
+    () => program,
+    (played) => {
+      const undone = played.journal().flatMap((event) => (event.type === "effect.compensated" ? [event.key] : []))
+      return undone.filter((key) => !played.runs[0]!.report.calls[0]!.effects.some((effect) => effect.key === key))
+    },
+    []
   )
 })

@@ -50,6 +50,8 @@ class History {
   adopted: Array<KnownEffect> = []
   /** Maps `order` to an index in `adopted`, because a child run may have 100,000 effects. */
   positions: ReadonlyMap<number, number> | undefined
+  /** The adopted effects that were undone, by key. They stay in the report if a repetition turns out not to have happened. */
+  readonly undone = new Map<string, KnownEffect>()
   /** How the attempt before the present one ended. */
   last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
   shortage: Shortage | undefined
@@ -295,8 +297,11 @@ export class CallFacts {
   }
 
   private setAdopted(effects: ReadonlyArray<KnownEffect>): void {
-    this.writable.adopted = [...effects]
-    this.writable.positions = new Map(effects.map(({ order }, i) => [order, i]))
+    const more = this.writable
+    for (const effect of more.adopted) if (effect.state === "compensated") more.undone.set(effect.key, effect)
+    const listed = new Set(effects.map(({ key }) => key))
+    more.adopted = [...effects, ...[...more.undone.values()].filter(({ key }) => !listed.has(key))]
+    more.positions = new Map(more.adopted.map(({ order }, i) => [order, i]))
   }
 
   effectOf(order: number): KnownEffect | undefined {

@@ -42,3 +42,13 @@ it("reports an effect that a child run has undone, even if a probe rules out its
     []
   )
 })
+
+it("does not list an attempt as left behind, if only the undo of its call was", () => {
+  const book = Commit.run(Effect.sleep(5), { compensate: () => Effect.uninterruptible(Effect.sleep(30)) })
+  const program = Fanout.run(Plan.effect(book, Contract.make({ ...marked, compensate: "atCommit" })), { undo: 10 })
+  return afterEveryCrash(
+    () => program,
+    (played) => countOf(played, "attempt.leftBehind"),
+    0
+  )
+})

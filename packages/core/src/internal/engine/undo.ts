@@ -126,7 +126,7 @@ class Undo implements Undoing {
     const { live } = this
     const { index: node } = current.call.spec
     if (live.isOver) return
-    live.note({ type: "strayed", node })
+    live.note({ type: "strayed", node, isUndo: true })
     live.leftBehind.add(this)
     this.fiber!.addObserver(() => {
       live.leftBehind.delete(this)

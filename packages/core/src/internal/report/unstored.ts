@@ -31,8 +31,8 @@ export class Unstored {
   before(event: Event | Note): void {
     if (!("node" in event) || !this.has(event.node)) return
     const { attempts } = this.run.calls.get(event.node)!
-    if (event.type === "strayed" || (event.type === "late" && event.attempt === attempts && event.isUndo !== true))
-      this.end(event.node, "leftBehind")
+    const hasStrayed = event.type === "strayed" || (event.type === "late" && event.attempt === attempts)
+    if (hasStrayed && event.isUndo !== true) this.end(event.node, "leftBehind")
     else if (event.type === "ended" && event.attempt > attempts) this.end(event.node, "stopped")
   }
 

@@ -179,8 +179,8 @@ export type CallNote =
   | { readonly type: "stopObserved"; readonly node: number; readonly attempt: number }
   /** A handler that ended because its run was suspended has failed to clean up. */
   | { readonly type: "cleanupFailed"; readonly node: number; readonly cleanup: string }
-  /** An undo, or an attempt whose run is being suspended, had not ended at its bound. */
-  | { readonly type: "strayed"; readonly node: number }
+  /** An attempt whose run is being suspended had not ended at its bound. With `isUndo`, it was an undo. */
+  | { readonly type: "strayed"; readonly node: number; readonly isUndo?: true }
   /** The session was handed over before the handler of this attempt began. */
   | { readonly type: "notBegun"; readonly node: number }
 

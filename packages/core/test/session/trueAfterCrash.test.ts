@@ -3,6 +3,7 @@
  */
 import { it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Plan, Question } from "@toolscope/core"
+import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
@@ -50,5 +51,17 @@ it("does not list an attempt as left behind, if only the undo of its call was", 
     () => program,
     (played) => countOf(played, "attempt.leftBehind"),
     0
+  )
+})
+
+it("leaves an attempt behind once, if it ends in that instant because its undo is given up", () => {
+  const book = Commit.run(Effect.sleep(5), { compensate: () => Effect.sleep(40) })
+  const pay = Plan.effect(Commit.run(Effect.sleep(5)), Contract.make(marked))
+  const child = Fanout.run(Plan.all([Plan.effect(book, Contract.make({ ...marked, compensate: "atCommit" })), pay]))
+  const program = Fanout.run(Plan.effect(child, Contract.make(marked), { timeout: 30 }), { drain: 0 })
+  return afterEveryCrash(
+    () => program,
+    (played) => Laws.check(played.journal()).map(Laws.show),
+    []
   )
 })

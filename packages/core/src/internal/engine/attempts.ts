@@ -24,7 +24,7 @@ import { mustBe, wrongAmounts } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
 import { attemptEnded } from "../report/recorder.ts"
 import { type AttemptEnd, mayHaveActed, ofExit } from "../run/ending.ts"
-import type { EffectRefusal } from "../run/event.ts"
+import type { EffectRefusal, Event } from "../run/event.ts"
 import type { Handle } from "../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { charge, endsOf, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
@@ -446,6 +446,11 @@ const endedLate = (live: LiveRun, attempt: Attempt): void => {
   const { answer: known, number, spec } = attempt
   const exit = known?.exit
   live.leftBehind.delete(attempt)
+  // a note skips the inbox, so it must wait for the event that leaves the attempt behind
+  const isItsEnd = (event: Event) =>
+    event.type === "leftBehind" && event.node === spec.index && event.attempt === number
+  if (live.inbox.some(isItsEnd) || live.deferred.some(isItsEnd))
+    return void live.afterTick.push(() => endedLate(live, attempt))
   const hasAnswered = exit !== undefined && (Exit.isSuccess(exit) || !Cause.hasInterruptsOnly(exit.cause))
   const answer = !hasAnswered ? "noAnswer" : Exit.isSuccess(exit) ? "success" : "failure"
   live.note({

@@ -303,6 +303,8 @@ export class LiveRun {
   inbox: Array<Event> = []
   /** Ends that followed from a stop which no tick has applied yet (V3). */
   deferred: Array<Event> = []
+  /** Tasks that run after the next tick of this run has been applied. */
+  readonly afterTick: Array<() => void> = []
   /** The first stop that somebody asked for (V1, V2). */
   stopAsked: StopReason | undefined
   owner: Owner | undefined

@@ -131,3 +131,12 @@ it("G11 expects an effect to be unknown if its attempt is left behind during the
   assert.deepStrictEqual(brokenIn(journal), [])
   assert.include(brokenIn(journal.filter(({ type }) => type !== "effect.compensating")), "G11")
 })
+
+it("G4 accepts a failed orphan that may still be undone in a suspended run, but not one that is safe to repeat", async () => {
+  const contract = Contract.compensable({ compensate: () => Effect.void, probe: () => Effect.succeed(true) })
+  const choice = Plan.all([asks, Plan.advisory(Plan.effect(Effect.sleep(10), contract))])
+  const journal = await journalAfter(Fanout.run(Plan.firstSuccess([choice], { stagger: Infinity })), [3, Infinity])
+  assert.deepStrictEqual(brokenIn(journal), [])
+  const keyed = JSON.parse(JSON.stringify(journal).replaceAll('"repeat":"never"', '"repeat":"keyed"'))
+  assert.include(brokenIn(keyed), "G4")
+})

@@ -287,7 +287,10 @@ const by = (decidedBy: ReadonlyArray<string> | string): string =>
   typeof decidedBy === "string" ? decidedBy : decidedBy.length === 0 ? "nothing" : decidedBy.join(", ")
 
 /** A call that has ended has its verdict. While its effects may still be undone, it does not settle, and is reported as Suspended. */
-export const outcomeSoFar = (run: Run, { attempts, events, node, report }: CallTrace): CallJson["outcome"] => {
+export const outcomeSoFar = (
+  run: Run,
+  { attempts, contract, events, node, report }: CallTrace
+): CallJson["outcome"] => {
   const last = attempts.findLast(({ started }) => started.length > 0)
   const over = last?.ended[0]
   const mayBeUndone =
@@ -296,6 +299,9 @@ export const outcomeSoFar = (run: Run, { attempts, events, node, report }: CallT
       ({ lostBy, node: scope }) =>
         lostBy !== undefined || scope.policy === "atomic" || run.index.decided(scope.parent!) === undefined
     )
+  // recovery ends an orphan that it must not repeat, but the journal has no event for that
+  if (last?.orphaned !== undefined && mayBeUndone && contract?.repeat === "never" && report?.verdict === "failed")
+    return "Unknown"
   if (over === undefined || over.result === "stopped" || !mayBeUndone) return "Suspended"
   const waits = events
     .slice(events.indexOf(over))

@@ -5,6 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Commit, Contract, type Journal, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { dyingLog, runProcess } from "./process.ts"
 
@@ -139,4 +140,15 @@ it("G4 accepts a failed orphan that may still be undone in a suspended run, but 
   assert.deepStrictEqual(brokenIn(journal), [])
   const keyed = JSON.parse(JSON.stringify(journal).replaceAll('"repeat":"never"', '"repeat":"keyed"'))
   assert.include(brokenIn(keyed), "G4")
+})
+
+it("Z16 orders an undo by the last attempt that a probe has not ruled out", async () => {
+  let probes = 0
+  const probe = () => (probes++ === 0 ? Effect.fail("down") : Effect.succeed(false))
+  const contract = Contract.compensable({ compensate: () => Effect.void, repeat: "keyed", probe })
+  const slow = Plan.effect(Effect.sleep(40), contract, { retry: Schedule.recurs(1), timeout: 30 })
+  const plan = Plan.atomic(Plan.all([Plan.effect(Effect.sleep(35), undoable(0)), slow]))
+  const journal = await journalAfter(Fanout.run(plan), [8, Infinity])
+  assert.deepStrictEqual(brokenIn(journal), [])
+  assert.include(brokenIn(altered(journal, "effect.probed", { happened: "unknown" })), "Z16")
 })

@@ -5,6 +5,7 @@ import * as Arr from "effect/Array"
 import { type EffectTrace, stateAfter, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import {
+  type AttemptTrace,
   began,
   beganBefore,
   canUndo,
@@ -240,8 +241,18 @@ const areOfOneInstant = (run: Run, a: Effect, b: Effect): boolean => {
 const endOf = ({ call, effect }: Effect): Event =>
   marks(call) ? effect.passages.flatMap(({ fates }) => fates.slice(0, 1)).at(-1)! : lastEndOf(call)!
 
-const lastEndOf = ({ attempts }: CallTrace): Event | undefined =>
-  attempts.flatMap((attempt) => (began(attempt) ? (overOf(attempt) ?? []) : [])).at(-1)
+/** The end of the last attempt, not counting an orphan whose probe found that it had not acted. */
+const lastEndOf = ({ attempts, events }: CallTrace): Event | undefined => {
+  const ended = attempts.filter((attempt) => began(attempt) && overOf(attempt) !== undefined)
+  const isRuledOut = ({ orphaned }: AttemptTrace) => {
+    const next = events.find(
+      ({ seq, type }) => seq > (orphaned?.seq ?? Infinity) && (type === "effect.probed" || type === "attempt.started")
+    )
+    return next?.type === "effect.probed" && next.happened === "no"
+  }
+  const last = ended.findLast((attempt) => !isRuledOut(attempt)) ?? ended.at(-1)
+  return last && overOf(last)
+}
 
 /** Did one undo certainly include both effects? True if every scope between them became ready by the same event. */
 const isTogether = (run: Run, a: Effect, b: Effect): boolean => {

@@ -7,7 +7,7 @@ import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { dyingLog, runProcess } from "./process.ts"
+import { dyingLog, runProcess, wrapLog } from "./process.ts"
 
 /** Runs one process for each entry of `lives`, which dies after that many ticks. */
 const journalAfter = async (program: Effect.Effect<unknown, unknown>, lives: ReadonlyArray<number>) => {
@@ -151,4 +151,26 @@ it("Z16 orders an undo by the last attempt that a probe has not ruled out", asyn
   const journal = await journalAfter(Fanout.run(plan), [8, Infinity])
   assert.deepStrictEqual(brokenIn(journal), [])
   assert.include(brokenIn(altered(journal, "effect.probed", { happened: "unknown" })), "Z16")
+})
+
+/** Hands the session over after `millis`, and waits for its attempts for at most `drain`. */
+const journalOfHandover = async (program: Effect.Effect<unknown, unknown>, millis: number, drain: number) => {
+  const log = wrapLog(Log.memory(), ({ flush }) => ({ flush: Effect.andThen(Effect.yieldNow, flush) }))
+  const run = Session.run(program, { id: "s", log, onInterrupt: "handOver", drain })
+  await runProcess(Effect.andThen(Effect.timeoutOption(run, millis), Effect.sleep(500)))
+  return Effect.runPromise(Session.journal(log, "s"))
+}
+
+it("G1 accepts that a suspended report omits an attempt that a handover left behind, unless it was stopped", async () => {
+  const agent = Plan.effect(Fanout.run(asks), Contract.make(marked))
+  const program = Fanout.run(Plan.all([agent, Plan.effect(Effect.sleep(40), Contract.readOnly)]), { drain: 0 })
+  const journal = await journalOfHandover(program, 10, 2_000)
+  assert.deepStrictEqual(brokenIn(journal, true), [])
+  const stopped = journal.flatMap((event): ReadonlyArray<Journal.Event> =>
+    event.type === "attempt.leftBehind"
+      ? [{ ...event, type: "stop.requested", source: "user", reason: "stop" }, event]
+      : [event]
+  )
+  const messages = Laws.check(stopped, { incomplete: true, laws: ["G1"] }).map(Laws.show)
+  assert.include(messages.join(), "is not reported as left behind")
 })

@@ -71,7 +71,16 @@ export const owned = law(
         (isInside || run.whole.isFromLog) &&
         resumed !== undefined &&
         left.every((event) => isBefore(run, event, resumed))
-      if (call.report !== undefined && call.report.leftBehind !== isLeft && !isUndo && !(isUnknown && isLeft)) {
+      // nor does the report that a log gives for a run which was handed over, and has not been resumed yet
+      const isHandedOver =
+        run.whole.isFromLog &&
+        report.status === "suspended" &&
+        left.length > 0 &&
+        call.attempts.every(
+          ({ late, leftBehind, stops }) => leftBehind.length === 0 || (stops.length === 0 && late.length > 0)
+        )
+      const isExcused = isUndo || ((isUnknown || isHandedOver) && isLeft)
+      if (call.report !== undefined && call.report.leftBehind !== isLeft && !isExcused) {
         complain(
           `${call.id} is ${call.report.leftBehind ? "" : "not "}reported as left behind, but the journal says the opposite`,
           [...left, closed]

@@ -174,3 +174,13 @@ it("G1 accepts that a suspended report omits an attempt that a handover left beh
   const messages = Laws.check(stopped, { incomplete: true, laws: ["G1"] }).map(Laws.show)
   assert.include(messages.join(), "is not reported as left behind")
 })
+
+it("G4 and L13 tell the timeout of a call from the earlier one of its caller, unless the call has no such timeout", async () => {
+  const work = Effect.andThen(Commit.run(Effect.sleep(23)), Effect.sleep(10))
+  const child = Fanout.run(Plan.effect(work, Contract.make(marked), { timeout: 30 }))
+  const program = Fanout.run(Plan.effect(Effect.delay(child, 3), Contract.make(marked), { timeout: 30 }))
+  const journal = await journalOfHandover(program, 10, 0)
+  assert.deepStrictEqual(brokenIn(journal, true), [])
+  const patient = JSON.parse(JSON.stringify(journal).replaceAll('"timeout":30', '"timeout":60'))
+  assert.includeMembers(brokenIn(patient, true), ["G4", "L13"])
+})

@@ -5,6 +5,13 @@ import type { Event, Of, Run } from "./run.ts"
 
 const outside = new Set(["parent", "user", "replan", "budget", "suspend"])
 
+/** Did the `timeout` of the call elapse just now? During a handover, the stop of a caller with the same path may look the same. */
+const isOwnTimeout = ({ index, tolerance }: Run, { attempt, call, origin, source, time }: Of<"stop.requested">) => {
+  const trace = source === "timeout" && origin === call ? index.call(call) : undefined
+  const started = trace?.attempts.find(({ number }) => number === attempt)?.started[0]
+  return started !== undefined && Math.abs(time - started.time - trace!.node.timeout) <= tolerance
+}
+
 /** Did this stop end the whole run? */
 export const isFromAbove = (run: Run, event: Of<"stop.requested">): boolean => {
   const { origin, reason, source } = event
@@ -22,7 +29,8 @@ export const isFromAbove = (run: Run, event: Of<"stop.requested">): boolean => {
       stop.origin === origin &&
       stop.reason === reason &&
       (stop.attempt === undefined || stop.attempt === attempt) &&
-      isEarlier(stop)
+      isEarlier(stop) &&
+      !(stop.time + run.tolerance < event.time && isOwnTimeout(run, event))
     if (run.whole.runs.get(around)?.index.call(call)?.stops.some(isIt) === true) return true
   }
   return false

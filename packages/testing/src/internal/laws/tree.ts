@@ -28,6 +28,8 @@ export interface PlanNode {
   readonly isSerial: boolean
   /** The grace of an `advisory`, or the duration of a `deadline`, in milliseconds. */
   readonly millis: number
+  /** For `call`: the `timeout` that the plan sets, in milliseconds. */
+  readonly timeout: number
 }
 
 type Draft = { -readonly [K in keyof PlanNode]: PlanNode[K] } & { children: Array<PlanNode> }
@@ -83,7 +85,8 @@ export const readPlan = (plan: unknown, caller = "/"): ReadonlyArray<PlanNode> |
       agree: json.agree === true ? "equal" : json.agree === undefined || json.agree === false ? "no" : "custom",
       undoesSurplus: policy === "quorum" && json.surplus === "undo",
       isSerial: policy === "firstSuccess" && (json.stagger === "infinity" || millis(json.stagger, 0) === Infinity),
-      millis: policy === "advisory" ? millis(json.grace, 250) : millis(json.deadline, Infinity)
+      millis: policy === "advisory" ? millis(json.grace, 250) : millis(json.deadline, Infinity),
+      timeout: millis(json.timeout, Infinity)
     }
     nodes.push(node)
     parent?.children.push(node)

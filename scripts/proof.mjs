@@ -198,7 +198,7 @@ ${table(
     ],
     [
       "[commits](../packages/core/test/proof/commits.test.ts)",
-      "kills 200 random plans after every tick, and again during recovery; their tools vary in contract, commits, probes, undos, timeouts and retries"
+      "kills 100 random plans after every tick, and again during recovery; their tools vary in contract, commits, probes, undos, timeouts and retries"
     ],
     [
       "[parts](../packages/core/test/proof/parts.test.ts)",

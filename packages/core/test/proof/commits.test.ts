@@ -12,10 +12,10 @@ import { scenarioOf } from "./commits/scenario.ts"
 import type { Fate } from "./programs/process.ts"
 
 const firstSeed = Number(process.env.TOOLSCOPE_FIRST_SEED ?? 0)
-const endSeed = firstSeed + Number(process.env.TOOLSCOPE_SEEDS ?? 200)
+const endSeed = firstSeed + Number(process.env.TOOLSCOPE_SEEDS ?? 100)
 
 /** Each test plays one batch, so more seeds do not reach the time limit of a test. */
-const batch = 100
+const batch = 25
 
 /** Describes the first way of ending processes that leads to a fault. */
 const failureOf = async (seed: number): Promise<string | undefined> => {

@@ -124,10 +124,22 @@ export const scenarioOf = ({ int, pick }: Random): Scenario => {
     }
   }
 
+  /** A call whose parallel commits may both be in doubt after a crash, with undos that only its handler knows. */
+  const parallelCall = (): Call => ({
+    ...callOf("marked", [], true),
+    isKeyed: false,
+    probe: undefined,
+    undo: { givenTo: "commit", millis: pick([7, 30]), fails: false },
+    steps: [{ kind: "parallel", acts: [{ ...act(), after: 40 }, act()], stagger: pick([0, 0, 7]) }]
+  })
+
   const limits = { drain: sometimes(2, [0, 8, 30]), undo: sometimes(5, [10]), concurrency: sometimes(5, [1]) }
   const isLogSlow = oneIn(2)
   // chance alone rarely builds this
   if (oneIn(4)) return { shape: retriedCall(), limits: { ...limits, drain: pick([0, 8, 30]) }, isLogSlow }
   // most faults of recovery need only one call, and small plans have few ticks to crash at
-  return { shape: shapeOf(pick([0, 0, 0, 0, 1, 1, 2]), false), limits, isLogSlow }
+  const shape = shapeOf(pick([0, 0, 0, 0, 1, 1, 2]), false)
+  // a plan that only reads has no effect to recover
+  const onlyReads = shape.kind === "call" && shape.commit === undefined
+  return { shape: onlyReads ? parallelCall() : shape, limits, isLogSlow }
 }

@@ -37,7 +37,7 @@ it("reports no effect after a crash, if only an attempt that was left behind has
   )
 })
 
-it("L4 gives the result of a commit to the retry, and still misses a result that is not in the journal", async () => {
+it("L4 attributes a commit's result to the retry, and still reports a result that the journal lacks", async () => {
   const book = Commit.run(Effect.sleep(20))
   const handler = Effect.flatMap(Attempt.current, ({ attempt }) => Effect.delay(book, attempt === 1 ? 50 : 0))
   const journal = Journal.memory()

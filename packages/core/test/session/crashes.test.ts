@@ -45,7 +45,7 @@ describe("after a crash at any tick", () => {
   })
 })
 
-it("an atomic whose caller was stopped on the way to it is undone, wherever a second crash comes", async () => {
+it("undoes an atomic whose restarted handler was stopped before reaching it, even after a second crash", async () => {
   const shape = cases["an atomic is undone if its caller is stopped on the way to it"]!
   for (let second = 5; second < 16; second++) assert.deepStrictEqual(await faultsOf(shape, [second]), [])
 })

@@ -64,7 +64,7 @@ it("G2 and Z16 let recovery undo an orphan first, and then give the rest of its 
   assert.includeMembers(brokenIn(hurried), ["G2", "Z16"])
 })
 
-it("the laws accept a lost undo that only a handler knew, but not one that the contract declares", async () => {
+it("the laws accept a lost undo if it was passed to Commit.run, but not if the contract declares it", async () => {
   const book = Commit.run(Effect.void, { compensate: () => Effect.sleep(10) })
   const choice = Plan.effect(Effect.andThen(book, Effect.fail("no")), Contract.make(marked))
   const journal = await journalAfter(Fanout.run(Plan.firstSuccess([choice], { stagger: Infinity })), [5, Infinity])
@@ -79,7 +79,7 @@ const withUndoInContract = (journal: ReadonlyArray<Journal.Event>): ReadonlyArra
       .replaceAll('"atCommit"', '"custom"')
   )
 
-it("an interrupted undo may stay unknown if only a handler knew it, but not if the contract declares it", async () => {
+it("an interrupted undo may leave its effect unknown only if the undo was passed to Commit.run", async () => {
   const book = Commit.run(Effect.void, { compensate: () => Effect.sleep(7) })
   const atCommit = Contract.make({ ...marked, compensate: "atCommit" })
   const program = Fanout.run(Plan.effect(Effect.delay(book, 25), atCommit, { timeout: 30 }))

@@ -102,13 +102,13 @@ const pass = (
       const canUndo = Contract.canUndo(spec.contract) || live.callOf(attempt).effects.every(hasUndo)
       if (!canUndo) return notRepeated(key)
       gate.undoneFor = key
-      // yield first, so that parallel commits can pass their undos
+      // yield first, so that parallel commits can register their undos
       return Effect.yieldNow.pipe(Effect.andThen(undone(live, attempt)), Effect.andThen(notRepeated(key)))
     }
   }
   if (gate.undoneFor !== undefined) return notRepeated(gate.undoneFor)
   if (attempt.phase === "leftBehind") {
-    // store no intent, because it would replace the effect of a retry
+    // do not store an intent, because that would overwrite the record of a retry's effect
     live.note({ type: "effectRefused", node, attempt: number, key, why: "stop" })
     return Effect.interrupt
   }

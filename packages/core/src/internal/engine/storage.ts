@@ -44,7 +44,7 @@ export interface Past {
   readonly tools: ReadonlyMap<string, Tool.Any>
   /** Replays the runs inside a call, with stub tools. */
   readonly inside: (run: Identity, call: CallSpec) => ReadonlyArray<Run>
-  /** The work that the runs inside this call were doing whenever the session changed its owner. */
+  /** The undos and effects that were in progress in this call's child runs at any change of owner. */
   readonly cutOffInside: (run: Identity, call: CallSpec) => CutOff
   /** The places of a run of the program, and of everything inside it. */
   readonly placesOf: (top: string) => ReadonlyArray<string>

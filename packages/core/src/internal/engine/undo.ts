@@ -361,7 +361,7 @@ export const isUndoing = ({ calls, core, withLeftovers }: Run): boolean =>
     return hasBegun || (isRunning && (history.orphan === "undoing" || (leftovers.length > 0 && mayNotRunAgain(call))))
   })
 
-/** Whether recovery may end this orphan, and so undo its leftovers. Otherwise its handler reopens their child run. */
+/** Whether recovery might end this orphan instead of repeating it. In that case, recovery undoes its leftovers. */
 const mayNotRunAgain = ({ history, spec: { contract }, stop }: CallFacts): boolean => {
   const isInDoubt = history.own.some(
     ({ isProbed, state }) => isProbed === true || state === "running" || state === "unknown"

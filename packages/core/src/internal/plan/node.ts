@@ -296,7 +296,7 @@ export interface Opening extends Identity {
   readonly budget?: ReadonlyArray<readonly [name: string, limit: number]>
   /** The age of the session when that budget was opened. */
   readonly budgetSince?: number
-  /** The amounts that a stored child run reserved in its caller's budget. The log has no other record of its tools' costs. */
+  /** The amounts that a child run reserved in its caller's budget. The log has no other costs for calls that have not started. */
   readonly reserved?: Reservations
   /** The prompt for each call that needs an approval. */
   readonly approvals: ReadonlyMap<number, string>

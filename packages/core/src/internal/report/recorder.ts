@@ -252,7 +252,7 @@ export class Recorder implements Trace, Builder {
       case "intended":
         return this.write({ type: "effect.intended", call: id, attempt: note.attempt, key: note.effect.key })
       case "effectRefused":
-        // only a violation of the contract is found before the effect reaches the gate
+        // every refusal except a contract violation happens at the gate, so the journal must show the intent first
         if (note.why !== "contract")
           this.write({ type: "effect.intended", call: id, attempt: note.attempt, key: note.key })
         return this.write({ type: "effect.refused", call: id, attempt: note.attempt, key: note.key, reason: note.why })

@@ -32,7 +32,7 @@ export interface KnownEffect extends EffectFact {
   readonly isUndoing?: boolean
   /** Whether a probe has confirmed it, which supplies no value. */
   readonly isProbed?: boolean
-  /** The orphan that was inside the gate with this effect, unless recovery has found that nothing happened. */
+  /** The number of the attempt that was making this effect when its process ended. Absent if a probe found nothing. */
   readonly cutOffIn?: number
 }
 

@@ -255,7 +255,7 @@ const pause = (clock: Clock.Clock, duration: Duration.Duration): Effect.Effect<v
     // like a deadline, a pause continues after a restart with the time that it had left
     const since = storage.past.of(first.place)?.[0]!.age ?? 0
     const storedEnd = since + (storage.past.openingOf(first.place)?.opening.pause ?? Infinity)
-    // a pause until a given time asks for less on replay, because it has already subtracted the time that has passed
+    // a program that sleeps until a fixed time requests a shorter pause on replay, so use the earlier end
     const end = Math.min(storedEnd, engine.age() + first.pause)
     const rest = Effect.suspend(() => clock.sleep(Duration.millis(Math.max(0, end - engine.age()))))
     const pauseAt = (placement: Placement, wait: Effect.Effect<void>): Effect.Effect<unknown> => {

@@ -305,7 +305,10 @@ export const wasResumed = ({ index, whole }: Run, since: Event, until: Event): b
 export const beganBefore = ({ index: { opened, resumes }, whole }: Run, event: Event): Event =>
   resumes.findLast((resumed) => whole.place(resumed) < whole.place(event)) ?? opened!
 
-/** Whether recovery has probed or undone an orphan with this event. It undoes only a call that must not be repeated. */
+/**
+ * Whether this event is part of recovering an orphan: a probe, the undo of an orphan that is in doubt and unsafe to
+ * repeat, or the undo of an effect of its child runs.
+ */
 export const isOfRecovery = (run: Run, event: Event): boolean => {
   if (event.type !== "effect.probed" && !event.type.startsWith("effect.compensat")) return false
   const call = "call" in event ? run.index.call(event.call) : undefined
@@ -322,7 +325,7 @@ export const isOfRecovery = (run: Run, event: Event): boolean => {
   )
 }
 
-/** When the time limits of a run began before this event. After a restart, the run waits until recovery is over. */
+/** The start time of the `drain` and `undo` limits for this event. After a restart, they start when recovery ends. */
 export const limitsSince = (run: Run, event: Event): number => {
   const began = beganBefore(run, event)
   if (began.type !== "fanout.resumed") return began.time

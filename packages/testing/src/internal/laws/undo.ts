@@ -347,7 +347,7 @@ const checkFinished = (run: Run, call: CallTrace, complain: Complain): void => {
   for (const { events, key } of [...call.effects, ...call.inner]) {
     const last = events.at(-1)!
     if (last.type !== "effect.compensating" || !isBefore(run, last, settled)) continue
-    // nobody can finish an undo that only a handler in an earlier process knew
+    // an undo that was passed to `Commit.run` is lost with its process, so nobody can finish it
     const author = run.whole.runOf(events[0]!)!.index.call(events[0]!.call)!
     if (!hasUndoAtCommit(author) || !wasResumed(run, last, settled))
       complain(`${call.id} settled before the undo of ${key} had ended`, [last, settled])

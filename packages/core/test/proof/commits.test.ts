@@ -5,17 +5,12 @@
  *
  * `TOOLSCOPE_SEEDS` sets the number of seeds, and `TOOLSCOPE_FIRST_SEED` the first one.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { describe, it } from "@effect/vitest"
 import { prng } from "../support.ts"
 import { play } from "./commits/play.ts"
 import { scenarioOf } from "./commits/scenario.ts"
 import type { Fate } from "./programs/process.ts"
-
-const firstSeed = Number(process.env.TOOLSCOPE_FIRST_SEED ?? 0)
-const endSeed = firstSeed + Number(process.env.TOOLSCOPE_SEEDS ?? 100)
-
-/** Each test plays one batch, so more seeds do not reach the time limit of a test. */
-const batch = 25
+import { batchesOf, expectNoFailure } from "./programs/seeds.ts"
 
 /** Describes the first way of ending processes that leads to a fault. */
 const failureOf = async (seed: number): Promise<string | undefined> => {
@@ -41,18 +36,5 @@ const failureOf = async (seed: number): Promise<string | undefined> => {
 }
 
 describe("a random tool acts at most as often as its contract allows, and its report is true", () => {
-  for (let from = firstSeed; from < endSeed; from += batch) {
-    const to = Math.min(from + batch, endSeed)
-    it(`for seeds ${from} to ${to - 1}`, async () => {
-      const failures: Array<string> = []
-      for (let seed = from; seed < to; seed++) {
-        const failure = await failureOf(seed)
-        if (failure !== undefined)
-          failures.push(`seed ${seed}: repeat it with TOOLSCOPE_FIRST_SEED=${seed} TOOLSCOPE_SEEDS=1\n${failure}`)
-      }
-      const shortest = failures.toSorted((a, b) => a.length - b.length).slice(0, 3)
-      if (failures.length > 0)
-        assert.fail([`${failures.length} of ${to - from} seeds failed`, ...shortest].join("\n\n"))
-    })
-  }
+  for (const { seeds, title } of batchesOf(100, 25)) it(title, () => expectNoFailure(seeds, failureOf))
 })

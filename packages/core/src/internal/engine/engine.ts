@@ -225,7 +225,7 @@ export class TheEngine implements Engine {
     if (this.storage?.isHalted === false)
       for (const child of detached) child.detaching = this.fork(Effect.orDie(this.storage.flush))
     this.carryOut(applied)
-    for (const { live } of applied) for (const task of live.afterTick.splice(0)) task()
+    for (const { live } of applied) if (live.afterTick.length > 0) for (const task of live.afterTick.splice(0)) task()
     return true
   }
 

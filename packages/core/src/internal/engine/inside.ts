@@ -78,7 +78,7 @@ export const undoFromJson = (tool: Tool.Any | undefined, key: string, json: unkn
 }
 
 /** Splits the place of a child run into the prefix that names its calling call, and the number of the attempt. */
-const callerOf = ({ opening: { place } }: Run): { readonly inside: string; readonly attempt: number } => {
+const splitPlace = ({ opening: { place } }: Run): { readonly inside: string; readonly attempt: number } => {
   const at = place.lastIndexOf("@") + 1
   return { inside: place.slice(0, at), attempt: Number.parseInt(place.slice(at)) }
 }
@@ -95,7 +95,7 @@ export const unfinishedInside = ({ engine, run: { opening } }: LiveRun, call: Ca
   const running = new Map([[placeInside(opening, call.spec), unfinishedAttempt(call)]])
   const unfinished: Array<Run> = []
   for (const run of engine.storage!.past.inside(opening, call.spec)) {
-    const { attempt, inside } = callerOf(run)
+    const { attempt, inside } = splitPlace(run)
     if (run.isClosed || running.get(inside) !== attempt) continue
     unfinished.push(run)
     for (const inner of run.calls.values()) running.set(placeInside(run.opening, inner.spec), unfinishedAttempt(inner))
@@ -112,7 +112,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   const callers = new Map([[placeInside(live.run.opening, call.spec), { running: call.tries, mustGo: false }]])
   for (const run of runs) {
     const { place } = run.opening
-    const { attempt, inside } = callerOf(run)
+    const { attempt, inside } = splitPlace(run)
     const caller = callers.get(inside)
     // an attempt that has ended lists the effects of its runs itself, in a newer state
     const isListed = caller !== undefined && caller.running !== attempt

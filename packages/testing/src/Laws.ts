@@ -14,6 +14,7 @@ import * as effects from "./internal/laws/effects.ts"
 import * as gate from "./internal/laws/gate.ts"
 import { law, type Law, type Violation } from "./internal/laws/law.ts"
 import * as lifecycle from "./internal/laws/lifecycle.ts"
+import { withDistinctIds } from "./internal/laws/reuses.ts"
 import { makeIndex, type Run } from "./internal/laws/run.ts"
 import * as questions from "./internal/laws/questions.ts"
 import * as sessions from "./internal/laws/sessions.ts"
@@ -119,11 +120,15 @@ const rounding = 1e-6
 const wholeOf = (journal: ReadonlyArray<Journal.Event>, options: Options): Whole => {
   const { incomplete = false, ledger } = options
   const tolerance = (options.tolerance ?? 0) + rounding
-  const whole = new Whole(journal)
+  const distinct = withDistinctIds(journal)
+  const whole = new Whole(distinct.events)
   const byRun = [...whole.all]
   const records = ledger === undefined ? undefined : "records" in ledger ? ledger.records : ledger
   for (const [id, events] of byRun) {
-    const mine = records?.filter(({ run }) => (run === undefined ? byRun.length === 1 : whole.idOf(run) === id))
+    // a record names only the id of its run
+    const mine = distinct.shared.has(id)
+      ? undefined
+      : records?.filter(({ run }) => (run === undefined ? byRun.length === 1 : whole.idOf(run) === id))
     const index = makeIndex(
       events,
       mine,
@@ -149,7 +154,8 @@ const whole = law(
     const opened = run.events.filter(({ type }) => type === "fanout.opened")
     const dropped = run.events.filter(({ type }) => type === "journal.dropped")
     if (opened.length === 0) complain("fanout.opened is missing, so the run cannot be checked", run.events.slice(0, 1))
-    if (opened.length > 1) complain("the run was opened more than once: two runs have the same id", opened)
+    if (opened.length > 1)
+      complain("two runs with the same id overlap, so they cannot be checked: give each its own runId", opened)
     if (dropped.length > 0) complain("the journal has dropped events, so the run cannot be checked", dropped)
     if (opened.length === 1 && run.index.nodes.length === 0)
       complain("the plan in fanout.opened cannot be read", opened)

@@ -46,17 +46,17 @@ const checkProgram = (session: Session, complain: Complain): void => {
     const { id, index } = cohort
     const { epoch } = index.opened!
     checkOpening(session, cohort, complain)
-    if (isInPart(cohort)) continue
+    if (mayBeInPart(session, cohort)) continue
     const other = byEpoch.get(epoch)
     if (other !== undefined) complain(`${id} is in epoch ${epoch}, like ${other.run}`, [other, index.opened])
     byEpoch.set(epoch, index.opened!)
-    if (id.startsWith(`${session.id}.`) && id !== `${session.id}.${epoch}`)
-      complain(`${id} is in epoch ${epoch}`, [index.opened])
+    if (id !== `${session.id}.${epoch}`) complain(`${id} is in epoch ${epoch}`, [index.opened])
   }
 }
 
-/** `session.once` numbers the fan-outs of a part itself, and a replay may skip them. */
-const isInPart = ({ id }: Run): boolean => /\.part\d+\.\d+$/.test(id)
+/** `session.once` numbers the fan-outs of a part itself, and a replay may skip them. A chosen `runId` hides its part. */
+const mayBeInPart = (session: Session, { id }: Run): boolean =>
+  /\.part\d+\.\d+$/.test(id) || !id.startsWith(`${session.id}.`)
 
 const checkCohort = (session: Session, cohort: Run, i: number, complain: Complain): void => {
   const { opened } = cohort.index
@@ -195,8 +195,10 @@ const checkClose = (session: Session, complain: Complain): void => {
   if (closings.length > openings.length) complain("the session was closed more than once", closings)
   // a handler that runs again may be stopped before it has repeated all its fan-outs
   const counted = closings.reduce((most, event) => Math.max(most, event.cohorts), 0)
-  if (counted > cohorts.length || counted < cohorts.filter((run) => !isInPart(run)).length)
-    complain(`session.closed says ${counted} fan-outs, but ${cohorts.length} ran`, [closed])
+  // runs that overlap under one id count as several
+  const ran = cohorts.flatMap(({ events }) => events.filter(({ type }) => type === "fanout.opened")).length
+  if (counted > ran || counted < cohorts.filter((run) => !mayBeInPart(session, run)).length)
+    complain(`session.closed says ${counted} fan-outs, but ${ran} ran`, [closed])
   const after = [
     ...events.filter(({ type }) => type !== "session.closed" && type !== "session.opened"),
     ...cohorts.flatMap(({ index: { closed, opened } }) => [opened!, ...(closed === undefined ? [] : [closed])]),

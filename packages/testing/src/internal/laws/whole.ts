@@ -103,7 +103,8 @@ export class Whole {
     if (inside === undefined) return
     this.insides.set(run, inside)
     if (this.byRun.has(this.idOf(run))) return
-    const placeOf = (id: string, { call, run }: Inside) => `${this.idOf(run)} ${call} ${/~\d+$/.exec(id)?.[0] ?? ""}`
+    const placeOf = (id: string, { call, run }: Inside) =>
+      `${this.idOf(run)} ${call} ${/~\d+(?=(\[\d+\])?$)/.exec(id)?.[0] ?? ""}`
     const mine = placeOf(run, inside)
     const before = [...this.insides].findLast(([id, inside]) => id !== run && placeOf(id, inside) === mine)
     if (before === undefined) return

@@ -73,6 +73,16 @@ describe.each([
     })
   )
 
+  it.effect("says how to return a class instance that its schema cannot encode", () =>
+    Effect.gen(function* () {
+      class Connection {}
+      const success = Schema.Struct({ connection: Schema.instanceOf(Connection) })
+      const handler = () => Effect.succeed({ connection: new Connection() })
+      const { error } = yield* failureOf(Tool.make("connect", { success, contract: Contract.readOnly, handler }))
+      assert.match((error as Error).message, /\/connection: Expected JSON value: .* such as Schema\.Class$/)
+    })
+  )
+
   it.effect("reports a parameters schema that has no JSON form", () =>
     Effect.gen(function* () {
       const handler = () => Effect.succeed({})

@@ -48,6 +48,7 @@ const format = SchemaIssue.makeFormatterStandardSchemaV1()
 /** Plainer words for some messages of schemas. */
 const clearer = new Map([
   ['Expected "Infinity" | "-Infinity" | "NaN"', "Expected a finite number"],
+  ["Expected JSON value", "Expected JSON value: use plain data, or a schema that encodes it, such as Schema.Class"],
   ["Expected no excess property", "Unknown key"]
 ])
 

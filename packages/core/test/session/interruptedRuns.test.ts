@@ -8,6 +8,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import { TestClock } from "effect/testing"
+import { runProcess } from "./process.ts"
 import { act, read, runOnce, step } from "./replays.ts"
 
 for (const isLast of [true, false])
@@ -112,3 +113,16 @@ it.effect("a program that is interrupted in the middle of its replay ends at onc
     assert.strictEqual(yield* runOnce(Effect.andThen(left, Effect.fail({ _tag: "Left" })), log), "Left")
   })
 )
+
+it("a run that had ended when it was interrupted returns its result if the replay does not interrupt it", async () => {
+  const log = Log.memory()
+  const program = (check: Effect.Effect<void>) =>
+    Effect.all([step(10), step(10), Effect.andThen(step(10), check)], { concurrency: 3 }).pipe(
+      Effect.as("booked"),
+      Effect.ensuring(step(0))
+    )
+  const run = async (check: Effect.Effect<void>) =>
+    (await runProcess(Session.run(program(check), { id: "s", log }))).exit
+  assert.deepStrictEqual(await run(Effect.die("a bug")), Exit.die("a bug"))
+  for (const time of ["first", "second"]) assert.deepStrictEqual(await run(Effect.void), Exit.succeed("booked"), time)
+})

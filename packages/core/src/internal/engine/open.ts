@@ -300,7 +300,10 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   let hasCome = false
   const take = (place: string) => turns.take(place, { came: () => (hasCome = true) })
   const turn = Effect.suspend(() =>
-    live.run.isLeftByProgram ? Effect.andThen(notInterrupted(live, turns), take(`${place}!`)) : take(place)
+    // the owner may also have been interrupted after the run had closed, which only the stored turn shows
+    live.run.isLeftByProgram || turns.isStored(`${place}!`)
+      ? Effect.andThen(notInterrupted(live, turns), take(`${place}!`))
+      : take(place)
   )
   const closed = Effect.withFiber((fiber) => {
     if (live.caller === undefined && !isPause(live.run.opening)) live.engine.storage!.interruptIfStopped(fiber)

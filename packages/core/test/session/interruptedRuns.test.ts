@@ -114,6 +114,17 @@ it.effect("a program that is interrupted in the middle of its replay ends at onc
   })
 )
 
+it("a finished program starts nothing when it runs again, although it had interrupted a run that had just ended", async () => {
+  const [log, done] = [Log.memory(), [] as Array<string>]
+  const mail = Effect.andThen(step(10), Fanout.run(act(done, "mail")))
+  // all three steps end in one instant, the last one first; the race waits for its loser before it fails
+  const race = Effect.raceFirst(step(10), Effect.andThen(step(10), Effect.fail("sold out")))
+  const run = Session.run(Effect.flip(Effect.all([mail, race], { concurrency: 2 })), { id: "s", log })
+  for (const time of ["first", "second"])
+    assert.deepStrictEqual((await runProcess(run)).exit, Exit.succeed("sold out"), time)
+  assert.isEmpty(done)
+})
+
 it("a run that had ended when it was interrupted returns its result if the replay does not interrupt it", async () => {
   const log = Log.memory()
   const program = (check: Effect.Effect<void>) =>

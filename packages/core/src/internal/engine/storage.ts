@@ -294,8 +294,9 @@ export class Turns {
   /** Waits for the turn of a run whose owner was interrupted. */
   takeInterruption(place: string): Effect.Effect<void> {
     // if an earlier process delivered the result, this interruption is new, and the code will not replay its later runs
-    if (!this.stored.has(place)) return this.take(`${place}!`, { isLazy: true })
-    return Effect.sync(() => this.open.delete(place))
+    if (this.stored.has(place)) return Effect.sync(() => this.open.delete(place))
+    // storing this turn would also store the end of a lazy wait, which the next process may have to continue
+    return this.take(`${place}!`, { isLazy: this.came.some((turn) => turn.endsWith("=1")) })
   }
 
   /**

@@ -23,7 +23,7 @@ import * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import type { LogError } from "../../Log.ts"
-import type { Input, Opened, Part, PastPart, PastTurn, Turn } from "../log/encode.ts"
+import type { Input, Opened, Part, PastPart, PastTurn, Status, Turn } from "../log/encode.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
 import type { Run } from "../run/run.ts"
 import type { Instant } from "../run/event.ts"
@@ -97,6 +97,8 @@ export interface Storage<Live extends { readonly caller: unknown }> {
   readonly isHalted: boolean
   /** The program has ended in this process. */
   readonly hasEnded: boolean
+  /** `open` until the program has exited. Its fibers may outlive it. */
+  readonly status: Status
   /** Keeps the program from being suspended until this effect ends, because a branch of the program may wait for it. */
   readonly whileBusy: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
   /** No further run begins: the program has ended in this process, or ends soon, and continues when it runs again. */

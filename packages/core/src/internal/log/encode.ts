@@ -44,7 +44,7 @@ export interface Part extends Compared {
   readonly starts: ReadonlyArray<number>
   /** The request that opened the run; only in its first part. */
   readonly opened?: Json
-  /** The turn in which the run began; only in its first part, and absent if a finalizer began the run. */
+  /** The turn in which the run began; only in its first part, and absent if a finalizer began the run or the program had exited. */
   readonly turn?: Turn
 }
 
@@ -82,7 +82,7 @@ export interface Tick {
   readonly salt?: string
   /** Only in the first tick of each later owner of the session. */
   readonly isResumed?: true
-  /** Only in a tick without parts: how the program has ended. */
+  /** How the program has ended. Every later tick of the same owner repeats this. */
   readonly end?: Exclude<Status, "open">
 }
 

@@ -5,6 +5,8 @@
  * - **X2 Suspend only when idle.** Every open run except pauses must be idle, and no request to the log may be
  *   pending. We check the mailbox first.
  * - **X3 A handover starts nothing.** Running work gets time to end, and the rest is left to the next owner.
+ * - **X4 Later runs change no result.** A fiber may outlive its program. We store its runs, so that they happen once,
+ *   but a replay does not wait for them, and the status stays.
  */
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -108,6 +110,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private lastChance: Fiber.Fiber<void> | undefined
   private state: State = { _tag: "running" }
   private stop: Stop = { _tag: "none" }
+  /** The stored status, once the program has exited in this process (X4). */
+  status: Status = "open"
 
   constructor(
     id: string,
@@ -194,7 +198,9 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     const before = statusIn(this.log.ticks)
     const isCorrected = status !== before && (before === "died" || status === "succeeded")
     const isNews = this.seq === 0 ? status === "interrupted" : before === "open" || isCorrected
-    if (this.hasAppended || isNews) this.append([], now, { end: status })
+    this.status = this.hasAppended || isNews ? status : before
+    if (this.hasAppended || isNews) this.append([], now)
+    this.turnsOf(undefined).end()
   }
 
   /** Whether a run other than a pause is suspended. Only a replay can stop that run. */
@@ -266,11 +272,12 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (this.isInterrupted && this.stop._tag !== "interrupted") fiber.interruptUnsafe()
   }
 
-  append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "end" | "input" | "turn">): void {
+  append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "input" | "turn">): void {
     if (this.isHalted) return
     const first = this.hasAppended ? {} : this.seq === 0 ? { salt: this.salt } : { isResumed: true as const }
+    const end = this.status === "open" ? {} : { end: this.status }
     try {
-      this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest } satisfies Tick as unknown as Json)
+      this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest, ...end } satisfies Tick as unknown as Json)
     } catch (cause) {
       // `JSON.stringify` throws on a very deep plan, and later ticks would make no sense without this one
       this.leave(new LogError({ reason: new Unavailable({ cause }) }))

@@ -247,10 +247,11 @@ const pause = (clock: Clock.Clock, duration: Duration.Duration): Effect.Effect<v
   Effect.withFiber((fiber) => {
     const program = programOf(fiber)
     const sleep = clock.sleep(duration)
-    // a finalizer may sleep while its program is being suspended
-    if (program === undefined || program.engine.storage!.hasEnded) return sleep
+    if (program === undefined) return sleep
     const { engine, places } = program
     const storage = engine.storage!
+    // a finalizer may sleep while its program is being suspended, and a fiber may outlive its program
+    if (storage.hasEnded || storage.status !== "open") return sleep
     const first = { ...places.pause(), pause: Duration.toMillis(duration) }
     // like a deadline, a pause continues after a restart with the time that it had left
     const since = storage.past.of(first.place)?.[0]!.age ?? 0

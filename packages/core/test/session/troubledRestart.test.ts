@@ -8,7 +8,8 @@ import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { hangs } from "../support.ts"
-import { unsalted } from "./replays.ts"
+import { wrapLog } from "./process.ts"
+import { act, runOnce, unsalted } from "./replays.ts"
 
 /** Runs a plan that hangs, takes its session over, and lets `drain` pass. */
 const takenOver = Effect.fn(function* (plan: Plan.Plan<unknown>) {
@@ -78,5 +79,16 @@ it.effect("a caller that does not run again reports the effects of a child run w
     const child = Fanout.run(Plan.quorum(3, { a: books, b: books, c: hangs() }, { agree: () => true }))
     const { effects } = yield* takenOver(Plan.effect(Effect.orDie(child), Contract.irreversible))
     assert.includeMembers(effects, ["s.1//a#0", "s.1//b#0"])
+  })
+)
+
+it.effect("a program does not see its first fan-out fail because the log is full", () =>
+  Effect.gen(function* () {
+    const seen: Array<unknown> = []
+    const flush = Effect.fail(new Log.LogError({ reason: new Log.Full({ cause: "no space" }) }))
+    const log = wrapLog(Log.memory(), () => ({ append: () => {}, flush }))
+    const program = Effect.catch(Fanout.run(act([], "book")), (error) => Effect.sync(() => seen.push(error)))
+    assert.strictEqual(yield* runOnce(program, log), "LogError")
+    assert.isEmpty(seen)
   })
 )

@@ -66,10 +66,10 @@ const runNow = <A, E, R>(
   Effect.flatMap(Effect.flatMap(log.open(id), withMail), ([opened, mail]) =>
     Effect.withFiber((fiber) =>
       Effect.callback<A, E | End, R>((resume) => {
-        let running: Fiber.Fiber<A, E> | undefined = undefined
+        let started: Fiber.Fiber<unknown, unknown> | undefined
         let end: End | undefined
         const interrupt = () => {
-          running?.interruptUnsafe()
+          started?.interruptUnsafe()
         }
         const host = new Program(id, opened, log, mail, entry.hasMail, tools, fiber, (why) => {
           // if storing the suspension failed, outcomes were lost, so report the log error instead
@@ -90,8 +90,12 @@ const runNow = <A, E, R>(
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
         const services = Context.add(span?.within(own) ?? own, CurrentProgram, host)
-        running = Effect.runForkWith(services)(program, { scheduler: host.scheduler })
-        if (end !== undefined) interrupt()
+        // the log may fail or diverge before `runForkWith` returns
+        const start = Effect.withFiber((own) => {
+          started = own
+          return program
+        })
+        const running = (started = Effect.runForkWith(services)(start, { scheduler: host.scheduler }))
         running.addObserver((exit) => {
           siblings?.delete(stopWithParent)
           if (end === undefined && exit._tag === "Success") host.hasResult()

@@ -88,6 +88,20 @@ it.effect("a step with a failure schema fails with the same error again", () =>
   })
 )
 
+it.effect("a step that fails with the error of one of its calls fails, and does not die", () =>
+  Effect.gen(function* () {
+    const slow = Plan.settled(Plan.effect(Effect.never, Contract.readOnly, { timeout: 5 }))
+    const failing = Effect.flatMap(Fanout.run(slow), (outcome) =>
+      outcome._tag === "Failed" ? Effect.fail(outcome.error) : Effect.void
+    )
+    const program = Session.step("search", failing, { success: Schema.Void }).pipe(
+      Effect.catchTag("CallError", ({ reason }) => Effect.succeed(reason._tag))
+    )
+    const log = Log.memory()
+    for (const time of ["first", "second"]) assert.strictEqual(yield* finish(program, log), "TimedOut", time)
+  })
+)
+
 it.effect("a call returns its whole value again, although a report truncates it", () =>
   Effect.gen(function* () {
     const rows = Plan.effect(Effect.succeed(new Array<number>(1_000_010).fill(7)), Contract.readOnly)

@@ -170,8 +170,10 @@ const runAlone = (
   const failed = ({ run }: LiveRun, error: FanoutError<unknown>) => {
     const [failed] = error.reason.calls
     if (failed === undefined) return stopped(run, error)
-    // the effect's own error goes to the program; anything else is a defect
-    return isCallError(failed.error) ? Effect.die(failed.error) : Effect.fail(failed.error)
+    const { error: why } = failed
+    // the effect's own error goes to the program, and may be the `CallError` of one of its calls
+    const isOwn = !isCallError(why) || run.calls.get(0)!.end?._tag === "failure" || why.reason._tag === "Threw"
+    return isOwn ? Effect.fail(why) : Effect.die(why)
   }
   return Effect.uninterruptibleMask((restore) =>
     Effect.flatMap(Effect.orDie(prepared), (live) =>

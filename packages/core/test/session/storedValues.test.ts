@@ -102,6 +102,18 @@ it.effect("a step that fails with the error of one of its calls fails, and does 
   })
 )
 
+it.effect("the defect of a step names the step, and says that a corrected step will not run", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    for (const effect of [Effect.promise(() => Promise.reject(new Error("offline"))), Effect.void]) {
+      const run = Session.run(Session.step("ask", effect, { success: Schema.Void }), { id: "s", log })
+      const { cause, message } = (yield* Effect.catchDefect(run, Effect.succeed)) as Error
+      assert.match(message, /^step "ask" died: .*offline.* does not run again/)
+      assert.strictEqual((cause as Error).message, "offline")
+    }
+  })
+)
+
 it.effect("a call returns its whole value again, although a report truncates it", () =>
   Effect.gen(function* () {
     const rows = Plan.effect(Effect.succeed(new Array<number>(1_000_010).fill(7)), Contract.readOnly)

@@ -12,7 +12,7 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { Current } from "../../Attempt.ts"
-import { isCallError } from "../../CallError.ts"
+import { type CallError, describe, isCallError } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import { type Log, LogError, memory, type Opened } from "../../Log.ts"
@@ -173,13 +173,20 @@ const runAlone = (
     const { error: why } = failed
     // the effect's own error goes to the program, and may be the `CallError` of one of its calls
     const isOwn = !isCallError(why) || run.calls.get(0)!.end?._tag === "failure" || why.reason._tag === "Threw"
-    return isOwn ? Effect.fail(why) : Effect.die(why)
+    return isOwn ? Effect.fail(why) : died(tool.name, why)
   }
   return Effect.uninterruptibleMask((restore) =>
     Effect.flatMap(Effect.orDie(prepared), (live) =>
       Effect.catch(execute(live, restore), (error) => restore(failed(live, error)))
     )
   )
+}
+
+/** A replay dies here too, so without this hint the user would look for the bug in code that no longer runs. */
+const died = (step: string, error: CallError): Effect.Effect<never> => {
+  const why = error.reason._tag === "Defect" ? describe(error.reason.defect) : error.message
+  const message = `step "${step}" died: ${why}; the log stores this, so the step does not run again: catch the defect, or start a new session`
+  return Effect.die(new Error(message, { cause: error.cause ?? error }))
 }
 
 const cannotContinue = (where: string, cause: FanoutError<unknown>): Effect.Effect<never> =>

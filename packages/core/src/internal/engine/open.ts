@@ -249,8 +249,10 @@ export const valueComes = (
   let waits = 0
   return Effect.withFiber((fiber) => {
     const own = programOf(fiber)
-    if (callerOf(fiber) === live.caller && own === program)
-      return Effect.andThen(saved, turns.take(`${live.run.opening.place}=${++waits}`))
+    if (callerOf(fiber) === live.caller && own === program) {
+      const turn = `${live.run.opening.place}=${++waits}`
+      return turns.whileOpen(turn, Effect.andThen(saved, turns.take(turn)))
+    }
     // a replay may skip a part, so its turn needs a place in that part
     return own?.engine === live.engine && live.caller === undefined
       ? turns.waitAt(own.places.session(), () => saved)

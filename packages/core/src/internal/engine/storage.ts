@@ -192,7 +192,7 @@ export class Turns {
   /** The runs after that index that have begun or been left out. */
   private readonly ahead = new Set<string>()
   private readonly leftOut = new Set<string>()
-  /** The runs that have begun, and whose results are not delivered. */
+  /** The runs and waits that have begun, and whose results are not delivered. */
   private readonly open = new Set<string>()
   /** The turns that are not stored yet. */
   private readonly came: Array<string> = []
@@ -332,9 +332,22 @@ export class Turns {
       const turn = `${place}=1`
       this.takenWithoutRun(place)
       this.markFresh()
-      const waited = restore(wait(this.stored.has(turn)))
-      return Effect.onExit(waited, (exit) => (isFinal(exit) ? this.take(turn, { isLazy }) : Effect.void))
+      const waited = Effect.onExit(restore(wait(this.stored.has(turn))), (exit) =>
+        isFinal(exit) ? this.take(turn, { isLazy }) : Effect.void
+      )
+      // a nested program that was interrupted may die on replay, so let the same interruption replace that exit
+      const held = Effect.flatMap(Effect.exit(waited), (exit) => Effect.andThen(restore(Effect.void), exit))
+      return isLazy ? waited : this.whileOpen(turn, held)
     })
+  }
+
+  /** Counts a wait as open, so that the log stores the order of the results that it could overtake on replay (R5). */
+  whileOpen<A, E, R>(turn: string, wait: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.acquireUseRelease(
+      Effect.sync(() => this.open.add(turn)),
+      () => wait,
+      () => Effect.sync(() => this.open.delete(turn))
+    )
   }
 
   /** Whether the replay has delivered every result that came before this turn. */

@@ -139,6 +139,8 @@ const inBackground = (
       while (unsettled.length > 0 && live.run.calls.get(unsettled.at(-1)!)!.settledAt !== undefined) unsettled.pop()
       if (unsettled.length === 0) Deferred.doneUnsafe(decided, Effect.void)
     }
+    // a program or handler that is ending leaves the run to its replay, and a finalizer must not wait for it forever
+    const release = Effect.andThen(Deferred.interrupt(closed), Deferred.interrupt(decided))
     const driver = (interruptible: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>) =>
       heeding(
         signal,
@@ -150,7 +152,7 @@ const inBackground = (
             Deferred.doneUnsafe(decided, Effect.void)
           }
         })
-      )
+      ).pipe(Effect.ensuring(release))
     const handle: Handle<unknown, unknown> = {
       runId: live.run.id,
       result,

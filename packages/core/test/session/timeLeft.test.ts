@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
@@ -60,15 +61,30 @@ it("a pause does not count the time for which its program is suspended", async (
   assert.strictEqual(await timeOf(run, 500), 70)
 })
 
-describe("a pause whose length depends on the clock does not end early after a handover", () => {
-  const programs: Record<string, Effect.Effect<unknown, unknown>> = {
-    "a pause until a given time": Effect.flatMap(Clock.currentTimeMillis, (now) => Effect.sleep(1_000 - now)),
+describe("a pause whose length depends on the clock ends on time after a handover", () => {
+  /** Stands in for `Date.now`. */
+  const Outside = Context.Service<Clock.Clock>("Outside")
+  const programs: Record<string, Effect.Effect<unknown, unknown, Clock.Clock>> = {
+    "a pause until a given time": Effect.flatMap(Clock.currentTimeMillis, (now) => Effect.sleep(2_000 - now)),
+    "a pause until a time that another clock shows": Effect.flatMap(
+      Effect.andThen(Clock.currentTimeMillis, Outside),
+      (clock) => Effect.sleep(2_000 - clock.currentTimeMillisUnsafe())
+    ),
     "a cron schedule": Effect.repeat(wait(0), { schedule: Schedule.cron("* * * * * *"), times: 1 })
   }
   for (const [name, program] of Object.entries(programs))
     it(name, async () => {
-      const run = Session.run(program, { id: "s", log: Log.memory(), onInterrupt: "handOver", drain: 0 })
-      await timeOf(Effect.timeoutOption(run, 400), 0)
-      assert.strictEqual(await timeOf(run, 500), 500)
+      const stored = Session.run(program, { id: "s", log: Log.memory(), onInterrupt: "handOver", drain: 0 })
+      const run = Clock.clockWith((clock) => Effect.provideService(stored, Outside, clock))
+      // Effect's cron treats the time 0 as missing, and then reads the real clock
+      await timeOf(Effect.timeoutOption(run, 400), 1_000)
+      assert.strictEqual(await timeOf(run, 1_500), 500)
     })
+})
+
+it("a stored pause ends sooner if the program now asks for less time than it had left", async () => {
+  const log = Log.memory()
+  const run = (millis: number) => Session.run(Effect.sleep(millis), { id: "s", log, onInterrupt: "handOver", drain: 0 })
+  await timeOf(Effect.timeoutOption(run(10_000), 400), 0)
+  assert.strictEqual(await timeOf(run(50), 500), 50)
 })

@@ -186,6 +186,8 @@ export class Turns {
   private readonly duration: number = 0
   /** The places of the stored runs, in the order in which they began. */
   private readonly past: Array<string> = []
+  /** The age of the session when each of them began. */
+  private readonly ages: Array<number> = []
   private readonly storedRequests = new Set<string>()
   /** The index of the first stored run that has neither begun again nor been left out. */
   private begun = 0
@@ -216,6 +218,7 @@ export class Turns {
       }
       if (run === undefined) continue
       this.past.push(run)
+      this.ages.push(age)
       this.duration = age - past[0]!.age
       if (isRequest(run)) this.storedRequests.add(run)
     }
@@ -458,6 +461,11 @@ export class Turns {
   /** The next stored run that has not begun again. */
   get missing(): string | undefined {
     return this.phase === "over" ? undefined : this.past[this.begun]
+  }
+
+  /** The age of the session when that run began. */
+  get missingAge(): number | undefined {
+    return this.phase === "over" ? undefined : this.ages[this.begun]
   }
 
   /** The place of the request or the result that must come next. */

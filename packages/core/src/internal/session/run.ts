@@ -19,7 +19,7 @@ import { type Log, LogError, memory, type Opened } from "../../Log.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
 import * as Tool from "../../Tool.ts"
 import { suspension } from "../engine/attempt.ts"
-import { callerOf, IsInRun, type LiveRun, type Placement } from "../engine/live.ts"
+import { callerOf, type Engine, IsInRun, type LiveRun, type Placement } from "../engine/live.ts"
 import { execute, placeOfSession, prepare, programOf, tracerOf } from "../engine/open.ts"
 import { CurrentProgram } from "../engine/program.ts"
 import { bounded } from "../engine/timers.ts"
@@ -214,15 +214,25 @@ export const step = <A, E, R>(
   })
 
 /**
- * Runs a program with a clock whose pauses are stored: `Effect.sleep`, and whatever is built on it. So when the program runs again, its parallel
- * branches wake in the same order as before, and a pause that was over takes no time. Handlers and steps have the usual clock.
+ * Runs a program with a clock that stores its pauses, so that a replay wakes parallel branches in the same order. During
+ * a replay, the clock lags by the time that the rest of the log covers, so that a schedule sees the same elapsed time as
+ * before. Handlers, steps and spans get the real time.
  */
 const withPauses = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     const clock = fiber.getRef(Clock.Clock)
+    const { engine } = fiber.getRef(CurrentProgram)!
+    const origin = clock.currentTimeMillisUnsafe() - engine.age()
+    const now = (): number => {
+      const age = engine.storage!.turnsOf(undefined).missingAge
+      // a handler may use a service that has captured this clock
+      const reader = Fiber.getCurrent()
+      const isReplay = age !== undefined && reader !== undefined && programOf(reader)?.engine === engine
+      return isReplay ? Math.floor(origin + age) : clock.currentTimeMillisUnsafe()
+    }
     const stored: Clock.Clock = {
-      currentTimeMillisUnsafe: () => clock.currentTimeMillisUnsafe(),
-      currentTimeMillis: clock.currentTimeMillis,
+      currentTimeMillisUnsafe: now,
+      currentTimeMillis: Effect.sync(now),
       currentTimeNanosUnsafe: () => clock.currentTimeNanosUnsafe(),
       currentTimeNanos: clock.currentTimeNanos,
       monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe(),
@@ -256,6 +266,18 @@ const isFinal = (exit: Exit.Exit<unknown, unknown>): boolean => {
   return !(error instanceof Suspended || error instanceof Diverged || error instanceof LogError)
 }
 
+/** The age of the session at which a pause ends. Like a deadline, a stored pause continues with the time that it had left. */
+const endOf = ({ instant, storage }: Engine, place: string, millis: number): number => {
+  const now = instant()
+  const stored = storage!.past.openingOf(place)?.opening.pause
+  if (stored === undefined) return now.age + millis
+  const began = storage!.past.of(place)![0]!
+  // A program that sleeps until a fixed time requests a shorter pause on replay. It may have read the lagging clock or the
+  // real one, so we take the fixed time from the log.
+  const atFixedTime = now.age + began.time + stored - now.time
+  return Math.min(began.age + stored, now.age + millis, Math.max(began.age + millis, atFixedTime))
+}
+
 const pause = (clock: Clock.Clock, duration: Duration.Duration): Effect.Effect<void> =>
   Effect.withFiber((fiber) => {
     const program = programOf(fiber)
@@ -266,11 +288,7 @@ const pause = (clock: Clock.Clock, duration: Duration.Duration): Effect.Effect<v
     // a finalizer may sleep while its program is being suspended, and a fiber may outlive its program
     if (storage.hasEnded || storage.status !== "open") return sleep
     const first = { ...places.pause(), pause: Duration.toMillis(duration) }
-    // like a deadline, a pause continues after a restart with the time that it had left
-    const since = storage.past.of(first.place)?.[0]!.age ?? 0
-    const storedEnd = since + (storage.past.openingOf(first.place)?.opening.pause ?? Infinity)
-    // a program that sleeps until a fixed time requests a shorter pause on replay, so use the earlier end
-    const end = Math.min(storedEnd, engine.age() + first.pause)
+    const end = endOf(engine, first.place, first.pause)
     const rest = Effect.suspend(() => clock.sleep(Duration.millis(Math.max(0, end - engine.age()))))
     const pauseAt = (placement: Placement, wait: Effect.Effect<void>): Effect.Effect<unknown> => {
       const tool = Tool.make("pause", { success: Schema.Void, contract: Contract.readOnly, handler: () => wait })

@@ -1,0 +1,96 @@
+/**
+ * A replay takes almost no time. A program that measures time must still take the same path as before.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Schedule from "effect/Schedule"
+import { dyingLog, runProcess } from "./process.ts"
+
+/** Runs a call that takes 10 ms, and returns its name. */
+type Call = (name: string) => Effect.Effect<string, unknown>
+
+const for250 = Schedule.upTo(Schedule.spaced(100), { duration: 250 })
+const retried = (call: Call, name: string) =>
+  Effect.catch(Effect.retry(Effect.flip(call(name)), for250), () => call(`instead of ${name}`))
+
+const programs: Record<string, (call: Call) => Effect.Effect<unknown, unknown>> = {
+  "repeats a call for some time": (call) => Effect.repeat(call("mail"), for250),
+  "retries a call for some time, and then makes another": (call) => retried(call, "book"),
+  "does that in two branches": (call) =>
+    Effect.all([retried(call, "book"), Effect.delay(retried(call, "pay"), 35)], { concurrency: 2 }),
+  "reads the clock in a loop of calls": (call) =>
+    Effect.gen(function* () {
+      const end = 35 + (yield* Clock.currentTimeMillis)
+      while ((yield* Clock.currentTimeMillis) < end) yield* call("poll")
+      yield* call("give up")
+    }),
+  "caches a result for some time": (call) =>
+    Effect.flatMap(Effect.cachedWithTTL(call("token"), 150), (token) =>
+      Effect.forEach([1, 2, 3, 4], (n) => Effect.andThen(token, Effect.delay(call(`use ${n}`), 90)))
+    )
+}
+
+describe.each(Object.entries(programs))("a program that %s", (_, programOf) => {
+  const run = (log: Log.Log, made: Array<string> = []) => {
+    const call: Call = (name) => {
+      const act = Effect.sync(() => (made.push(name), name))
+      return Fanout.run(Plan.effect(Effect.delay(act, 10), Contract.readOnly))
+    }
+    return Session.run(programOf(call), { id: "s", log, onInterrupt: "handOver", drain: 20 })
+  }
+  /** Continues the session after a long time without a process. Returns the results of all its fan-outs. */
+  const finish = async (log: Log.Log, made?: Array<string>) => {
+    // the clock must not move before the replay has caught up, which takes many turns
+    const { exit } = await runProcess(Effect.delay(run(log, made), 5_000), undefined, 100)
+    assert.deepStrictEqual(Exit.asVoid(exit!), Exit.void)
+    return Effect.runSync(Session.runs(log, "s")).map(({ report }) => report.value)
+  }
+
+  it("makes no call when it runs again after its end", async () => {
+    const [log, made] = [Log.memory(), [] as Array<string>]
+    const expected = await finish(log)
+    assert.deepStrictEqual(await finish(log, made), expected)
+    assert.deepStrictEqual(made, [])
+  })
+
+  it("makes the same calls after a crash at any tick", async () => {
+    const expected = await finish(Log.memory())
+    for (let ticks = 1, hasCrashed = true; hasCrashed; ticks++) {
+      const memory = Log.memory()
+      const { isAlive, log } = dyingLog(memory, ticks)
+      await runProcess(run(log), isAlive)
+      hasCrashed = !isAlive()
+      assert.sameMembers(await finish(memory), expected, `after ${ticks} ticks`)
+    }
+  })
+
+  it("makes the same calls after a handover at any time", async () => {
+    const expected = await finish(Log.memory())
+    for (let millis = 5; millis < 450; millis += 27) {
+      const log = Log.memory()
+      await runProcess(Effect.timeoutOption(run(log), millis))
+      assert.sameMembers(await finish(log), expected, `after ${millis} ms`)
+    }
+  })
+})
+
+it("a program reads the real time once its replay has caught up, and a handler always does", async () => {
+  const log = Log.memory()
+  const waits = (millis: number) =>
+    Fanout.run(Plan.effect(Effect.delay(Clock.currentTimeMillis, millis), Contract.readOnly))
+  const read: Array<number> = []
+  const program = Effect.gen(function* () {
+    const clock = yield* Clock.clockWith(Effect.succeed)
+    const inHandler = Effect.sync(() => read.push(clock.currentTimeMillisUnsafe()))
+    const slow = Fanout.run(Plan.effect(Effect.andThen(inHandler, Effect.sleep(100)), Contract.readOnly))
+    yield* Effect.all([slow, Effect.andThen(waits(30), waits(10))], { concurrency: 2 })
+    return yield* Clock.currentTimeMillis
+  })
+  const run = Session.run(program, { id: "s", log, onInterrupt: "handOver", drain: 0 })
+  await runProcess(Effect.timeoutOption(run, 50))
+  const { exit } = await runProcess(Effect.delay(run, 5_000))
+  assert.deepStrictEqual([exit, read], [Exit.succeed(5_100), [0, 5_000]])
+})

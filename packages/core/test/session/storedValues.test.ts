@@ -2,7 +2,7 @@
  * A program that runs again receives the values and errors of its first run.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { type CallError, Commit, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { type CallError, Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -154,3 +154,58 @@ it.effect("a part returns the same value at first and on replay, even if its sch
     assert.deepStrictEqual(yield* run, yield* run)
   })
 )
+
+describe("a stored result that its changed schema refuses", () => {
+  const [before, after] = [Schema.Struct({ id: Schema.Int }), Schema.Struct({ code: Schema.String })]
+  type Use = (success: Schema.Codec<any>) => Effect.Effect<unknown, unknown>
+  const handler = () => Effect.succeed({ id: 7 })
+  const contract = Contract.readOnly
+  const uses: Record<string, Use> = {
+    "a step": (success) => Session.step("book", handler(), { success }),
+    "a tool": (success) => Fanout.run(Plan.call(Tool.make("book", { success, contract, handler })))
+  }
+  const runs = (use: Use) => {
+    const log = Log.memory()
+    return (success: Schema.Codec<any>) => Session.run(use(success), { id: "s", log })
+  }
+
+  for (const [name, use] of Object.entries(uses))
+    it.effect(`of ${name} does not reach the program, which continues once the schema accepts it`, () =>
+      Effect.gen(function* () {
+        const run = runs(use)
+        yield* run(before)
+        assert.match(
+          String(yield* Effect.flip(run(after))),
+          /^Diverged: s\.1 differs from its log: the success schema of "book" refuses the stored result of \/;/
+        )
+        assert.deepStrictEqual(yield* run(Schema.Union([after, before])), { id: 7 })
+      })
+    )
+
+  const ask = Plan.effect(Question.ask({ prompt: "Keep it?", schema: Schema.String }), contract)
+  const beside: Use = (success) =>
+    Fanout.run(Plan.all([Plan.call(Tool.make("book", { success, contract, handler })), ask]))
+  const unfinished: Record<string, Use> = {
+    "a fan-out": beside,
+    "a child run": (success) => Fanout.run(Plan.effect(beside(success), contract))
+  }
+  for (const [name, use] of Object.entries(unfinished))
+    it.effect(`in ${name} that waits for an answer stops nothing for good`, () =>
+      Effect.gen(function* () {
+        const run = runs(use)
+        const ends = yield* Effect.forEach([before, after, before], (success) => Effect.flip(run(success)))
+        assert.deepStrictEqual(
+          ends.map((error) => (error as Error).name),
+          ["Suspended", "Diverged", "Suspended"]
+        )
+      })
+    )
+
+  it.effect("of a promise tool is accepted, because that schema may come from an MCP server", () =>
+    Effect.gen(function* () {
+      const execute = () => Promise.resolve({ id: 7 })
+      const run = runs((success) => Fanout.run(Plan.call(Tool.fromPromise("book", { success, contract, execute }))))
+      assert.deepStrictEqual([yield* run(before), yield* run(after)], [{ id: 7 }, { id: 7 }])
+    })
+  )
+})

@@ -15,6 +15,7 @@ import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type { Account } from "../admission/account.ts"
 import type { Pace } from "../admission/admission.ts"
+import * as codec from "../data/codec.ts"
 import { defined } from "../data/json.ts"
 import { costsIn, decodeEvent, decodeOpening, isSamePlan, type Part, type PastPart } from "../log/encode.ts"
 import { keyOf } from "../plan/node.ts"
@@ -34,8 +35,8 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { engine, recorder, run } = live
   const { plan } = decodeOpening(past[0]!.opened!)
   const why = isSamePlan(run.compiled, plan) ? replay(live, past) : "this is another plan"
-  if (why !== undefined) return engine.storage!.diverged(run.id, why)
   engine.hasChanged(live)
+  if (why !== undefined) return engine.storage!.diverged(run.id, why)
   restoreBudget(live, past)
   if (run.isClosed) return restoreClosed(live)
   if (recorder.isRead) run.trace = recorder
@@ -80,8 +81,13 @@ const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefine
     }
     for (const call of settled) live.context.onSettled?.(live.run, call)
   }
-  return undefined
+  const { id, tool } = live.run.calls.values().find(isRefusedNow)?.spec ?? {}
+  return tool && `the success schema of "${tool.name}" refuses the stored result of ${id}`
 }
+
+/** Promise tools are exempt, because an MCP server may change its schemas, and the program could then never continue. */
+const isRefusedNow = ({ end, spec: { tool } }: CallFacts): boolean =>
+  end?._tag === "success" && tool.answers !== "encoded" && codec.restore(tool.success, end.json)._tag === "Failure"
 
 /** Counts a stored attempt against `retryRatio`, so that a restart grants no extra retries. Repeating an orphan is free. */
 const takeToken = (pace: Pace, { attempts, history, spec, tries }: CallFacts): void => {

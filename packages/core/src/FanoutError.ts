@@ -5,7 +5,7 @@
  */
 import * as Data from "effect/Data"
 import type { Shortage } from "./Budget.ts"
-import { type CallError, isCallError, setCause } from "./CallError.ts"
+import { type CallError, Denied, isCallError, setCause } from "./CallError.ts"
 import { describeShortage } from "./internal/admission/account.ts"
 import type { Question } from "./Question.ts"
 import type { Report, StopReason } from "./Report.ts"
@@ -132,7 +132,14 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
     if (this.reason._tag === "BudgetExceeded") return `BudgetExceeded (${describeShortage(this.reason.shortage)})`
     if (this.reason._tag === "Suspended")
       return `Suspended (waiting for answers to ${this.reason.questions.map(({ id, prompt }) => `${id}: ${prompt}`).join("; ")}): to answer later, run the plan under Session.run`
-    const calls = this.reason.calls.map(({ error, id }) => `${id}${error === undefined ? "" : `: ${describe(error)}`}`)
+    // a denial is an outcome, not an error
+    const denials = new Map(
+      this.report.calls.flatMap(({ id, outcome }) => (outcome._tag === "Denied" ? [[id, outcome]] : []))
+    )
+    const calls = this.reason.calls.map(({ error, id }) => {
+      const why = error ?? (denials.has(id) ? new Denied({ ...denials.get(id), expired: false }) : error)
+      return why === undefined ? id : `${id}: ${describe(why)}`
+    })
     const causes = causedByAgree.has(this) ? [...calls, `agree threw: ${describe(this.cause)}`] : calls
     return `${this.reason._tag}${causes.length === 0 ? "" : ` (${causes.join("; ")})`}`
   }

@@ -2,7 +2,7 @@
  * The message of a failed fan-out names the calls that caused the failure.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Plan, Question } from "@toolscope/core"
+import { Contract, Fanout, Plan, Questions, Question } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { knownIds, hangs, no } from "./support.ts"
@@ -46,3 +46,12 @@ describe("the message of a FanoutError", () => {
     })
   )
 })
+
+it.effect("the message says that a call was denied, and by whom", () =>
+  Effect.gen(function* () {
+    const pay = Plan.all({ pay: Plan.effect(Effect.void, Contract.irreversible) })
+    const denying = Questions.answering(({ id }, { deny }) => deny(id, { by: "Ada", reason: "too expensive" }))
+    const error = yield* Effect.flip(Effect.provide(Fanout.run(pay, { approval: "always" }), denying))
+    assert.strictEqual(error.message, "EssentialFailed (/pay: denied by Ada: too expensive)")
+  })
+)

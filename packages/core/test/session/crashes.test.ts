@@ -1,5 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
+import { Contract, Decision, Fanout, Plan } from "@toolscope/core"
+import * as Effect from "effect/Effect"
 import { faultsOf, type Shape } from "./crashes.ts"
+import { play, type World } from "./everyCrash.ts"
 
 const booking: Shape = ["gate", 0, 0]
 /** A crash leaves this call in doubt, so it fails at the restart. */
@@ -48,4 +51,25 @@ describe("after a crash at any tick", () => {
 it("undoes an atomic whose restarted handler was stopped before reaching it, even after a second crash", async () => {
   const shape = cases["an atomic is undone if its caller is stopped on the way to it"]!
   for (let second = 5; second < 16; second++) assert.deepStrictEqual(await faultsOf(shape, [second]), [])
+})
+
+it("does not repeat an attempt that had timed out before the crash", async () => {
+  const program = ({ act }: World) => {
+    const search = Effect.andThen(act("search"), Effect.uninterruptible(Effect.sleep(30)))
+    return Fanout.run(Plan.effect(search, Contract.readOnly, { timeout: 10 }))
+  }
+  const { done, runs } = await play(program, [2])
+  assert.deepStrictEqual([done, runs[0]!.report.calls[0]!.outcome], [["search"], "Failed"])
+})
+
+it("starts a call that did not fit into the last tick before the crash, although nothing else is running", async () => {
+  const program = ({ act }: World) => {
+    // the skipped rivals use up all starts of the second tick
+    const rivals = Array.from({ length: Decision.startsPerInstant + 1 }, () =>
+      Plan.effect(Effect.void, Contract.readOnly)
+    )
+    const last = Plan.effect(act("last"), Contract.readOnly)
+    return Fanout.run(Plan.all([Plan.firstSuccess(rivals), last]), { concurrency: 1 })
+  }
+  assert.deepStrictEqual((await play(program, [2])).done, ["last"])
 })

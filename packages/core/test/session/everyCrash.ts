@@ -2,7 +2,7 @@
  * Runs a stored program through crashes in virtual time, and records what its tools did.
  */
 import { assert } from "@effect/vitest"
-import { Contract, Log, Plan, Session } from "@toolscope/core"
+import { Contract, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -15,6 +15,8 @@ export interface World {
   readonly act: (what: string) => Effect.Effect<void>
   /** Acts after `millis`, and can be undone. */
   readonly book: (name: string, millis?: number) => Plan.Plan<void>
+  /** Acts at once. The session has its tool, so recovery can undo it in a child run that does not continue. */
+  readonly reserve: Plan.Plan<void>
 }
 
 /** Runs one process for each entry of `crashes`, which dies after that many ticks, and then one that does not die. */
@@ -29,8 +31,13 @@ export const play = async (program: (world: World) => Program, crashes: Readonly
       Effect.suspend(() => (isAlive() ? Effect.sync(() => void done.push(what)) : Effect.never))
     const book = (name: string, millis = 0) =>
       Plan.effect(Effect.delay(act(name), millis), Contract.compensable({ compensate: () => act(`undo ${name}`) }))
+    const Reserve = Tool.make("reserve", {
+      contract: Contract.compensable({ compensate: () => Effect.delay(act("undo reserve"), 5), repeat: "keyed" }),
+      handler: () => act("reserve")
+    })
+    const world = { act, book, reserve: Plan.call(Reserve, {}) }
     let rounds = 0
-    const run = Session.run(Effect.scoped(program({ act, book })), { id: "s", log })
+    const run = Session.run(Effect.scoped(program(world)), { id: "s", log, tools: [Reserve] })
     const { exit } = await runProcess(run, () => isAlive() && rounds++ < 300)
     hasCrashed ||= !isAlive()
     end = exit === undefined ? "hangs" : exit._tag === "Success" ? exit.value : String(Cause.squash(exit.cause))

@@ -6,9 +6,10 @@ import { Commit, Contract, Fanout, Journal, Log, Plan, Question, Session, Tool }
 import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
-import { alter, check, drop, duplicate, fromFile, indexOf, type Material, renumber } from "./material.ts"
+import { alter, check, drop, duplicate, fromFile, indexOf, type Material, move, renumber } from "./material.ts"
 
 const acts = { effect: "additive" } as const
 const call = (name: string, contract: Contract.Contract, effect: Effect.Effect<void> = Effect.sleep(100)) =>
@@ -192,4 +193,23 @@ it("Z11 accepts a crash between the intent of a stopped attempt and its refusal"
   const { journal } = await afterProcesses(program, [50, 50], (tick) => tick.includes('"state":"absent"'))
   assert.strictEqual(journal.findLast(({ type }) => type.startsWith("effect.")).type, "effect.unknown")
   assert.deepStrictEqual(Laws.check(journal), [])
+})
+
+it("Z16 finds a runtime that orders an undo by an attempt that a probe has ruled out", async () => {
+  let probes = 0
+  const probe = () => (probes++ === 0 ? Effect.fail("down") : Effect.succeed(false))
+  const contract = Contract.compensable({ compensate: () => Effect.void, repeat: "keyed", probe })
+  // only the first attempt of `early` may have acted, and it ends 5 ms before `late`
+  const early = Plan.effect(Effect.sleep(40), contract, { retry: Schedule.recurs(1), timeout: 30 })
+  const program = Fanout.run(Plan.atomic(Plan.all({ early, late: Plan.effect(Effect.sleep(35), contract) })))
+  const endsSecondAttempt = (tick: string) => tick.includes('"probed":"no"') && !tick.includes("isOrphan")
+  const material = await afterProcesses(program, [100, 100], endsSecondAttempt)
+  assert.include(
+    material.journal.map(({ type }) => type),
+    "fanout.resumed"
+  )
+  assert.deepStrictEqual(Laws.check(material.journal), [])
+  move({ type: "effect.compensating", call: "/late" }, { type: "effect.compensated", call: "/early" })(material)
+  move({ type: "effect.compensated", call: "/late" }, { type: "effect.compensating", call: "/late" })(material)
+  assert.match(Laws.check(material.journal).map(Laws.show).join(), /Z16.*early#0 was undone before .*late#0/)
 })

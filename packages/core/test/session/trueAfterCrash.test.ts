@@ -1,27 +1,29 @@
 /**
  * After a crash, the report and the rebuilt journal list what has happened: nothing is lost, and nothing appears twice.
  */
-import { it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Plan, Question } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { afterEveryCrash, type Played } from "./everyCrash.ts"
+import { afterEveryCrash, play, type Played } from "./everyCrash.ts"
 
 const marked = { effect: "additive", commit: "marked" } as const
 
 const countOf = ({ journal }: Played, type: string) => journal().filter((event) => event.type === type).length
 
-it("withdraws a question once, if the caller is left behind before the restarted handler asks again", () => {
+it("withdraws a question once, if the caller is left behind before the restarted handler asks again", async () => {
   const ask = Question.ask({ prompt: "Go on?", schema: Schema.String })
   const child = Fanout.run(Plan.effect(Effect.delay(ask, 40), Contract.make(marked)))
   const program = Fanout.run(Plan.deadline(Plan.effect(child, Contract.make(marked)), 50), { drain: 0 })
-  return afterEveryCrash(
+  await afterEveryCrash(
     () => program,
     (played) => countOf(played, "question.withdrawn") <= 1,
     true
   )
+  // the second process dies after it has ended the orphan that asked, and before it repeats it
+  assert.strictEqual(countOf(await play(() => program, [4, 3]), "question.withdrawn"), 1)
 })
 
 it("reports an effect that a child run has undone, even if a probe rules out its repetition", () => {

@@ -205,13 +205,13 @@ const revive = (live: LiveRun): void => {
   for (const call of run.calls.values()) {
     const { index } = call.spec
     const phase = Decision.phase(run.core, index)
+    const questions = call.openQuestions
+    for (const { id } of questions) live.context.board.reclaim(id, () => live.phase === "suspended")
     if (phase === "backoff" && !run.due.has(index)) askAgain(live, call)
     if (!stillOpen.has(phase)) {
       withdrawDropped(live, call)
       continue
     }
-    const questions = call.openQuestions
-    for (const { id } of questions) live.context.board.reclaim(id, () => live.phase === "suspended")
     if (!call.isRunning) restoreStart(live, call)
     else if (
       phase !== "waiting" ||

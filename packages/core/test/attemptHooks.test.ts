@@ -43,6 +43,16 @@ describe("the hooks of an attempt", () => {
     })
   )
 
+  it.effect("onBound calls its listener even if drain is 0", () =>
+    Effect.gen(function* () {
+      let kills = 0
+      const handler = Effect.flatMap(Attempt.current, ({ onBound }) => Effect.callback(() => onBound(() => kills++)))
+      yield* Effect.forkChild(Effect.exit(Fanout.run(Plan.effect(handler, guarded, { timeout: 10 }), { drain: 0 })))
+      yield* TestClock.adjust(10)
+      assert.strictEqual(kills, 1)
+    })
+  )
+
   for (const when of ["before", "after"] as const) {
     it.effect(
       `onBound calls a listener that was added ${when} the stop once, before the bound, so that nothing is left behind`,

@@ -188,6 +188,8 @@ const probeOf = (live: LiveRun, { spec }: Attempt, answer: Answer): Effect.Effec
 export const bound = (live: LiveRun, attempt: Attempt): void => {
   const { bounds, engine } = live
   const leave = () => {
+    // with `drain: 0`, the timer for the kill would fire only after this one
+    if (!attempt.isOver) attempt.bound?.kill?.()
     leaveBehind(live, attempt)
   }
   const at = engine.running() + bounds.drain

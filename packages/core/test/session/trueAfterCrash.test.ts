@@ -2,12 +2,14 @@
  * After a crash, the report and the rebuilt journal list what has happened: nothing is lost, and nothing appears twice.
  */
 import { assert, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Plan, Question } from "@toolscope/core"
+import { Attempt, Commit, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { afterEveryCrash, play, type Played } from "./everyCrash.ts"
+import { runProcess } from "./process.ts"
 
 const marked = { effect: "additive", commit: "marked" } as const
 
@@ -66,4 +68,29 @@ it("leaves an attempt behind once, if it ends in that instant because its undo i
     (played) => Laws.check(played.journal()).map(Laws.show),
     []
   )
+})
+
+it("stores the report that the program received, if its last attempt ends as it is left behind", () => {
+  const child = Fanout.run(Plan.effect(Effect.never, Contract.readOnly))
+  const run = Fanout.run(Plan.effect(child, Contract.readOnly, { timeout: 5 }), { drain: 0 })
+  return afterEveryCrash(
+    () => Effect.catchTag(run, "FanoutError", ({ report }) => Effect.succeed(report.drained)),
+    ({ end, runs }) => end === runs[0]!.report.drained,
+    true
+  )
+})
+
+it("says that a run has drained only after the late ends of all attempts", async () => {
+  // the third call kills a worker that it shares with two calls that were just left behind
+  const isKilled = Deferred.makeUnsafe<void>()
+  const kills = Effect.map(Attempt.current, ({ onBound }) => onBound(() => Deferred.doneUnsafe(isKilled, Effect.void)))
+  const calls = [Effect.void, Effect.void, kills].map((first) => {
+    const handler = Effect.uninterruptible(Effect.andThen(first, Deferred.await(isKilled)))
+    return Plan.settled(Plan.effect(handler, Contract.readOnly))
+  })
+  const plan = Plan.all([Plan.deadline(Plan.all(calls), 5), Plan.effect(Effect.sleep(10), Contract.readOnly)])
+  const log = Log.memory()
+  await runProcess(Session.run(Fanout.run(plan, { drain: 0 }), { id: "s", log }))
+  const ticks = JSON.stringify(await Effect.runPromise(log.read("s")))
+  assert.deepStrictEqual(ticks.match(/(?<="type":")(late|drained)/g), ["late", "late", "drained"])
 })

@@ -447,12 +447,14 @@ const endedForSuspension = (
 const endedLate = (live: LiveRun, attempt: Attempt): void => {
   const { answer: known, number, spec } = attempt
   const exit = known?.exit
-  live.leftBehind.delete(attempt)
   // a note skips the inbox, so it must wait for the event that leaves the attempt behind
   const isItsEnd = (event: Event) =>
     event.type === "leftBehind" && event.node === spec.index && event.attempt === number
-  if (live.inbox.some(isItsEnd) || live.deferred.some(isItsEnd))
+  // the log fixes the report at the tick that closes the run, so a later note must not change it
+  const isClosing = live.run.isClosed && !live.isOver
+  if (isClosing || live.inbox.some(isItsEnd) || live.deferred.some(isItsEnd))
     return void live.afterTick.push(() => endedLate(live, attempt))
+  live.leftBehind.delete(attempt)
   const hasAnswered = exit !== undefined && (Exit.isSuccess(exit) || !Cause.hasInterruptsOnly(exit.cause))
   const answer = !hasAnswered ? "noAnswer" : Exit.isSuccess(exit) ? "success" : "failure"
   live.note({

@@ -225,7 +225,6 @@ export class TheEngine implements Engine {
     if (this.storage?.isHalted === false)
       for (const child of detached) child.detaching = this.fork(Effect.orDie(this.storage.flush))
     this.carryOut(applied)
-    for (const { live } of applied) if (live.afterTick.length > 0) for (const task of live.afterTick.splice(0)) task()
     return true
   }
 
@@ -289,6 +288,7 @@ export class TheEngine implements Engine {
         else if (!live.hasReader) attempts.suspend(live)
       }
     }
+    for (const { afterTick } of changed) if (afterTick.length > 0) for (const task of afterTick.splice(0)) task()
     return this.news.size + this.changed.size > 0
   }
 }

@@ -303,7 +303,7 @@ export class LiveRun {
   inbox: Array<Event> = []
   /** Ends that followed from a stop which no tick has applied yet (V3). */
   deferred: Array<Event> = []
-  /** Tasks that run after the next tick of this run has been applied. */
+  /** Tasks that run after the next tick of this run. If that tick is the last one, they run after the run has closed. */
   readonly afterTick: Array<() => void> = []
   /** The first stop that somebody asked for (V1, V2). */
   stopAsked: StopReason | undefined

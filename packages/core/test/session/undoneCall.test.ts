@@ -44,3 +44,15 @@ it("does not retry a call that was undone after a crash, even if its attempt tim
     Fanout.run(Plan.effect(commitOf(world, "book", 10), atCommit, { retry: 1, timeout: 20 }))
   assert.deepStrictEqual((await play(program, [3])).done, ["book", "undo book"])
 })
+
+it("does not report success for a call that was undone, even if its handler ignores NotRepeated", async () => {
+  const program = (world: World) => {
+    const handler = Effect.andThen(commitOf(world, "book", 0), Effect.exit(commitOf(world, "mail", 40)))
+    return Fanout.run(Plan.effect(Effect.asVoid(handler), atCommit))
+  }
+  const { done, runs } = await play(program, [6])
+  assert.deepStrictEqual(
+    [done, runs[0]!.report.calls[0]!.outcome],
+    [["book", "mail", "undo mail", "undo book"], "Failed"]
+  )
+})

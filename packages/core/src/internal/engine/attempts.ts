@@ -28,7 +28,7 @@ import type { EffectRefusal, Event } from "../run/event.ts"
 import type { Handle } from "../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { charge, endsOf, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
-import { asks, commit } from "./gate.ts"
+import { asks, commit, notRepeated } from "./gate.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { ask } from "./questions.ts"
 import { newTimeSlice } from "./storage.ts"
@@ -92,7 +92,9 @@ const begin = Effect.withFiber((fiber) => {
 /** Fixes the answer of a handler (H2). Returns the cleanup, if there is any. */
 const answered = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> | undefined => {
   const { live, own: attempt } = caller
-  const answer = attempt.recordAnswer(exit)
+  const key = attempt.gate?.undoneFor
+  // a handler may catch `NotRepeated`, but its answer would rely on changes that were undone
+  const answer = attempt.recordAnswer(key !== undefined && Exit.isSuccess(exit) ? notRepeated(key) : exit)
   if (attempt.passing > 0 || !isAlone(live, attempt)) return closeWhenQuiet(caller, answer)
   live.engine.answered(caller)
   return closeScope(caller, answer)

@@ -183,7 +183,7 @@ const begin = (
   )
 }
 
-const notRepeated = (key: string) => Effect.die(new CallError({ reason: new NotRepeated({ key }) }))
+export const notRepeated = (key: string) => Exit.die(new CallError({ reason: new NotRepeated({ key }) }))
 
 const undone = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
   Effect.callback((resume) => {

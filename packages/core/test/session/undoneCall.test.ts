@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Plan } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import { play, type World } from "./everyCrash.ts"
+import { afterEveryCrash, play, type Played, type World } from "./everyCrash.ts"
 
 it("starts no further commit of a call that is being undone after a crash", async () => {
   const program = ({ act }: World) => {
@@ -55,4 +55,59 @@ it("does not report success for a call that was undone, even if its handler igno
     [done, runs[0]!.report.calls[0]!.outcome],
     [["book", "mail", "undo mail", "undo book"], "Failed"]
   )
+})
+
+/** Whether all changes remain and the call has succeeded, or each was undone once and the call has failed. */
+const isAllOrNothing = ({ done, runs }: Played) => {
+  const { outcome } = runs[0]!.report.calls[0]!
+  const changes = done.filter((what) => !what.startsWith("undo"))
+  const expected = outcome === "Failed" ? changes.map((what) => `undo ${what}`) : []
+  return done.toSorted().join() === [...changes, ...expected].sort().join() && outcome !== "Unknown"
+}
+
+it("waits until a later parallel commit has supplied its undo", () =>
+  afterEveryCrash(
+    (world) => {
+      const commits = [commitOf(world, "book", 40), Effect.delay(commitOf(world, "pay", 40), 5)]
+      return Fanout.run(Plan.effect(Effect.all(commits, { concurrency: 2 }), atCommit))
+    },
+    isAllOrNothing,
+    true
+  ))
+
+it.each([0, 20])("undoes a child run that begins %i ms after a commit in doubt, or does not let it act", (millis) =>
+  afterEveryCrash(
+    (world) => {
+      const child = Effect.delay(Fanout.run(world.book("room", 5)), millis)
+      const handler = Effect.all([commitOf(world, "pay", 40), child], { concurrency: 2 })
+      return Fanout.run(Plan.effect(handler, atCommit))
+    },
+    ({ done, runs }) => [
+      runs[0]!.report.calls[0]!.outcome === "Unknown",
+      done.includes("undo pay") && done.includes("room") && !done.includes("undo room")
+    ],
+    [false, false]
+  )
+)
+
+it("undoes a call that its child run has left behind only after that call has ended", async () => {
+  const program = (world: World) => {
+    const contract = Contract.compensable({ compensate: () => world.act("undo room"), repeat: "keyed" })
+    const deaf = Plan.effect(Effect.uninterruptible(Effect.delay(world.act("room"), 100)), contract)
+    const branches = [Fanout.run(deaf, { drain: 0 }), Effect.delay(commitOf(world, "pay", 40), 5)]
+    return Fanout.run(Plan.effect(Effect.all(branches, { concurrency: 2 }), atCommit))
+  }
+  assert.deepStrictEqual((await play(program, [4])).done, ["pay", "room", "undo room", "undo pay"])
+})
+
+it("undoes a forked commit in doubt, even if its handler ends while a child run is still stopping", async () => {
+  const program = (world: World) => {
+    const slow = Plan.effect(
+      Effect.onInterrupt(Effect.never, () => Effect.sleep(20)),
+      Contract.readOnly
+    )
+    const forks = [Effect.forkScoped(Fanout.run(slow)), Effect.forkScoped(Effect.delay(commitOf(world, "pay", 40), 5))]
+    return Fanout.run(Plan.effect(Effect.andThen(Effect.all(forks), Effect.sleep(10)), atCommit))
+  }
+  assert.deepStrictEqual((await play(program, [4])).done, ["pay", "undo pay"])
 })

@@ -17,7 +17,6 @@ import * as Scope from "effect/Scope"
 import { type Attempt as AttemptInfo, Current } from "../../Attempt.ts"
 import { CallError, isCallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
-import type { StopReason } from "../../Report.ts"
 import * as codec from "../data/codec.ts"
 import { defined, describeCause } from "../data/json.ts"
 import { mustBe, wrongAmounts } from "../plan/limits.ts"
@@ -32,7 +31,16 @@ import { asks, commit, notRepeated } from "./gate.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { ask } from "./questions.ts"
 import { newTimeSlice } from "./storage.ts"
-import { isWaiting, release, showLife, startTimeouts } from "./waiting.ts"
+import {
+  isAlone,
+  isWaiting,
+  quiet,
+  reasonForChildren,
+  release,
+  showLife,
+  startTimeouts,
+  stopChildren
+} from "./waiting.ts"
 
 export const start = (live: LiveRun, index: number): void => {
   const { attempts, spec } = live.run.calls.get(index)!
@@ -117,29 +125,6 @@ const call = (attempt: Attempt, handler: Handler): Effect.Effect<unknown, unknow
     attempt.recordAnswer(exit)
     return exit
   }
-}
-
-const isAlone = (live: LiveRun, attempt: Attempt): boolean => live.childrenOf(attempt).size === 0
-
-/** Waits for the effects at the gate, then stops the remaining child runs and waits until they have closed. */
-const quiet = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
-  Effect.callback<void>((resume) => {
-    const look = () => {
-      if (attempt.passing > 0) return
-      stopChildren(live, attempt)
-      if (!isAlone(live, attempt)) return
-      attempt.onLess = undefined
-      resume(Effect.void)
-    }
-    attempt.onLess = look
-    look()
-  })
-
-/** The stop reason for a child run that outlives its handler. */
-const outlived: StopReason = { source: "parent", reason: "the handler that started it has ended" }
-
-const stopChildren = (live: LiveRun, attempt: Attempt): void => {
-  for (const child of [...live.childrenOf(attempt)]) child.requestStop(attempt.signal.reason ?? outlived)
 }
 
 /** Also waits for child runs that a finalizer has begun. */
@@ -234,10 +219,10 @@ export const enter = (live: LiveRun): void => {
   if (live.caller === undefined) return
   const { live: parent, own } = live.caller
   if (parent.childrenOf(own).has(live)) return
-  if (own.isDone) return live.requestStop(own.signal.reason ?? outlived)
+  if (own.isDone) return live.requestStop(reasonForChildren(own))
   parent.addChild(own, live)
   if (own.boundAt !== Infinity) hurry(live)
-  if (own.signal.reason !== undefined) live.requestStop(own.signal.reason)
+  if (own.signal.reason !== undefined || own.gate?.undoneFor !== undefined) live.requestStop(reasonForChildren(own))
 }
 
 /** Fences all these calls before it notifies any, so none can act on a resource that another one releases. */

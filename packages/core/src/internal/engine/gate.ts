@@ -29,7 +29,7 @@ import { compensateOf } from "./ends.ts"
 import { type BoundUndo, type Caller, type LiveRun, placeOfAttempt } from "./live.ts"
 import { IsAtGate } from "./questions.ts"
 import { undoOrphan } from "./undo.ts"
-import { hold, watchHold } from "./waiting.ts"
+import { hold, quiet, watchHold } from "./waiting.ts"
 
 type AnyOptions = CommitOptions<any, any, any>
 
@@ -53,12 +53,14 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
       const turns = live.engine.storage?.turnsOf(caller)
       const place = turns === undefined ? "" : `${placeOfAttempt(caller)}#${ordinal}`
       const rule = turns?.isLeftOut(place) === true ? "anotherPath" : violationOf(caller, options)
+      const key = keyOf(live.run.opening, spec, ordinal)
       if (rule === undefined) {
         // in this synchronous step, so that intents are stored in the order of their numbers
         const passed = () => pass(caller, ordinal, forward, options, restore, context)
-        return turns?.request(place, passed) ?? passed()
+        const result = turns?.request(place, passed) ?? passed()
+        // undo after the turn, when the handler has reached all its stored commits and child runs, which supply their undos
+        return attempt.gate.undoneFor === key ? Effect.ensuring(result, undone(live, attempt)) : result
       }
-      const key = keyOf(live.run.opening, spec, ordinal)
       live.note({ type: "effectRefused", node: spec.index, attempt: number, key, why: "contract" })
       return Effect.die(new CallError({ reason: new ContractViolation({ rule }) }))
     })
@@ -85,9 +87,7 @@ const pass = (
     // after a stop, this may be a finalizer's commit that merely shares the stored commit's number
     if (attempt.signal.reason !== undefined) return Effect.interrupt
     // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
-    const isClaimed = gate.undoneFor !== undefined && !engine.undos.has(known.order)
-    if (undo !== undefined && !isClaimed) engine.undos.set(known.order, undo(context))
-    if (gate.undoneFor !== undefined) return notRepeated(gate.undoneFor)
+    if (undo !== undefined) engine.undos.set(known.order, undo(context))
     const failure = failures.get(known.order)
     // the handler must take the same path as before
     if (failure !== undefined) return failure.isDefect ? Effect.die(failure.error) : Effect.fail(failure.error)
@@ -100,10 +100,8 @@ const pass = (
       // undo the whole call or nothing, so that a booking is not cancelled while its payment stays
       const hasUndo = (effect: EffectFact) => !hasActed(effect) || engine.undos.has(effect.order)
       const canUndo = Contract.canUndo(spec.contract) || live.callOf(attempt).effects.every(hasUndo)
-      if (!canUndo) return notRepeated(key)
-      gate.undoneFor = key
-      // yield first, so that parallel commits can register their undos
-      return Effect.yieldNow.pipe(Effect.andThen(undone(live, attempt)), Effect.andThen(notRepeated(key)))
+      if (canUndo) gate.undoneFor ??= key
+      return notRepeated(key)
     }
   }
   if (gate.undoneFor !== undefined) return notRepeated(gate.undoneFor)
@@ -185,12 +183,12 @@ const begin = (
 
 export const notRepeated = (key: string) => Exit.die(new CallError({ reason: new NotRepeated({ key }) }))
 
+/** Undoes a call once all work in its child runs has ended, so that they neither act after the undo nor repeat it. */
 const undone = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
-  Effect.callback((resume) => {
-    undoOrphan(live, live.callOf(attempt), () => {
-      resume(Effect.void)
-    })
-  })
+  quiet(live, attempt).pipe(
+    Effect.andThen(() => Fiber.awaitAll(live.leftInside(attempt.spec.index).map(({ fiber }) => fiber!))),
+    Effect.andThen(Effect.callback((resume) => undoOrphan(live, live.callOf(attempt), () => resume(Effect.void))))
+  )
 
 const conclude = (
   live: LiveRun,

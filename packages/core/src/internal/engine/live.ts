@@ -462,6 +462,11 @@ export class LiveRun {
     )
   }
 
+  /** The attempts and undos that the child runs of a call have left behind, and that are still running. */
+  leftInside(call: number): ReadonlyArray<Attempt | Undoing> {
+    return (this.leftByChildren.get(call) ?? []).flatMap((leftBehind) => [...leftBehind])
+  }
+
   /** Notes that this run has drained, if it has and is still open. Then does the same for its ancestors. */
   noteDrained(): void {
     const { caller, run } = this

@@ -281,8 +281,7 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   }
   leaveToEarlier()
   for (const { fiber, isDue } of earlier) if (isDue) preventRetries(live, fiber)
-  const inner = (live.leftByChildren.get(index) ?? []).flatMap((leftBehind) => [...leftBehind])
-  const running = [...own, ...inner, ...earlier].map(({ fiber }) => fiber!)
+  const running = [...own, ...live.leftInside(index), ...earlier].map(({ fiber }) => fiber!)
   const isDiscarded = isDiscardedIn(live.run, call)
   // another process may still run the call or its undo, and release its keys at any later time
   if (isDiscarded && running.length === 0 && inherited.length > 0)

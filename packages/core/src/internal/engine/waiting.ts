@@ -9,6 +9,8 @@
  *
  * - **I11 Waiting costs no permit.** An attempt receives each answer once it has permits again.
  */
+import * as Effect from "effect/Effect"
+import type { StopReason } from "../../Report.ts"
 import { type Account, describeShortage } from "../admission/account.ts"
 import type { Due } from "../run/facts.ts"
 import { type Attempt, Timeouts } from "./attempt.ts"
@@ -183,6 +185,35 @@ export const watchHold = (live: LiveRun, attempt: Attempt): void => {
 }
 
 // ---- child runs
+
+export const isAlone = (live: LiveRun, attempt: Attempt): boolean => live.childrenOf(attempt).size === 0
+
+/** Waits for the effects at the gate, then stops the remaining child runs and waits until they have closed. */
+export const quiet = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
+  Effect.callback<void>((resume) => {
+    // a forked commit may be waiting too
+    const earlier = attempt.onLess
+    const look = () => {
+      if (attempt.passing > 0) return
+      stopChildren(live, attempt)
+      if (!isAlone(live, attempt)) return
+      attempt.onLess = undefined
+      earlier?.()
+      resume(Effect.void)
+    }
+    attempt.onLess = look
+    look()
+  })
+
+export const reasonForChildren = ({ gate, signal }: Attempt): StopReason =>
+  signal.reason ?? {
+    source: "parent",
+    reason: `the handler that started it ${gate?.undoneFor === undefined ? "has ended" : "is being undone"}`
+  }
+
+export const stopChildren = (live: LiveRun, attempt: Attempt): void => {
+  for (const child of [...live.childrenOf(attempt)]) child.requestStop(reasonForChildren(attempt))
+}
 
 /** A child run begins: while it is open, its caller needs no permit of the session (invariant A3). */
 export const childHasBegun = (live: LiveRun, { spec: { index } }: Attempt): void => {

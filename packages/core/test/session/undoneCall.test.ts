@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Plan } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import { afterEveryCrash, play, type Played, type World } from "./everyCrash.ts"
 
 it("starts no further commit of a call that is being undone after a crash", async () => {
@@ -110,4 +111,16 @@ it("undoes a forked commit in doubt, even if its handler ends while a child run 
     return Fanout.run(Plan.effect(Effect.andThen(Effect.all(forks), Effect.sleep(10)), atCommit))
   }
   assert.deepStrictEqual((await play(program, [4])).done, ["pay", "undo pay"])
+})
+
+it("does not retry a handler while its child run is still undoing a call that it has left behind", async () => {
+  const program = (world: World) => {
+    const child = Fanout.run(Plan.effect(commitOf(world, "book", 5), atCommit, { timeout: 10 }), { drain: 0 })
+    const keyed = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed" })
+    return Effect.andThen(
+      Effect.exit(Fanout.run(Plan.effect(child, keyed, { retry: Schedule.recurs(1) }))),
+      Effect.sleep(50)
+    )
+  }
+  assert.deepStrictEqual((await play(program, [4])).done, ["book", "undo book"])
 })

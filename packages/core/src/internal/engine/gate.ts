@@ -28,7 +28,7 @@ import { type Attempt, suspension } from "./attempt.ts"
 import { compensateOf } from "./ends.ts"
 import { type BoundUndo, type Caller, type LiveRun, placeOfAttempt } from "./live.ts"
 import { IsAtGate } from "./questions.ts"
-import { undoOrphan } from "./undo.ts"
+import { preventRetries, undoOrphan } from "./undo.ts"
 import { hold, quiet, watchHold } from "./waiting.ts"
 
 type AnyOptions = CommitOptions<any, any, any>
@@ -100,7 +100,10 @@ const pass = (
       // undo the whole call or nothing, so that a booking is not cancelled while its payment stays
       const hasUndo = (effect: EffectFact) => !hasActed(effect) || engine.undos.has(effect.order)
       const canUndo = Contract.canUndo(spec.contract) || live.callOf(attempt).effects.every(hasUndo)
-      if (canUndo) gate.undoneFor ??= key
+      if (!canUndo) return notRepeated(key)
+      gate.undoneFor ??= key
+      // the undo continues even if this attempt is left behind, and would remove the changes of a retry
+      preventRetries(live, attempt.fiber)
       return notRepeated(key)
     }
   }

@@ -1,7 +1,8 @@
 import { assert, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Plan } from "@toolscope/core"
+import { Commit, Contract, Fanout, Plan, Question } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
 import { afterEveryCrash, play, type Played, type World } from "./everyCrash.ts"
 
 it("starts no further commit of a call that is being undone after a crash", async () => {
@@ -123,4 +124,14 @@ it("does not retry a handler while its child run is still undoing a call that it
     )
   }
   assert.deepStrictEqual((await play(program, [4])).done, ["book", "undo book"])
+})
+
+it("suspends a run whose undo outlasts the drain of the handler that asks", async () => {
+  const program = (world: World) => {
+    const branches = [Question.ask({ prompt: "Go on?", schema: Schema.String }), commitOf(world, "book", 40)]
+    return Fanout.run(Plan.effect(Effect.all(branches, { concurrency: 2 }), atCommit), { drain: 10 })
+  }
+  const { done, end } = await play(program, [5])
+  assert.deepStrictEqual(done, ["book", "undo book"])
+  assert.match(String(end), /Suspended/)
 })

@@ -150,8 +150,10 @@ class Undo implements Undoing {
     this.isOver = true
     this.live.undoings.delete(this)
     Deferred.doneUnsafe(this.over, Effect.void)
-    if (this.onOver !== undefined) return this.onOver()
     const { live } = this
+    // a run that is being suspended waits for its undos
+    live.engine.hasChanged(live)
+    if (this.onOver !== undefined) return this.onOver()
     // a late undo affects no policy
     if (live.isOver || live.run.isClosed) return
     const isClean = undoneBy(live, this.scope).every(({ spec }) => live.actedOf(spec.index) === "no")
@@ -203,7 +205,6 @@ export const undoLeftovers = (live: LiveRun, call: CallFacts, onOver?: () => voi
   live.orphans.add(index)
   const over = () => {
     live.orphans.delete(index)
-    live.engine.hasChanged(live)
     onOver?.()
   }
   undoOrphan(live, call, over, new Set(call.leftovers.map(({ key }) => key)))

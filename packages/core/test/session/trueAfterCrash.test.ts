@@ -8,7 +8,8 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { afterEveryCrash, play, type Played } from "./everyCrash.ts"
+import { no } from "../support.ts"
+import { afterEveryCrash, play, type Played, type World } from "./everyCrash.ts"
 import { runProcess } from "./process.ts"
 
 const marked = { effect: "additive", commit: "marked" } as const
@@ -94,3 +95,17 @@ it("says that a run has drained only after the late ends of all attempts", async
   const ticks = JSON.stringify(await Effect.runPromise(log.read("s")))
   assert.deepStrictEqual(ticks.match(/(?<="type":")(late|drained)/g), ["late", "late", "drained"])
 })
+
+/** Asks a question while a commit that takes 40 ms is running. */
+const asksDuringCommit = ({ act }: World, options = {}) => {
+  const book = Commit.run(Effect.andThen(act("book"), Effect.sleep(40)))
+  const handler = Effect.all([Question.ask({ prompt: "Go on?", schema: Schema.String }), book], { concurrency: 2 })
+  return Plan.effect(handler, Contract.make({ ...marked, compensate: () => act("undo") }), options)
+}
+
+it("undoes a commit that was running while its handler waited for an answer", () =>
+  afterEveryCrash(
+    (world) => Fanout.run(Plan.atomic(Plan.all([asksDuringCommit(world), no("no", 20)]))),
+    ({ done }) => done.at(-1),
+    "undo"
+  ))

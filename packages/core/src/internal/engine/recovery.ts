@@ -6,7 +6,7 @@
  * doubt and must not be repeated, the contract's `compensate` undoes it.
  *
  * - **I10 Recovery looks first.** Nothing is decided until every orphan has been examined.
- * - A call that waits for people starts again only when a reply arrives.
+ * - A call that waits for people starts again only when a reply arrives, unless it has child runs or a commit in doubt.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -216,6 +216,7 @@ const revive = (live: LiveRun): void => {
     else if (
       phase !== "waiting" ||
       questions.length === 0 ||
+      call.history.own.some(({ state }) => state === "running") ||
       engine.storage!.past.placesInside(run.opening, call.spec).length > 0
     )
       adoptOrphan(live, call)

@@ -10,7 +10,7 @@ import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { no } from "../support.ts"
 import { afterEveryCrash, play, type Played, type World } from "./everyCrash.ts"
-import { runProcess } from "./process.ts"
+import { dyingLog, runProcess } from "./process.ts"
 
 const marked = { effect: "additive", commit: "marked" } as const
 
@@ -97,7 +97,7 @@ it("says that a run has drained only after the late ends of all attempts", async
 })
 
 /** Asks a question while a commit that takes 40 ms is running. */
-const asksDuringCommit = ({ act }: World, options = {}) => {
+const asksDuringCommit = ({ act }: Pick<World, "act">, options = {}) => {
   const book = Commit.run(Effect.andThen(act("book"), Effect.sleep(40)))
   const handler = Effect.all([Question.ask({ prompt: "Go on?", schema: Schema.String }), book], { concurrency: 2 })
   return Plan.effect(handler, Contract.make({ ...marked, compensate: () => act("undo") }), options)
@@ -109,3 +109,19 @@ it("undoes a commit that was running while its handler waited for an answer", ()
     ({ done }) => done.at(-1),
     "undo"
   ))
+
+it.each([false, true])(
+  "obeys the laws if a commit is running at a crash or a suspension (nested: %s)",
+  async (isNested) => {
+    const own = Fanout.run(asksDuringCommit({ act: () => Effect.void }, { timeout: 10 }), { drain: 0 })
+    const program = isNested ? Fanout.run(Plan.effect(own, Contract.make(marked))) : own
+    assert.deepStrictEqual(Laws.check((await play(() => program)).journal()).map(Laws.show), [])
+    for (let ticks = 1; ticks < 10; ticks++) {
+      const memory = Log.memory()
+      const { isAlive, log } = dyingLog(memory, ticks)
+      await runProcess(Session.run(program, { id: "s", log }), isAlive)
+      const journal = await Effect.runPromise(Session.journal(memory, "s"))
+      assert.deepStrictEqual(Laws.check(journal, { incomplete: true }).map(Laws.show), [], `after ${ticks} ticks`)
+    }
+  }
+)

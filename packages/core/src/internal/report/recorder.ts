@@ -171,9 +171,13 @@ export class Recorder implements Trace, Builder {
 
   /** Writes which questions each open call waits for. */
   suspended(questionsOf: (call: CallSpec) => ReadonlyArray<string>): void {
-    for (const { conclusion, spec } of this.run.calls.values())
-      if (conclusion === undefined)
-        this.writeNow({ type: "call.suspended", call: spec.id, questions: questionsOf(spec) })
+    for (const { conclusion, history, spec } of this.run.calls.values()) {
+      if (conclusion !== undefined) continue
+      // an attempt that was left behind may still be inside the gate
+      for (const { key, state } of history.own)
+        if (state === "running") this.writeNow({ type: "effect.unknown", call: spec.id, key })
+      this.writeNow({ type: "call.suspended", call: spec.id, questions: questionsOf(spec) })
+    }
   }
 
   abandoned({ reason }: StopReason): void {

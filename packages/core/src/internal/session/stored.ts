@@ -40,7 +40,7 @@ import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
 import { Unstored } from "../report/unstored.ts"
 import type { Event, Note } from "../run/event.ts"
-import { asSeen } from "../run/facts.ts"
+import { asSeen, type CallFacts } from "../run/facts.ts"
 import { Run } from "../run/run.ts"
 import { questionsOf } from "./mail.ts"
 import { writeEvent } from "./shared.ts"
@@ -220,6 +220,9 @@ const replayAll = (
     if (isAsking && Decision.isIdle(run.core, 0) && (caller === undefined || asking.has(caller.place)))
       asking.add(opening.place)
   }
+  for (const { run } of unfinished)
+    if (asking.has(run.opening.place) && run.calls.values().some(isCommitting))
+      for (const place of past.placesOf(run.opening.top)) asking.delete(place)
   // child runs close before their callers
   for (const replayed of unfinished.reverse()) {
     const { run } = replayed
@@ -229,6 +232,10 @@ const replayAll = (
   }
   return [...runs.values()]
 }
+
+/** A running commit delays a suspension until its attempt is left behind. */
+const isCommitting = ({ history: { leftBehind, own } }: CallFacts): boolean =>
+  !leftBehind && own.some(({ state }) => state === "running")
 
 /** A stopped call settles only once its questions are withdrawn. That may happen one tick after its run closes. */
 const hasSettled = (run: Run): boolean =>

@@ -8,6 +8,7 @@ import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { hangs } from "../support.ts"
+import { play } from "./everyCrash.ts"
 import { wrapLog } from "./process.ts"
 import { act, runOnce, unsalted } from "./replays.ts"
 
@@ -31,6 +32,15 @@ it.effect("a probe that hangs after a restart leaves its call Unknown within dra
     assert.strictEqual(outcome, "Unknown")
   })
 )
+
+it("a run is not suspended while recovery probes a call that has an open question", async () => {
+  const probe = () => Effect.delay(Effect.succeed(true), 10)
+  const ask = Question.ask({ prompt: "Which room?", schema: Schema.Number })
+  const handler = Effect.all([Commit.run(Effect.never), ask], { concurrency: 2 })
+  const plan = Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked", probe }))
+  const { runs } = await play(() => Fanout.run(plan), [6])
+  assert.deepStrictEqual([runs[0]!.state, runs[0]!.report.calls[0]!.outcome], ["ended", "Unknown"])
+})
 
 it.effect("the journal shows no probe for a contract that has none", () =>
   Effect.gen(function* () {

@@ -334,7 +334,10 @@ const liveOf = (member: Member): LiveRun => member.owner as LiveRun
 
 /** Do only unanswered questions remain? */
 export const isIdle = (live: LiveRun): boolean =>
-  Decision.isIdle(live.run.core, 0) && live.run.withLeftovers.length === 0 && !isPassing(live)
+  Decision.isIdle(live.run.core, 0) &&
+  live.run.withLeftovers.length === 0 &&
+  live.orphans.size === 0 &&
+  !isPassing(live)
 
 /** Whether an effect that is not overdue is passing the gate in this run or a descendant. */
 const isPassing = (live: LiveRun): boolean =>

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Plan, Question } from "@toolscope/core"
+import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
@@ -134,4 +135,22 @@ it("suspends a run whose undo outlasts the drain of the handler that asks", asyn
   const { done, end } = await play(program, [5])
   assert.deepStrictEqual(done, ["book", "undo book"])
   assert.match(String(end), /Suspended/)
+})
+
+it("does not repeat the undo of a child run that outlasts the attempt around it", async () => {
+  const program = (world: World) => {
+    const undoable = (name: string, millis: number) =>
+      Plan.effect(
+        Effect.sleep(50),
+        Contract.compensable({ compensate: () => Effect.delay(world.act(`undo ${name}`), millis) })
+      )
+    const child = Fanout.run(Plan.all([undoable("room", 1), undoable("car", 30)]))
+    const handler = Effect.all([child, commitOf(world, "pay", 40)], { concurrency: 2 })
+    return Effect.andThen(
+      Effect.exit(Fanout.run(Plan.effect(handler, atCommit, { timeout: 20 }), { drain: 0 })),
+      Effect.sleep(100)
+    )
+  }
+  const { journal } = await play(program, [4])
+  assert.deepStrictEqual(Laws.check(journal()).map(Laws.show), [])
 })

@@ -190,7 +190,13 @@ export const notRepeated = (key: string) => Exit.die(new CallError({ reason: new
 const undone = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
   quiet(live, attempt).pipe(
     Effect.andThen(() => Fiber.awaitAll(live.leftInside(attempt.spec.index).map(({ fiber }) => fiber!))),
-    Effect.andThen(Effect.callback((resume) => undoOrphan(live, live.callOf(attempt), () => resume(Effect.void))))
+    Effect.andThen(
+      Effect.callback<void>((resume) => {
+        // an attempt that was left behind has not learned what its child runs have undone; its report lists what remains
+        if (attempt.isOver) return resume(Effect.void)
+        undoOrphan(live, live.callOf(attempt), () => resume(Effect.void))
+      })
+    )
   )
 
 const conclude = (

@@ -125,3 +125,33 @@ it.each([false, true])(
     }
   }
 )
+
+it("withdraws a question once, if a handler reopens its child run after it was left behind", () => {
+  const ask = Question.ask({ prompt: "Go on?", schema: Schema.String })
+  const child = Fanout.run(
+    Plan.all([Plan.effect(ask, Contract.readOnly), Plan.effect(Effect.never, Contract.readOnly)])
+  )
+  const deaf = Plan.effect(Effect.delay(child, 30), Contract.make({ ...marked, interruption: "never" }))
+  const run = Fanout.run(Plan.deadline(deaf, 50), { drain: 0 })
+  return afterEveryCrash(
+    () => Effect.andThen(Effect.exit(run), Effect.sleep(50)),
+    (played) => countOf(played, "question.withdrawn") <= 1,
+    true
+  )
+})
+
+it("keeps the question of a retry open, if the attempt before it reopens its child run after it was left behind", () => {
+  const ask = Question.ask({ prompt: "Go on?", schema: Schema.String })
+  const child = Fanout.run(
+    Plan.all([Plan.effect(ask, Contract.readOnly), Plan.effect(Effect.sleep(50), Contract.readOnly)])
+  )
+  // the second attempt repeats the orphan, and the third one is the retry
+  const handler = Effect.flatMap(Attempt.current, ({ attempt }) => Effect.delay(child, attempt === 2 ? 80 : 0))
+  const deaf = Contract.make({ ...marked, interruption: "never" })
+  const call = Plan.effect(handler, deaf, { retry: Schedule.recurs(1), timeout: 60 })
+  return afterEveryCrash(
+    () => Fanout.run(call, { drain: 0 }),
+    ({ runs }) => runs[0]!.report.questions.map(({ state }) => state),
+    ["open"]
+  )
+})

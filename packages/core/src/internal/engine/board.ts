@@ -28,7 +28,7 @@ import {
 import type { Answers } from "../../Questions.ts"
 import { encodedBy, type Codec } from "../data/codec.ts"
 import { defined, sanitize } from "../data/json.ts"
-import { ByCaller, type CallSpec, type Identity, placeInside } from "../plan/node.ts"
+import { ByCaller, type CallSpec, type Identity, isAtOrInside, placeInside } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
 import { whyClosed, withdrawn } from "../run/questions.ts"
 
@@ -146,6 +146,12 @@ export class Board implements Answers {
 
   isOpen(id: string): boolean {
     return this.askerOf(id) !== undefined
+  }
+
+  /** Whether the run at `place` has lost a question: its caller has withdrawn it, and a retry may have asked it again. */
+  isStale(id: string, place: string): boolean {
+    const entry = this.entries.get(id)
+    return entry !== undefined && (entry.question().state === "withdrawn" || !isAtOrInside(entry.run, place))
   }
 
   withdrawn(id: string, reason: string): void {

@@ -120,8 +120,10 @@ export const withdrawOpen = (live: LiveRun, node: number, reason: string): void 
 }
 
 export const withdraw = (live: LiveRun, node: number, question: string, reason: string): void => {
-  live.note({ type: "withdrawn", node, question, reason })
-  live.context.board.withdrawn(question, reason)
+  const { board } = live.context
+  const isStale = board.isStale(question, live.run.opening.place)
+  live.note({ type: "withdrawn", node, question, reason, ...(isStale ? { isStale } : {}) })
+  if (!isStale) board.withdrawn(question, reason)
 }
 
 // ---- effects of tools that commit at start

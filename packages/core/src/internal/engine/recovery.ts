@@ -23,7 +23,7 @@ import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
-import { askAgain, compensateOf, refuse, withdrawAll, withdrawOpen } from "./ends.ts"
+import { askAgain, compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos, unfinishedInside } from "./inside.ts"
 import type { LiveRun } from "./live.ts"
@@ -198,15 +198,22 @@ const isNote = (event: Event | Note): event is Note => notes.has(event.type)
 
 /** Continues a run that is still open. */
 const revive = (live: LiveRun): void => {
-  const { engine, member, run } = live
+  const {
+    context: { board },
+    engine,
+    member,
+    run
+  } = live
   member?.reserveEssential(run.compiled, engine.age(), (call) => mayYetStart(run, call))
   for (const call of run.calls.values()) restoreUndos(live, call)
   for (const due of run.due.values()) arm(live, due)
   for (const call of run.calls.values()) {
     const { index } = call.spec
     const phase = Decision.phase(run.core, index)
+    for (const { id } of call.openQuestions)
+      if (board.isStale(id, run.opening.place)) withdraw(live, index, id, "its caller was left behind")
+      else board.reclaim(id, () => live.phase === "suspended")
     const questions = call.openQuestions
-    for (const { id } of questions) live.context.board.reclaim(id, () => live.phase === "suspended")
     if (phase === "backoff" && !run.due.has(index)) askAgain(live, call)
     if (!stillOpen.has(phase)) {
       withdrawDropped(live, call)

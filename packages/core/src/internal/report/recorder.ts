@@ -278,6 +278,7 @@ export class Recorder implements Trace, Builder {
         return this.write({ type: "question.answered", call: id, question, ...rest, ...defined({ by: reply.by }) })
       }
       case "withdrawn":
+        if (note.isStale === true) return
         return this.write({ type: "question.withdrawn", call: id, question: note.question, reason: note.reason })
       case "late": {
         const { answer, attempt, isUndo: undo } = note

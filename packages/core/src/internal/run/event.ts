@@ -155,7 +155,14 @@ export type CallNote =
       readonly question: Question
     }
   | { readonly type: "reply"; readonly node: number; readonly question: string; readonly reply: Reply }
-  | { readonly type: "withdrawn"; readonly node: number; readonly question: string; readonly reason: string }
+  /** With `isStale`, a caller has already withdrawn the question, so the note counts only in its own run. */
+  | {
+      readonly type: "withdrawn"
+      readonly node: number
+      readonly question: string
+      readonly reason: string
+      readonly isStale?: true
+    }
   /** A child run has closed, and the call adopts its effects. */
   | {
       readonly type: "childClosed"

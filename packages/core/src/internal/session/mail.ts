@@ -41,7 +41,8 @@ export const questionsOf = (ticks: ReadonlyArray<Json>): ReadonlyArray<Asked> =>
     for (const { events, run } of parts)
       for (const event of events as unknown as ReadonlyArray<Event | Note>)
         if (event.type === "question") questions.set(event.question.id, { question: event.question, run })
-        else if (event.type === "withdrawn") change(event.question, (question) => withdrawn(question, event.reason))
+        else if (event.type === "withdrawn" && event.isStale !== true)
+          change(event.question, (question) => withdrawn(question, event.reason))
         else if (event.type === "reply") change(event.question, (question) => withReply(question, event.reply))
   return [...questions.values()]
 }

@@ -83,10 +83,10 @@ export const load = (scenario: Scenario, world: World, isAlive: () => boolean) =
       case "act":
         return actOf(step, call, place)
       case "parallel": {
-        const acts = step.acts.map((act, i) =>
-          Effect.andThen(sleep(i * step.stagger), actOf(act, call, below(place, i)))
+        const branches = step.steps.map((branch, i) =>
+          Effect.andThen(sleep(i * step.stagger), stepOf(branch, call, below(place, i)))
         )
-        return Effect.all(acts, { concurrency: 2 })
+        return Effect.all(branches, { concurrency: 2 })
       }
       case "sleep":
         return sleep(step.millis)

@@ -15,7 +15,7 @@ export interface Act {
 /** One step of a handler. */
 export type Step =
   | Act
-  | { readonly kind: "parallel"; readonly acts: readonly [Act, Act]; readonly stagger: number }
+  | { readonly kind: "parallel"; readonly steps: readonly [Step, Step]; readonly stagger: number }
   | { readonly kind: "sleep" | "sleepInFirstAttempt"; readonly millis: number }
   | { readonly kind: "ask" | "fail" | "failInFirstAttempt" }
   | { readonly kind: "child"; readonly shape: Shape; readonly drain: number | undefined; readonly mayFail: boolean }
@@ -72,7 +72,7 @@ export const scenarioOf = ({ int, pick }: Random): Scenario => {
       [act()],
       [act()],
       [act(), sleep(), act()],
-      [{ kind: "parallel", acts: [act(), act()], stagger: pick([0, 0, 7, 22]) }]
+      [{ kind: "parallel", steps: [act(), act()], stagger: pick([0, 0, 7, 22]) }]
     ])
 
   const callOf = (commit: Call["commit"], work: ReadonlyArray<Step | undefined>, needsUndo: boolean): Call => {
@@ -130,13 +130,25 @@ export const scenarioOf = ({ int, pick }: Random): Scenario => {
     isKeyed: false,
     probe: undefined,
     undo: { givenTo: "commit", millis: pick([7, 30]), fails: false },
-    steps: [{ kind: "parallel", acts: [{ ...act(), after: 40 }, act()], stagger: pick([0, 0, 7]) }]
+    steps: [{ kind: "parallel", steps: [{ ...act(), after: 40 }, act()], stagger: pick([0, 0, 7]) }]
   })
+
+  /** A call that commits while it asks a question or runs a child. */
+  const branchingCall = (): Call => {
+    const child: Step = { kind: "child", shape: shapeOf(0, false), drain: sometimes(3, [0, 8]), mayFail: oneIn(3) }
+    const [commit, other] = [{ ...act(), after: 40 }, pick<Step>([child, child, { kind: "ask" }])]
+    const steps = oneIn(2) ? ([commit, other] as const) : ([other, commit] as const)
+    return {
+      ...(oneIn(2) ? parallelCall() : callOf("marked", [], false)),
+      steps: [{ kind: "parallel", steps, stagger: pick([0, 7, 22]) }]
+    }
+  }
 
   const limits = { drain: sometimes(2, [0, 8, 30]), undo: sometimes(5, [10]), concurrency: sometimes(5, [1]) }
   const isLogSlow = oneIn(2)
   // chance alone rarely builds this
   if (oneIn(4)) return { shape: retriedCall(), limits: { ...limits, drain: pick([0, 8, 30]) }, isLogSlow }
+  if (oneIn(6)) return { shape: branchingCall(), limits, isLogSlow }
   // most faults of recovery need only one call, and small plans have few ticks to crash at
   const shape = shapeOf(pick([0, 0, 0, 0, 1, 1, 2]), false)
   // a plan that only reads has no effect to recover

@@ -2,7 +2,7 @@
  * The world outside of the processes. Only tools write to it, so it can judge what the report claims.
  */
 import type { Session } from "@toolscope/core"
-import type { Call, Shape } from "./scenario.ts"
+import type { Call, Shape, Step } from "./scenario.ts"
 
 export interface Place {
   /** The position of a call or step in its scenario. */
@@ -15,9 +15,12 @@ interface Change extends Place {
   readonly call: Call
 }
 
+const runsChild = (step: Step): boolean =>
+  step.kind === "child" || (step.kind === "parallel" && step.steps.some(runsChild))
+
 /** Whether a call may be undone although it has succeeded, or may report the effects of a child run. */
 const mayDiscard = (shape: Shape): boolean => {
-  if (shape.kind === "call") return shape.steps.some(({ kind }) => kind === "child")
+  if (shape.kind === "call") return shape.steps.some(runsChild)
   if (shape.kind === "deadline") return mayDiscard(shape.shape)
   return ["atomic", "race", "inTurn"].includes(shape.kind) || shape.shapes.some(mayDiscard)
 }

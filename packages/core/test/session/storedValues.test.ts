@@ -9,6 +9,7 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { afterEveryCrash } from "./everyCrash.ts"
+import { wrapLog } from "./process.ts"
 import { finish } from "./replays.ts"
 
 const marked = Contract.make({ effect: "additive", commit: "marked" })
@@ -209,3 +210,15 @@ describe("a stored result that its changed schema refuses", () => {
     })
   )
 })
+
+it.effect("a CallError keeps a reason that only a newer version knows", () =>
+  Effect.gen(function* () {
+    const program = Fanout.run(Plan.settled(Plan.effect(Effect.interrupt, Contract.readOnly)))
+    const log = Log.memory()
+    yield* finish(program, log)
+    const newer = wrapLog(log, ({ ticks }) => ({
+      ticks: JSON.parse(JSON.stringify(ticks).replace("Interrupted", "Evicted")) as never
+    }))
+    assert.nestedPropertyVal(yield* finish(program, newer), "error.reason._tag", "Evicted")
+  })
+)

@@ -373,9 +373,12 @@ const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
       // each reason is exported under its tag
       const Reason = CallErrors[saved.tag as CallErrors.Reason["_tag"]] as
         (new (fields: never) => CallErrors.Reason) | undefined
-      if (Reason === undefined) return { _tag: saved.tag, message: saved.tag }
-      const fields = Object.entries(saved.fields).map(([name, value]) => [name, thrown(value)])
-      const error = new CallErrors.CallError({ reason: new Reason(Object.fromEntries(fields) as never) })
+      const fields = Object.fromEntries(Object.entries(saved.fields).map(([name, value]) => [name, thrown(value)]))
+      // a newer version may have stored a reason that this one lacks
+      const reason = Reason
+        ? new Reason(fields as never)
+        : ({ ...fields, _tag: saved.tag, message: saved.tag } as never)
+      const error = new CallErrors.CallError({ reason })
       restoreCause(error.cause, saved.cause)
       return error
     }

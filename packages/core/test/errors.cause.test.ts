@@ -3,6 +3,7 @@ import { type CallError, Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 
 const bug = new TypeError("price is undefined")
@@ -97,5 +98,34 @@ it.effect("a retry schedule may wait before its first step", () =>
     const retry = Schedule.fromStep(Effect.delay(Schedule.toStep(Schedule.recurs(2)), 5))
     const { report } = yield* failureOf(Plan.effect(Effect.fail("no"), Contract.readOnly, { retry }))
     assert.strictEqual(report.calls[0]!.attempts, 3)
+  })
+)
+
+it.effect("a promise tool fails with what its catch returns, and dies if that throws", () =>
+  Effect.gen(function* () {
+    const errorOf = (onRejected: (rejection: unknown) => string) => {
+      const options = { contract: Contract.readOnly, failure: Schema.String, execute: throws, catch: onRejected }
+      return Effect.map(
+        failureOf(Plan.call(Tool.fromPromise("promised", options))),
+        ({ reason }) => reason.calls[0]!.error
+      )
+    }
+    assert.strictEqual(yield* errorOf(String), "TypeError: price is undefined")
+    assert.nestedPropertyVal(yield* errorOf(throws), "reason._tag", "Defect")
+  })
+)
+
+it.effect("a commit of a promise tool that throws at once fails like one that rejects", () =>
+  Effect.gen(function* () {
+    const callOf = (effect: () => Promise<unknown>) => {
+      const contract = Contract.make({ effect: "additive", commit: "marked", failure: "nothing" })
+      const tool = Tool.fromPromise("promised", { contract, execute: (_, { commit }) => commit(effect) })
+      return Effect.map(Effect.flip(Fanout.run(Plan.call(tool), { runId: "r" })), (error) => {
+        assert(error._tag === "FanoutError")
+        return [error.cause, error.report.calls[0]!.effects]
+      })
+    }
+    assert.deepStrictEqual(yield* callOf(throws), [bug, []])
+    assert.deepStrictEqual(yield* callOf(() => Promise.reject(bug)), [bug, []])
   })
 )

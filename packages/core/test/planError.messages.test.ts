@@ -58,6 +58,7 @@ describe("the message for a faulty plan document", () => {
       '"write" cannot be undone, but the node at /plan may have to undo it: add compensate to the contract, or move the call elsewhere'
     ],
     [plan(good, { budget: 7 }), "budget must be an object, got 7"],
+    [plan(good, { budget: { costs: 7 } }), "costs must be an object, got 7"],
     [plan(good, { budget: { usd: 1 } }), 'unknown limit usd: put named costs into "costs"'],
     [plan(good, { budget: { calls: 0.5 } }), "calls must be a whole number of at least 0, got 0.5"],
     [plan(good, { budget: { costs: { usd: -1 } } }), "usd must be a number of at least 0, got -1"],
@@ -89,6 +90,7 @@ describe("the message for a faulty plan in code", () => {
   const costing = (cost: Budget.Amounts | (() => Budget.Amounts)) =>
     Plan.call(Tool.make("ask", { contract: Contract.readOnly, cost, handler: () => Effect.succeed(1) }))
   const cases: ReadonlyArray<readonly [plan: Plan.Plan<unknown, unknown>, message: string]> = [
+    [Plan.all([costing({}), costing({})]), 'two tools are named "ask": rename one, or pass each tool once'],
     [
       Plan.all({ "1": call }),
       'id "1" looks like an integer, and JavaScript moves such keys to the front: rename it, or pass an array'

@@ -183,6 +183,11 @@ describe("secrets", () => {
     ],
     "an option, all of it": [Schema.Option(Secret), { _tag: "Some", value: "s3cret" }, hidden],
     "a map, all of it": [Schema.ReadonlyMap(Schema.String, Secret), [["a", "s3cret"]], hidden],
+    "a recursive schema that is encoded as text": [
+      Schema.fromJsonString(Nested),
+      '{"token":"s3cret","more":[]}',
+      hidden
+    ],
     "other names": [
       Schema.Struct({ password: Secret }).pipe(Schema.encodeKeys({ password: "pw" })),
       { pw: "s3cret" },

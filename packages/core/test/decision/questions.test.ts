@@ -102,6 +102,16 @@ describe("a node is idle", () => {
     assert.isFalse(isSuspended(run))
   })
 
+  it("only if no call below it waits for a permit that a call elsewhere holds", () => {
+    const run = open({ all: ["call", { all: ["call", "call"] }] }, { concurrency: 1 })
+    run.step(asks(1))
+    run.step(answered(1))
+    run.step(asks(3))
+    run.step({ type: "ended", node: 4, result: "retry", acted: "no" })
+    run.step(timer("retryDue", 4))
+    assert.deepStrictEqual([Decision.phase(run.state, 4), Decision.isIdle(run.state, 2)], ["queued", false])
+  })
+
   it("only if no stagger or grace timer runs below it", () => {
     const race = open({ first: ["call", "call"], stagger: "timed" })
     race.step(asks(1))

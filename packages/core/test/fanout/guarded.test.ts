@@ -368,3 +368,23 @@ it.effect("on 300 random plans with guards, no refused call may have acted, and 
     }
   })
 )
+
+it.effect("a handler that fails with NotReached has not acted, whatever its contract says", () =>
+  Effect.gen(function* () {
+    const error = new CallError.CallError({ reason: new CallError.NotReached({ why: "not connected" }) })
+    const { report } = yield* lawful(Plan.effect(Effect.fail(error), contracts["commits at start"]))
+    const call = callOf(report, "/")
+    assert.deepStrictEqual([reasonOf(call), call.effects], ["NotReached", []])
+  })
+)
+
+it.effect("a handler that throws behind a guard ends like one without a guard", () =>
+  Effect.gen(function* () {
+    const handler = (): Effect.Effect<void> => {
+      throw new Error("a bug")
+    }
+    const tool = Tool.make("throws", { contract: contracts["commits at start"], handler })
+    const call = callOf((yield* lawful(Plan.call(Tool.guarded(tool, waits)))).report, "/")
+    assert.deepStrictEqual([call.outcome._tag, reasonOf(call)], ["Unknown", "Threw"])
+  })
+)

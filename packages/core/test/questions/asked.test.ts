@@ -116,3 +116,15 @@ it.effect("a fan-out that needs approval before every start still needs it after
     )
   })
 )
+
+it.effect("a policy that keeps working after its answer is interrupted when the fan-out ends", () =>
+  Effect.gen(function* () {
+    const interrupted = yield* Deferred.make<void>()
+    const lingers = Effect.onInterrupt(Effect.never, () => Deferred.succeed(interrupted, undefined))
+    yield* Effect.provide(
+      Fanout.run(room),
+      asking(({ id }, { answer }) => Effect.andThen(answer(id, 1), lingers))
+    )
+    assert.isTrue(yield* Deferred.isDone(interrupted))
+  })
+)

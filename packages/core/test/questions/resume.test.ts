@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Plan, Question, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { reply, resume, resumeAndPause, suspend } from "./stored.ts"
+import { type Paused, reply, resume, resumeAndPause, suspend } from "./stored.ts"
 
 const marked = Contract.make({ effect: "additive", commit: "marked" })
 const room = Question.ask({ prompt: "Which room?", schema: Schema.Number })
@@ -168,3 +168,25 @@ describe("a suspended run", () => {
     })
   )
 })
+
+it.effect("a question is asked again if its stored answer no longer fits its schema, and takes the new answer", () =>
+  Effect.gen(function* () {
+    const planOf = (schema: Schema.Codec<unknown>) =>
+      Plan.effect(Effect.all([Question.ask({ prompt: "Who?", schema }), room]), Contract.readOnly)
+    const [before, after] = [planOf(Schema.Number), planOf(Schema.String)]
+    const next = (plan: typeof before, paused: Paused, answer: unknown) =>
+      resumeAndPause(plan, paused, { answers: { [paused.questions[0]!.id]: answer } })
+    const again = yield* next(after, yield* next(before, yield* suspend(before), 7), 204)
+    assert.deepStrictEqual(
+      again.questions.map(({ prompt }) => prompt),
+      ["Who?"]
+    )
+    // the old answer is gone, even for a program that would accept it
+    const back = yield* resumeAndPause(before, again, { answers: { [again.questions[0]!.id]: "ada" } })
+    assert.deepStrictEqual(
+      back.questions.map(({ prompt }) => prompt),
+      ["Who?"]
+    )
+    assert.deepStrictEqual(yield* resume(after, back, { answers: { [back.questions[0]!.id]: "ada" } }), ["ada", 204])
+  })
+)

@@ -2,11 +2,12 @@
  * A stored program that has changed fails instead of mixing up results. A pause takes no time when an unchanged program runs again.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
 import { untilQuiet } from "../support.ts"
+import { ask, inSession, runOnce } from "./replays.ts"
 
 const works = (millis: number) => Fanout.run(Plan.effect(Effect.sleep(millis), Contract.readOnly))
 
@@ -63,6 +64,60 @@ describe("a pause of a stored program", () => {
         runs.map(({ report }) => report["runId"]),
         ["p.1"]
       )
+    })
+  )
+})
+
+describe("a changed program that gives up its stored fan-outs", () => {
+  /** Returns for each one whether it has a plan, and how it ends. */
+  const giveUp = (times: number) =>
+    inSession((session) =>
+      Effect.replicateEffect(
+        Effect.suspend(() => {
+          const begun = session.begun()!
+          // a refused request is refused again, so no new plan has to give it up
+          assert.strictEqual(session.begun(Plan.all([])) === undefined, begun.plan === null)
+          return Effect.map(Effect.flip(begun.giveUp("changed")), (error) => [
+            begun.plan !== null,
+            "reason" in error && error.reason._tag
+          ])
+        }),
+        times
+      )
+    )
+
+  it.effect("meets the refusals between them again", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const fails = Plan.call(Tool.make("fails", { contract: Contract.readOnly, handler: () => Effect.die("503") }))
+      const before = Effect.flatMap(Session.make({ loop: 1 }), (session) =>
+        Effect.forEach(
+          [session.fanout(fails), session.fanout(fails), session.replan(fails), session.fanout(ask("go"))],
+          (request) => Effect.ignore(request)
+        )
+      )
+      assert.strictEqual(yield* runOnce(Effect.scoped(before), log), "Suspended")
+      assert.deepStrictEqual(yield* runOnce(giveUp(4), log), [
+        [true, "EssentialFailed"],
+        [false, "LoopDetected"],
+        [false, "LoopDetected"],
+        [true, "Stopped"]
+      ])
+    })
+  )
+
+  it.effect("reports the effects that it cannot undo without their tools", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const book = Plan.effect(Effect.void, Contract.compensable({ compensate: () => Effect.void }))
+      yield* runOnce(
+        inSession((session) => session.fanout(Plan.atomic(Plan.all([book, ask("go")])))),
+        log
+      )
+      yield* runOnce(giveUp(1), log)
+      const { error, state } = (yield* Session.runs(log, "s"))[0]!.report.calls[0]!.effects[0]!
+      assert.strictEqual(state, "compensationFailed")
+      assert.include(error, "do that by hand")
     })
   )
 })

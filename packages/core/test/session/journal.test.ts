@@ -1,7 +1,7 @@
 /**
  * The journal that is read from a session's log equals the one that was written while the session ran.
  */
-import { Commit, Contract, Fanout, Journal, Log, Plan, Question, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Journal, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -185,4 +185,30 @@ it("lists the effects of a child run in the report of a run whose process died w
     assert.lengthOf(report.calls[0]!.effects, 1, `after ${ticks} ticks`)
   }
   assert.isAbove(suspended, 0)
+})
+
+describe("the journal of a log infers the end of an attempt", () => {
+  const asks = (cleanup: number) =>
+    Plan.effect(
+      Effect.ensuring(Question.ask({ prompt: "Which?", schema: Schema.Number }), Effect.sleep(cleanup)),
+      Contract.readOnly
+    )
+  const tool = Tool.make("t", { contract: Contract.irreversible, handler: () => Effect.void })
+  const cases = [
+    ["that was suspended before its run was stopped", Plan.all([asks(0), asks(50)]), "stop"],
+    ["that a guard held back at a handover", Plan.call(Tool.guarded(tool, Effect.delay(50))), "handOver"]
+  ] as const
+  const endsIn = (events: ReadonlyArray<Journal.Event>) =>
+    events.flatMap((event) => (event.type === "attempt.ended" ? [[event.call, event.attempt, event.result]] : []))
+  it.each(cases)("%s", async (_, plan: Plan.Plan<unknown, unknown>, onInterrupt) => {
+    const [log, written] = [Log.memory(), Journal.memory()]
+    const run = Effect.provideService(
+      Session.run(Fanout.run(plan), { id: "s", log, onInterrupt }),
+      Journal.Current,
+      written
+    )
+    await runProcess(Effect.timeout(run, 10))
+    await runProcess(run)
+    assert.deepStrictEqual(endsIn(Effect.runSync(Session.journal(log, "s"))), endsIn(written.events))
+  })
 })

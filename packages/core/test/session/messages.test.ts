@@ -7,6 +7,8 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { wrapLog } from "./process.ts"
+import { ask, finish, inSession, runOnce } from "./replays.ts"
 
 const contents = (messages: ReadonlyArray<Session.Message>) => messages.map(({ content }) => content)
 
@@ -202,3 +204,58 @@ describe("a session that runs in this process already", () => {
     })
   )
 })
+
+describe("a log that fails", () => {
+  const down = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: "offline" }) }))
+  /** The operation works until `breaks` has run. */
+  const breaking = (operation: "mail" | "flush" | "drop") => {
+    let isBroken = false
+    const unless = <A, E>(effect: Effect.Effect<A, E>) =>
+      Effect.suspend((): Effect.Effect<A, E | Log.LogError> => (isBroken ? down : effect))
+    const memory = Log.memory()
+    const log = wrapLog(memory, (opened) =>
+      operation === "drop"
+        ? { drop: (...args) => unless(opened.drop(...args)) }
+        : { [operation]: unless(opened[operation] as Effect.Effect<unknown, Log.LogError>) }
+    )
+    return { breaks: Effect.sync(() => (isBroken = true)), log, memory }
+  }
+
+  it.effect.each(["mail", "flush", "drop"] as const)("in %s ends the program, and loses no message", (operation) =>
+    Effect.gen(function* () {
+      const { breaks, log, memory } = breaking(operation)
+      const received: Array<unknown> = []
+      const program = inSession((session) =>
+        Effect.map(Effect.andThen(breaks, session.receive), (messages) => received.push(contents(messages)))
+      ).pipe(Effect.uninterruptible)
+      yield* Session.send(log, "s", "a")
+      assert.deepStrictEqual([yield* runOnce(program, log), received], ["LogError", []])
+      yield* runOnce(program, memory)
+      assert.deepStrictEqual(received, [["a"]])
+    })
+  )
+
+  it.effect("while the program looks for replies lets it suspend", () =>
+    Effect.gen(function* () {
+      const { breaks, log, memory } = breaking("mail")
+      const program = Effect.andThen(breaks, Fanout.run(ask("go")))
+      assert.strictEqual(yield* runOnce(program, log), "Suspended")
+      assert.strictEqual(yield* finish(program, memory), "go")
+    })
+  )
+})
+
+it.effect("a handler that asks for messages during a handover leaves them to the next owner", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const received: Array<unknown> = []
+    const inbox = inSession((session) => Effect.map(session.receive, (messages) => received.push(contents(messages))))
+    const program = Fanout.run(Plan.effect(Effect.delay(inbox, 100), Contract.readOnly))
+    yield* Session.send(log, "s", "a")
+    yield* Effect.forkChild(Effect.timeout(Session.run(program, { id: "s", log, onInterrupt: "handOver" }), 10))
+    yield* TestClock.adjust("5 seconds")
+    assert.deepStrictEqual(received, [])
+    yield* runOnce(program, log)
+    assert.deepStrictEqual(received, [["a"]])
+  })
+)

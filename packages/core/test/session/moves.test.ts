@@ -10,7 +10,7 @@ import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 
 const marked = Contract.make({ effect: "mutating", commit: "marked" })
-const settled = <A, E>(effect: Effect.Effect<A, E>, contract: Contract.Contract) =>
+const settled = <A, E, R>(effect: Effect.Effect<A, E, R>, contract: Contract.Contract) =>
   Plan.settled(Plan.effect(effect, contract))
 
 /** Runs a program, hands it over after `after` milliseconds, and returns the result of the next owner. */
@@ -29,7 +29,7 @@ const moved = <A, E>(program: Effect.Effect<A, E>, after = 10) =>
   })
 
 /** Counts the starts and ends of an effect. */
-const counted = <A, E>(effect: Effect.Effect<A, E>) => {
+const counted = <A, E, R>(effect: Effect.Effect<A, E, R>) => {
   const count = { begun: 0, ended: 0 }
   const run = Effect.suspend(() => {
     count.begun++
@@ -163,3 +163,16 @@ describe("a session that is handed over", () => {
     })
   )
 })
+
+it.effect("a handover stores the answer of a handler that is still cleaning up", () =>
+  Effect.gen(function* () {
+    const { count, run } = counted(
+      Effect.as(
+        Effect.addFinalizer(() => Effect.sleep(2_500)),
+        "sent"
+      )
+    )
+    const outcome = yield* moved(Effect.scoped(Fanout.run(settled(run, Contract.irreversible), { drain: "4 seconds" })))
+    assert.deepStrictEqual([outcome, count.begun], [{ _tag: "Succeeded", value: "sent" }, 1])
+  })
+)

@@ -14,7 +14,7 @@ const answers = <A>(value: A, millis = 0) => Plan.effect(Effect.delay(Effect.suc
 const failsAt = (millis: number) => Plan.effect(Effect.delay(Effect.fail("bad"), millis), reads)
 const inside = <A, E>(plan: Plan.Plan<A, E>, options?: Fanout.Options) => Effect.orDie(Fanout.run(plan, options))
 
-const ran = <A, E>(plan: Plan.Plan<A, E>, options: Fanout.Options = {}) =>
+const ran = <A, E, R>(plan: Plan.Plan<A, E, R>, options: Fanout.Options = {}) =>
   Effect.gen(function* () {
     const journal = Journal.memory()
     const started = Effect.flatMap(Fanout.start(plan, { runId: "r", ...options }), ({ report }) => report)
@@ -421,3 +421,18 @@ describe("permits of a session", () => {
     })
   )
 })
+
+it.effect("a child run that a finalizer leaves running is stopped, and its caller reports its effect", () =>
+  Effect.gen(function* () {
+    const child = inside(Plan.effect(Effect.uninterruptible(Effect.sleep(30)), acts))
+    const finalizer = Effect.andThen(Effect.forkDetach(child), Effect.sleep(10))
+    const { report } = yield* ran(
+      Plan.effect(
+        Effect.addFinalizer(() => finalizer),
+        marked
+      )
+    )
+    const { effects, settledAt } = report.calls[0]!
+    assert.deepStrictEqual([settledAt, effects.length], [30, 1])
+  })
+)

@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import * as Fiber from "effect/Fiber"
+import { inSession } from "./replays.ts"
 
 describe("a part of a program that has ended", () => {
   it.effect("does not run again, so its plans may change; the program goes on behind it, with what it has spent", () =>
@@ -86,3 +87,24 @@ describe("a part of a program that has ended", () => {
     })
   )
 })
+
+it.effect("a part dies if its schema refuses its result, and runs again in the corrected program", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const run = (value: number) =>
+      Session.run(
+        inSession((session) => session.once(Effect.succeed(value), { success: Schema.Int })),
+        { id: "s", log }
+      )
+    assert.nestedPropertyVal(yield* Effect.catchDefect(run(0.5), Effect.succeed), "reason._tag", "MalformedResult")
+    assert.strictEqual(yield* run(1), 1)
+  })
+)
+
+it.effect("a session without a log just runs its parts, and has no messages", () =>
+  Effect.gen(function* () {
+    const session = yield* Session.Current
+    const part = session.once(Effect.succeed(1), { success: Schema.Int })
+    assert.deepStrictEqual(yield* Effect.all([part, session.receive, session.waiting]), [1, [], []])
+  }).pipe(Effect.provide(Session.layer()))
+)

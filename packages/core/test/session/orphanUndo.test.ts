@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
-import { Attempt, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Attempt, Commit, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import { no } from "../support.ts"
-import { play, type World } from "./everyCrash.ts"
+import { hangs, no, ok } from "../support.ts"
+import { afterEveryCrash, play, type World } from "./everyCrash.ts"
 import { runProcess } from "./process.ts"
 
 it("finishes the undo of an orphan in a child run, even if its caller is stopped and the process dies again", async () => {
@@ -80,3 +80,22 @@ it("does not repeat an undo that a child run has finished after it reported to i
   // the process dies after the late undo, and before the outer atomic fails
   assert.deepStrictEqual((await play(program, [14])).done, ["reserve", "undo reserve"])
 })
+
+it("a stopped caller keeps its own effect when it undoes the atomic of its child run after a crash", () =>
+  afterEveryCrash(
+    ({ act, book }) => {
+      const contract = Contract.make({
+        effect: "additive",
+        commit: "marked",
+        repeat: "keyed",
+        compensate: () => act("undo own")
+      })
+      const handler = Effect.andThen(
+        Commit.run(act("own")),
+        Fanout.run(Plan.atomic(Plan.all([book("inner"), hangs()])))
+      )
+      return Fanout.run(Plan.quorum(1, [Plan.effect(handler, contract), ok(1, 10)]))
+    },
+    ({ done }) => done.includes("undo own"),
+    false
+  ))

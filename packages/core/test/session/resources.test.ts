@@ -2,11 +2,12 @@
  * Calls that use the same resource, such as two edits of one file.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Plan, type Report, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
+import { reportOf } from "../support.ts"
 
 const joined = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.gen(function* () {
@@ -165,17 +166,47 @@ describe("a limit", () => {
 })
 
 describe("a contract whose resource cannot be computed", () => {
-  it.effect("is a fault of the plan", () =>
+  const throws = (): string => {
+    throw new Error("no path")
+  }
+  it.effect.each([
+    ["threw: no path", throws],
+    ["must return text, got number", () => 7 as never]
+  ] as const)("is a fault of the plan: the function %s", ([wrong, resource]) =>
     Effect.gen(function* () {
-      const resource = (): string => {
-        throw new Error("no path")
-      }
       const Broken = Tool.make("broken", {
         contract: Contract.make({ effect: "mutating", resource }),
         handler: () => Effect.void
       })
       const error = yield* Effect.flip(Fanout.run(Plan.call(Broken)))
-      assert.include(error.message, 'resource of "broken": the function threw: no path')
+      assert.include(error.message, `resource of "broken": the function ${wrong}`)
+    })
+  )
+})
+
+describe("a call that waits for two permits", () => {
+  const [edit, touch] = ["edit", "touch"].map((name) => {
+    const tool = Tool.make(name, {
+      parameters: Schema.Struct({ path: Schema.String, millis: Schema.Int }),
+      contract: Contract.make({ effect: "mutating", resource: ({ path }: { readonly path: string }) => path }),
+      handler: ({ millis }) => Effect.sleep(millis)
+    })
+    return (path: string, millis = 20) => Plan.call(tool, { path, millis })
+  }) as [Use, Use]
+  type Use = (path: string, millis?: number) => Plan.Plan<void>
+  const startsOf = ({ calls }: Report.Report) => calls.map(({ startedAt }) => startedAt)
+
+  it.effect("does not starve while newer calls take each of them in turn", () =>
+    Effect.gen(function* () {
+      const plan = Plan.all([edit("b"), touch("a", 10), edit("a"), touch("a"), edit("b"), touch("c", 1)])
+      assert.deepStrictEqual(startsOf(yield* reportOf(plan, { limits: { tools: { edit: 1 } } })), [0, 0, 20, 40, 40, 0])
+    })
+  )
+
+  it.effect("is overtaken by essential calls first, and by older ones before newer ones", () =>
+    Effect.gen(function* () {
+      const plan = Plan.all([edit("a", 99), edit("a"), Plan.advisory(touch("b")), touch("c"), touch("d"), touch("c")])
+      assert.deepStrictEqual(startsOf(yield* reportOf(plan, { limits: { concurrency: 2 } })), [0, 99, 60, 0, 20, 40])
     })
   )
 })

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Contract, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { ask, finish, read } from "./replays.ts"
 
@@ -52,5 +53,21 @@ it.effect("a call that is planned again and refused still earns its share of a r
       return attempts
     })
     assert.strictEqual(yield* attemptsWith(ask("more?")), yield* attemptsWith(read(Effect.void)))
+  })
+)
+
+it.effect("a call reports that retryRatio refused its retry, even if its schedule took time to answer", () =>
+  Effect.gen(function* () {
+    const retry = Schedule.tap(Schedule.forever, () => Effect.sleep(1))
+    const down = Tool.make("down", {
+      failure: Schema.String,
+      contract: Contract.readOnly,
+      retry,
+      handler: () => Effect.fail("503")
+    })
+    const program = Effect.flatMap(Session.make({ retryRatio: 0 }), (session) =>
+      Effect.map(session.fanout(Plan.settled(Plan.call(down))), () => session.reports()[0]!.calls[0]!.budget?.name)
+    )
+    assert.strictEqual(yield* finish(Effect.scoped(program)), "further attempts of down")
   })
 )

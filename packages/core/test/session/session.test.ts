@@ -293,3 +293,14 @@ describe("loop detection", () => {
     })
   )
 })
+
+it.effect("a session keeps only its latest reports", () =>
+  Effect.gen(function* () {
+    const session = yield* Session.make({ id: "s", keep: 2 })
+    yield* Effect.replicateEffect(session.fanout(Plan.all([])), 3)
+    assert.deepStrictEqual(
+      session.reports().map(({ runId }) => runId),
+      [`${s}.2`, `${s}.3`]
+    )
+  })
+)

@@ -209,6 +209,21 @@ describe("a late undo of a child run", () => {
       })
     )
 
+  it.effect("allows a retry once the earlier owner in the same process has finished the undo", () =>
+    Effect.gen(function* () {
+      const { interrupt, ledger, log } = worldOf()
+      const { Hotel, tries } = hotelOf(ledger, 20_000)
+      const visa = read(Effect.suspend(() => (tries() === 1 ? Effect.delay(Effect.fail("no"), 400) : Effect.void)))
+      const child = Effect.tapError(Fanout.run(Plan.atomic(Plan.all([Plan.call(Hotel), visa]))), () =>
+        Effect.sleep(25_000)
+      )
+      const program = Fanout.run(Plan.effect(child, keyed, { retry: 1, timeout: "1 minute" }))
+      yield* interrupt(program, 100, { onInterrupt: "handOver", drain: "10 seconds", tools: [Hotel] })
+      yield* finish(program, log)
+      assert.deepStrictEqual(ledger, ["book", "undo", "book"])
+    })
+  )
+
   it.effect("allows a retry after a suspension, if only a read beside the undone call still runs", () =>
     Effect.gen(function* () {
       const { ledger, log } = worldOf()

@@ -88,3 +88,15 @@ describe("the report that a log has of a fan-out, without its tools,", () => {
     })
   )
 })
+
+it.effect("beginsWith compares a plan with the first one in the log", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const answers = Effect.forEach([book(), book(true), Plan.quorum(3, [])], (plan) =>
+      Session.beginsWith(log, "s", plan)
+    )
+    assert.deepStrictEqual(yield* answers, [false, false, false])
+    yield* Session.run(Effect.andThen(Fanout.run(book()), Effect.flip(Fanout.run(book(true)))), { id: "s", log })
+    assert.deepStrictEqual(yield* answers, [true, false, false])
+  })
+)

@@ -7,10 +7,11 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { afterEveryCrash } from "./everyCrash.ts"
 import { wrapLog } from "./process.ts"
-import { finish } from "./replays.ts"
+import { finish, inSession } from "./replays.ts"
 
 const marked = Contract.make({ effect: "additive", commit: "marked" })
 /** Commits, is suspended for a question, and commits again on replay. Returns the exits of both commits. */
@@ -210,6 +211,63 @@ describe("a stored result that its changed schema refuses", () => {
     })
   )
 })
+
+for (const millis of [0, 5])
+  it(`a retry schedule that dies after ${millis} ms fails its call with the same error after any crash`, () =>
+    afterEveryCrash(
+      () => {
+        const dies = Effect.andThen(millis === 0 ? Effect.void : Effect.sleep(millis), Effect.die(new Error("a bug")))
+        const retry = Schedule.tap(Schedule.forever, () => dies)
+        const run = Fanout.run(Plan.settled(Plan.effect(Effect.fail("no"), Contract.readOnly, { retry })))
+        return Effect.tap(
+          Effect.map(run, (outcome) => "error" in outcome && (outcome.error as CallError.CallError).reason._tag),
+          Effect.sleep(1)
+        )
+      },
+      ({ end }) => end,
+      "RetryDied"
+    ))
+
+it("a call ends with its last error if its retry schedule gives up at once after a crash", () => {
+  let steps = 0
+  return afterEveryCrash(
+    () => {
+      // slow in every first process, and quick in the next one
+      const step = Effect.suspend(() => (steps++ === 0 ? Effect.sleep(5) : Effect.void))
+      const retry = Schedule.fromStep(Effect.andThen(step, Schedule.toStep(Schedule.recurs(0))))
+      return Fanout.run(Plan.settled(Plan.effect(Effect.fail("no"), Contract.readOnly, { retry })))
+    },
+    ({ end }) => ((steps = 0), end),
+    { _tag: "Failed", error: "no" }
+  )
+})
+
+it.effect("a value that its changed schema refuses comes back as the stored JSON", () =>
+  Effect.gen(function* () {
+    const log = Log.memory()
+    const program = (success: Schema.Codec<any, any>) =>
+      inSession((session) =>
+        Effect.all([
+          Session.step("count", Effect.succeed(7n), { success }),
+          session.once(Effect.succeed(8n), { success })
+        ])
+      )
+    assert.deepStrictEqual(yield* finish(program(Schema.BigInt), log), [7n, 8n])
+    assert.deepStrictEqual(yield* finish(program(Schema.Boolean), log), ["7", "8"])
+  })
+)
+
+it.effect.each([
+  ["text", "ECONNRESET", "ECONNRESET"],
+  ["a list, which may contain credentials", [{ token: "s3cret" }], undefined]
+] as const)("a replayed defect whose cause was %s", ([, cause, replayed]) =>
+  Effect.gen(function* () {
+    const call = Plan.effect(Effect.die(new Error("offline", { cause })), Contract.readOnly)
+    const program = Effect.map(Effect.flip(Fanout.run(call)), (error) => (error.cause as Error).cause)
+    const log = Log.memory()
+    assert.deepStrictEqual([yield* finish(program, log), yield* finish(program, log)], [cause, replayed])
+  })
+)
 
 it.effect("a CallError keeps a reason that only a newer version knows", () =>
   Effect.gen(function* () {

@@ -2,7 +2,7 @@
  * A replaced process may still be running an undo. A retry would act under the same key, and that undo would then remove its change.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Attempt, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { Attempt, Commit, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
@@ -66,8 +66,22 @@ for (const depth of [1, 2])
     )
   })
 
-for (const depth of [1, 2, 3])
-  it(`a handler is retried after a suspension inside an undo scope at depth ${depth}`, async () => {
+/** Commits before its child run, and cannot be repeated if that commit times out. */
+const afterCommit = (millis: number) => (plan: Plan.Plan<unknown, unknown>) =>
+  Plan.effect(
+    Effect.andThen(Effect.exit(Commit.run(Effect.sleep(millis), { timeout: 5 })), Fanout.run(plan)),
+    Contract.make({ effect: "additive", commit: "marked" })
+  )
+const nested = (plan: Plan.Plan<unknown, unknown>) => inHandler(Fanout.run(plan))
+
+for (const [where, callers, isRetried] of [
+  ["at depth 1", [], true],
+  ["at depth 2", [nested], true],
+  ["at depth 3", [nested, nested], true],
+  ["below a finished commit", [afterCommit(1)], true],
+  ["below a commit in doubt", [afterCommit(10)], false]
+] as const)
+  it(`a handler is ${isRetried ? "" : "not "}retried after a suspension inside an undo scope ${where}`, async () => {
     const log = Log.memory()
     const book = Plan.effect(Effect.void, Contract.compensable({ repeat: "keyed", compensate: () => Effect.void }))
     let failures = 0
@@ -77,13 +91,13 @@ for (const depth of [1, 2, 3])
       Contract.readOnly
     )
     let plan: Plan.Plan<unknown, unknown> = Plan.atomic(Plan.all({ book, ask }))
-    for (let i = 1; i < depth; i++) plan = inHandler(Fanout.run(plan))
+    for (const caller of callers) plan = caller(plan)
     const failOnce = Effect.suspend(() => (failures++ === 0 ? Effect.fail("busy") : Effect.void))
     const run = Session.run(Fanout.run(inHandler(Effect.andThen(Fanout.run(plan), failOnce), 1)), { id: "s", log })
     await runProcess(run)
     for (const { id } of await Effect.runPromise(Session.questions(log, "s")))
       await Effect.runPromise(Session.answer(log, "s", id, true))
-    assert.strictEqual((await runProcess(run)).exit!._tag, "Success")
+    assert.strictEqual((await runProcess(run)).exit!._tag, isRetried ? "Success" : "Failure")
   })
 
 for (const depth of [1, 2])

@@ -250,13 +250,8 @@ const maskOf = (codec: AST.AST): Mask | undefined => {
   if (!mayHaveSecrets(codec)) return undefined
   const masks = new Map<AST.AST, Mask>()
   const maskFor = (ast: AST.AST): Mask => {
-    const known = masks.get(ast)
-    if (known !== undefined) return known
-    // a recursive schema finds itself here
-    masks.set(ast, (json) => made(json))
-    const made = make(ast, maskFor)
-    masks.set(ast, made)
-    return made
+    if (!masks.has(ast)) masks.set(ast, make(ast, maskFor))
+    return masks.get(ast)!
   }
   return maskFor(codec)
 }

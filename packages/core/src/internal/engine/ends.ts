@@ -141,13 +141,12 @@ const implicitEffect = (
   const isCommitted = end._tag === "success" || probed === "yes"
   const state = isCommitted ? "committed" : probed === "no" ? "absent" : "unknown"
   const answered = end._tag === "success" ? { value: end.value, hasValue: true } : { hasValue: false }
-  const before = known?.state === "committed" ? known : undefined
   return {
     ordinal: 0,
     key: keyOf(live.run.opening, spec, 0),
     order: orderOf(live, attempt, known?.order),
-    state: before?.state ?? state,
-    ...(before?.hasValue === true && end._tag !== "success" ? { value: before.value, hasValue: true } : answered)
+    state: known?.state === "committed" ? known.state : state,
+    ...answered
   }
 }
 
@@ -238,10 +237,7 @@ const tell = (live: LiveRun, node: number, { delay, ...rest }: Choice): void => 
 }
 
 const choiceOf = (live: LiveRun, { spec }: CallFacts, exit: Exit.Exit<Option.Option<Retry.Delay>, unknown>): Choice => {
-  if (Exit.isFailure(exit)) {
-    const error = Option.getOrElse(Cause.findErrorOption(exit.cause), () => Cause.squash(exit.cause))
-    return { end: { _tag: "failure", error } }
-  }
+  if (Exit.isFailure(exit)) return { end: { _tag: "failure", error: Cause.squash(exit.cause) } }
   const delay = Option.getOrUndefined(exit.value)
   if (delay === undefined) return {}
   const shortage = live.stopping === undefined ? live.context.pace?.forRetry(spec) : undefined

@@ -62,18 +62,8 @@ export const reportOf = (run: Run, closing: Closing): Report => {
   return report
 }
 
-const statusOf = (reason: Reason<unknown> | undefined): Report["status"] => {
-  switch (reason?._tag) {
-    case undefined:
-      return "succeeded"
-    case "Stopped":
-      return "interrupted"
-    case "Suspended":
-      return "suspended"
-    default:
-      return "failed"
-  }
-}
+const statusOf = (reason: Reason<unknown> | undefined): Report["status"] =>
+  reason === undefined ? "succeeded" : reason._tag === "Stopped" ? "interrupted" : "failed"
 
 /** Encodes an outcome in the value of a `settled` node, in the format of the report. */
 const outcomeJson = ({ conclusion, end, spec }: CallFacts): unknown => {

@@ -177,8 +177,7 @@ export const stopReason = (
 ): StopReason => {
   const { agree, children, millis, need, policy } = compiled.nodes[cause]!
   const path = compiled.pathAt(cause)
-  const isRoot = path === "/"
-  const [at, inside, node] = isRoot ? ["", "", "the plan"] : [` at ${path}`, ` in ${path}`, path]
+  const [at, inside] = path === "/" ? ["", ""] : [` at ${path}`, ` in ${path}`]
   switch (policy) {
     case "call":
       return { source: "timeout", call: path, reason: `no answer within ${elapsedOf(compiled.callAt(cause)!)} ms` }
@@ -186,11 +185,8 @@ export const stopReason = (
       return { source: "deadline", reason: `the deadline of ${millis} ms${at} elapsed` }
     case "advisory":
       return { source: "grace", reason: `the grace period of ${millis} ms${at} elapsed` }
-    case "settled":
-      return { source: "policy", reason: `${node} has settled` }
-    case "atomic":
-      return { source: "sibling", reason: `${node} has failed` }
   }
+  // `settled` and `atomic` stop nothing, because they decide after their only child
   const call = originOf(compiled, state, cause)
   const from = call === undefined ? {} : { call }
   if (Decision.decision(state, cause) === "succeeded") {
@@ -204,7 +200,7 @@ export const stopReason = (
       ? `agree${at} threw`
       : `fewer than ${need} of ${children.length}${inside} can still ${agree ? "agree" : "succeed"}`,
     firstSuccess: `a call${inside} failed and may have acted`
-  }[policy]
+  }[policy as "all" | "quorum" | "firstSuccess"]
   return { source: "sibling", ...from, reason }
 }
 

@@ -419,7 +419,8 @@ const agree = (run: Run, quorum: number, a: number, b: number): boolean => {
   // a plan that was read from the log lacks the function
   if (node.policy !== "quorum" || node.agree === "custom") return false
   if (node.agree !== true) return atOnce(node.agree!(valueOf(run, a) as never, valueOf(run, b) as never))
-  const json = (root: number) => jsonOf(run, root, ({ conclusion }) => conclusion?.outcome._tag)
+  // `compile` allows no `settled` here, so the values contain no outcomes
+  const json = (root: number) => jsonOf(run, root, () => undefined)
   return Equal.equals(json(a), json(b))
 }
 

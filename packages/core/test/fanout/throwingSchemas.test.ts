@@ -75,7 +75,9 @@ describe.each([
 
   it.effect("says how to return a class instance that its schema cannot encode", () =>
     Effect.gen(function* () {
-      class Connection {}
+      class Connection {
+        readonly port = 5432
+      }
       const success = Schema.Struct({ connection: Schema.instanceOf(Connection) })
       const handler = () => Effect.succeed({ connection: new Connection() })
       const { error } = yield* failureOf(Tool.make("connect", { success, contract: Contract.readOnly, handler }))

@@ -200,7 +200,9 @@ for (const part of ["value", "result", "report"] as const)
   it.effect(`a program is suspended, although its finalizer waits for the ${part} of a handle`, () =>
     Effect.gen(function* () {
       const done: Array<string> = []
-      const cleanUp = Effect.flatMap(Fanout.start(act(done, "clean up")), (handle) => Effect.asVoid(handle[part]))
+      const cleanUp = Effect.flatMap(Fanout.start(act(done, "clean up")), (handle) =>
+        Effect.asVoid<unknown, unknown, never>(handle[part])
+      )
       const program = Effect.ensuring(Fanout.run(ask("sure?")), Effect.orDie(Effect.scoped(cleanUp)))
       assert.strictEqual(yield* finish(program), "sure?")
       assert.deepStrictEqual(done, ["clean up"])

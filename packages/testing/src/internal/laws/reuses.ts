@@ -41,7 +41,7 @@ export const withDistinctIds = (journal: ReadonlyArray<Event>): Distinct => {
       session: sessions.has(session) ? session : nameOf(session),
       ...(inside && { inside: { ...inside, run: nameOf(inside.run) } }),
       ...(event.type === "fanout.closed" && { report: { ...event.report, runId: nameOf(event.report.runId) } })
-    } as Event
+    }
   }
 
   const events = journal.map((event) => {

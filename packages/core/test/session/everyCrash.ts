@@ -3,6 +3,7 @@
  */
 import { assert } from "@effect/vitest"
 import { Contract, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Laws } from "@toolscope/testing"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -25,7 +26,7 @@ export const play = async (program: (world: World) => Program, crashes: Readonly
   const done: Array<string> = []
   let end: unknown
   let hasCrashed = false
-  for (const ticks of [...crashes, Infinity]) {
+  for (const [number, ticks] of [...crashes, Infinity].entries()) {
     const { isAlive, log } = dyingLog(memory, ticks)
     const act = (what: string) =>
       Effect.suspend(() => (isAlive() ? Effect.sync(() => void done.push(what)) : Effect.never))
@@ -38,17 +39,24 @@ export const play = async (program: (world: World) => Program, crashes: Readonly
     const world = { act, book, reserve: Plan.call(Reserve, {}) }
     let rounds = 0
     const run = Session.run(Effect.scoped(program(world)), { id: "s", log, tools: [Reserve] })
-    const { exit } = await runProcess(run, () => isAlive() && rounds++ < 300)
+    const { exit } = await runProcess(run, () => isAlive() && rounds++ < 300, undefined, number * 1_000_000)
     hasCrashed ||= !isAlive()
     end = exit === undefined ? "hangs" : exit._tag === "Success" ? exit.value : String(Cause.squash(exit.cause))
   }
   const journal = () => Effect.runSync(Session.journal(memory, "s"))
-  return { done, end, hasCrashed, journal, runs: Effect.runSync(Session.runs(memory, "s")) }
+  return {
+    done,
+    end,
+    hasCrashed,
+    journal,
+    status: Session.status(memory, "s"),
+    runs: Effect.runSync(Session.runs(memory, "s"))
+  }
 }
 
 export type Played = Awaited<ReturnType<typeof play>>
 
-/** Asserts that `look` sees `expected`, without a crash and with one after each tick. */
+/** Asserts that `look` sees `expected` and that the laws hold, without a crash and with one after each tick. */
 export const afterEveryCrash = async (
   program: (world: World) => Program,
   look: (played: Played) => unknown,
@@ -57,6 +65,8 @@ export const afterEveryCrash = async (
   for (let ticks = 0, hasCrashed = true; hasCrashed; ticks++) {
     const played = await play(program, [ticks])
     assert.deepStrictEqual(look(played), expected, `after ${ticks} ticks`)
+    const violations = Laws.check(played.journal(), { incomplete: Effect.runSync(played.status) === "open" })
+    assert.deepStrictEqual(violations.map(Laws.show), [], `after ${ticks} ticks`)
     hasCrashed = played.hasCrashed
   }
 }

@@ -52,10 +52,15 @@ export const dyingLog = (memory: Log.Log, ticks: number) => {
 }
 
 /** Runs an effect on a clock of its own, until it ends or its process dies. Returns its exit, and how long it took. */
-export const runProcess = async <A, E>(effect: Effect.Effect<A, E>, isAlive = () => true, turnsPerStep = 14) => {
-  const { advance, clock } = virtualTime()
+export const runProcess = async <A, E>(
+  effect: Effect.Effect<A, E>,
+  isAlive = () => true,
+  turnsPerStep = 14,
+  start = 0
+) => {
+  const { advance, clock } = virtualTime(start)
   const fiber = Effect.runFork(Effect.provideService(effect, Clock.Clock, clock))
   for (; isAlive() && fiber.pollUnsafe() === undefined; advance())
     for (let turns = 0; turns < turnsPerStep; turns++) await setImmediate()
-  return { exit: fiber.pollUnsafe(), millis: clock.currentTimeMillisUnsafe() }
+  return { exit: fiber.pollUnsafe(), millis: clock.currentTimeMillisUnsafe() - start }
 }

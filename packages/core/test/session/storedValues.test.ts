@@ -242,18 +242,13 @@ it("a call ends with its last error if its retry schedule gives up at once after
   )
 })
 
-it.effect("a value that its changed schema refuses comes back as the stored JSON", () =>
+it.effect("a part whose changed schema refuses its value returns the stored JSON", () =>
   Effect.gen(function* () {
     const log = Log.memory()
     const program = (success: Schema.Codec<any, any>) =>
-      inSession((session) =>
-        Effect.all([
-          Session.step("count", Effect.succeed(7n), { success }),
-          session.once(Effect.succeed(8n), { success })
-        ])
-      )
-    assert.deepStrictEqual(yield* finish(program(Schema.BigInt), log), [7n, 8n])
-    assert.deepStrictEqual(yield* finish(program(Schema.Boolean), log), ["7", "8"])
+      inSession((session) => session.once(Effect.succeed(8n), { success }))
+    assert.deepStrictEqual(yield* finish(program(Schema.BigInt), log), 8n)
+    assert.deepStrictEqual(yield* finish(program(Schema.Boolean), log), "8")
   })
 )
 

@@ -345,15 +345,16 @@ export class ByCaller {
 export const callerIn = ({
   place,
   top
-}: Opening): { readonly place: string; readonly call: string; readonly isSession: boolean } | undefined => {
+}: Opening): Readonly<{ place: string; call: string; tries: number; isSession: boolean }> | undefined => {
   // each step is the path of a call, "@", and the numbers of its attempt, its commit and its run
-  const steps = [...place.slice(top.length).matchAll(/(.*?)@\d+(?:~c\d+)?(~s\d[^/@]*|~\d+)?/gs)]
+  const steps = [...place.slice(top.length).matchAll(/(.*?)@(\d+)(?:~c\d+)?(~s\d[^/@]*|~\d+)?/gs)]
   const last = steps.at(-1)
   if (last === undefined) return undefined
-  const [, path = "", run = ""] = last
+  const [, path = "", tries, run = ""] = last
   return {
     place: place.slice(0, top.length + last.index),
     call: unescape(path) || "/",
+    tries: Number(tries),
     isSession: run.startsWith("~s")
   }
 }

@@ -55,6 +55,8 @@ interface Replayed {
   readonly startedAt: number
   readonly plan: Schema.Json
   readonly account: Account
+  /** The last attempt of each try, by `NODE@TRY`. A handler that was left behind may open a child run during its retry. */
+  readonly attempts: Map<string, number>
   /** Built for the first child run. */
   byId?: ReadonlyMap<string, number>
   state: StoredRun["state"]
@@ -145,7 +147,17 @@ const replayAll = (
     const budget = opening.budget && account.usage(age)
     // an attempt without an end counts with the most that it may cost
     for (const amounts of costsIn(past.of(place)!).reserved.values()) account.settle({}, amounts)
-    const replayed: Replayed = { run, of, recorder, unstored, account, startedAt: now, plan, state: "unfinished" }
+    const replayed: Replayed = {
+      run,
+      of,
+      recorder,
+      unstored,
+      account,
+      startedAt: now,
+      plan,
+      state: "unfinished",
+      attempts: new Map()
+    }
     if (recorder.isRead) run.trace = recorder
     runs.set(place, replayed)
     const { concurrency, drain, timeout, undo } = opening
@@ -206,7 +218,12 @@ const replayAll = (
       const replayed = part.opened === undefined ? runs.get(part.run)! : open(part.run, part.opened, age)
       resume(replayed)
       for (const event of part.events) replayed.unstored.before(event as unknown as Event | Note)
-      replayed.unstored.add(replayPart(replayed.run, { ...part, age, time }).starts)
+      const { starts } = replayPart(replayed.run, { ...part, age, time })
+      replayed.unstored.add(starts)
+      for (const node of starts) {
+        const { attempts, tries } = replayed.run.calls.get(node)!
+        replayed.attempts.set(`${node}@${tries}`, attempts)
+      }
       for (const amounts of costsIn([part]).charged) replayed.account.settle({}, amounts)
       if (replayed.state === "unfinished" && hasSettled(replayed.run)) close(replayed, questionsIn(replayed.run))
     }
@@ -257,12 +274,12 @@ const callerOf = (
 ): (Place & Pick<Replayed, "account" | "of" | "run"> & { readonly node: number }) | undefined => {
   const found = callerIn(opening)
   if (found === undefined) return undefined
-  const { call, place } = found
+  const { call, place, tries } = found
   const caller = runs.get(place)!
   const { account, of, run } = caller
   caller.byId ??= new Map(run.compiled.calls().map(({ id, index }) => [id, index]))
   const node = caller.byId.get(call)!
-  return { runId: run.id, call, attempt: run.calls.get(node)!.attempts, account, of, run, node }
+  return { runId: run.id, call, attempt: caller.attempts.get(`${node}@${tries}`)!, account, of, run, node }
 }
 
 /** Indexes the ticks that a log held when it was opened. The indexes never change afterwards. */

@@ -61,7 +61,7 @@ export interface Input {
  * - `open`: it has stored nothing, runs, is suspended, or waits for its next process after a crash or a handover.
  * - `succeeded`, `failed`: it has returned a value or an error.
  * - `interrupted`: somebody has stopped it.
- * - `died`: it has ended with a defect. A corrected program can continue the session.
+ * - `died`: it has ended with a defect. A corrected program can continue the session, but a step that died does not run again.
  *
  * @since 0.1.0
  */

@@ -30,6 +30,14 @@ const programs: Record<string, (call: Call) => Effect.Effect<unknown, unknown>> 
   "caches a result for some time": (call) =>
     Effect.flatMap(Effect.cachedWithTTL(call("token"), 150), (token) =>
       Effect.forEach([1, 2, 3, 4], (n) => Effect.andThen(token, Effect.delay(call(`use ${n}`), 90)))
+    ),
+  "uses a cached result last in one branch, while another branch waits": (call) =>
+    Effect.flatMap(Effect.cachedWithTTL(call("token"), 150), (token) =>
+      Effect.all([Effect.all([token, call("use"), token]), Effect.sleep(300)], { concurrency: 2 })
+    ),
+  "caches a result in one branch, and needs it after a longer one": (call) =>
+    Effect.flatMap(Effect.cachedWithTTL(call("token"), 150), (token) =>
+      Effect.all([Effect.all([token, Effect.sleep(300)], { concurrency: 2 }), token, call("use")])
     )
 }
 
@@ -93,4 +101,23 @@ it("a program reads the real time once its replay has caught up, and a handler a
   await runProcess(Effect.timeoutOption(run, 50))
   const { exit } = await runProcess(Effect.delay(run, 5_000))
   assert.deepStrictEqual([exit, read], [Exit.succeed(5_100), [0, 5_000]])
+})
+
+it("a replay sees the time that a nested program took, and sees it only afterwards", async () => {
+  const log = Log.memory()
+  const call = Fanout.run(Plan.effect(Effect.sleep(10), Contract.readOnly))
+  const nested = (id: string) => Session.run(Effect.sleep(300), { id, log })
+  const parts: Array<Effect.Effect<unknown, unknown>> = [nested("a"), call, nested("b"), call]
+  const program = Effect.gen(function* () {
+    const start = yield* Clock.currentTimeMillis
+    return yield* Effect.forEach(parts, (part) =>
+      Effect.andThen(
+        part,
+        Effect.map(Clock.currentTimeMillis, (now) => now - start)
+      )
+    )
+  })
+  const run = Session.run(program, { id: "s", log })
+  for (const name of ["the first run", "the replay"])
+    assert.deepStrictEqual((await runProcess(run, undefined, 100)).exit, Exit.succeed([300, 310, 610, 620]), name)
 })

@@ -140,6 +140,7 @@ export interface Storage<Live extends { readonly caller: unknown }> {
 export interface Host {
   /** Runs a task after all fibers that are ready now. */
   readonly later: (task: () => void) => void
+  readonly age: () => number
   /** Whether a fiber of the owner has yielded, and is ready to continue (R4). */
   readonly hasTasks: () => boolean
   /** Stores the order of results in a tick of its own. */
@@ -160,6 +161,8 @@ export interface Host {
  */
 const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "")
 
+const ageIn = (turn: string): number => Number(/\+([\d.e-]+)$/.exec(turn)?.[1])
+
 /** The place of a commit ends in `#ORDINAL`, and that of a question in `?ORDINAL`. */
 const isRequest = (place: string): boolean => /[#?]\d+$/.test(place)
 
@@ -179,7 +182,11 @@ interface Waiter {
 
 export class Turns {
   /** The stored turns that are still to come, last one first. `begun` says how many stored runs must begin before. */
-  private readonly next: Array<{ readonly turn: string; readonly begun: number }> = []
+  private readonly next: Array<{ readonly turn: string; readonly begun: number; age: number }> = []
+  /** The age of the session at which the first run got the result that was last replayed. */
+  private deliveredAt = 0
+  /** Whether the owner may still be reacting to that result. */
+  private isReacting = false
   /** For each stored turn, the milliseconds between the first request and the last one before that turn. */
   private readonly stored = new Map<string, number>()
   /** The milliseconds between the first and the last stored request. */
@@ -213,7 +220,7 @@ export class Turns {
     this.host = host
     for (const { after, age, run } of past) {
       for (const turn of after) {
-        this.next.push({ turn, begun: this.past.length })
+        this.next.push({ turn, begun: this.past.length, age })
         this.stored.set(turn, this.duration)
       }
       if (run === undefined) continue
@@ -223,6 +230,9 @@ export class Turns {
       if (isRequest(run)) this.storedRequests.add(run)
     }
     this.next.reverse()
+    // a turn may be stored only after a long wait, but it came before the place of that wait was taken
+    let latest = Infinity
+    for (const one of this.next) one.age = latest = Math.min(latest, one.age, ageIn(one.turn) || Infinity)
   }
 
   /**
@@ -308,11 +318,12 @@ export class Turns {
    * Counts a place that was taken without a run, by a session or a refused plan (R1). Returns the age of the session at
    * which it was first taken.
    */
-  takenWithoutRun(place: string, age = 0): number {
+  takenWithoutRun(place: string): number {
     const turn = this.markOf(place)
+    const age = this.host.age()
     if (turn === undefined) this.came.push(`${place}+${age}`)
     else this.skip(turn)
-    return turn === undefined ? age : Number(turn.slice(place.length + 1))
+    return turn === undefined ? age : ageIn(turn)
   }
 
   private markOf(place: string): string | undefined {
@@ -432,7 +443,10 @@ export class Turns {
     this.waiting.delete(turn)
     open.delete(turn.replace(/!$/, ""))
     // a stored turn must not be stored again, or the next replay would wait for its result twice
-    if (this.next.pop() === undefined) came.push(turn)
+    const stored = this.next.pop()
+    if (stored === undefined) came.push(turn)
+    else this.deliveredAt = stored.age
+    this.isReacting = stored !== undefined && open.size > 0
     // store the order now: another result could overtake this one on replay, and there might be no next run
     if (open.size > 0 && came.length > 0 && !isLazy) host.store({ after: came.splice(0) })
     this.stopWatching()
@@ -445,6 +459,7 @@ export class Turns {
 
   private readonly becomeIdle = (): void => {
     if (this.phase === "busy") this.phase = "idle"
+    this.isReacting = false
     this.schedule()
   }
 
@@ -463,9 +478,14 @@ export class Turns {
     return this.phase === "over" ? undefined : this.past[this.begun]
   }
 
-  /** The age of the session when that run began. */
-  get missingAge(): number | undefined {
-    return this.phase === "over" ? undefined : this.ages[this.begun]
+  /** The age that the session had at this point of the first run, or `undefined` after the replay. */
+  get replayedAge(): number | undefined {
+    const { ages, begun, first } = this
+    if (this.phase === "over") return undefined
+    const reached = Math.max(this.deliveredAt, ages[begun - 1] ?? 0)
+    // if a result comes before the next run, that run may have begun much later
+    if (first !== undefined && begun >= first.begun) return reached
+    return ages[begun] ?? (this.isReacting ? reached : undefined)
   }
 
   /** The place of the request or the result that must come next. */

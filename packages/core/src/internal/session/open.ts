@@ -29,7 +29,7 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
     const name = options.id ?? "session"
     // a stored session needs the same id on every replay
     const place = placeOfSession(fiber)
-    const since = engine.storage?.turnsOf(caller).takenWithoutRun(place!, engine.age()) ?? engine.age()
+    const since = engine.storage?.turnsOf(caller).takenWithoutRun(place!) ?? engine.age()
     const id = engine.storage === undefined ? newId(name, fiber) : `${name}_${place}`
     const { budget, loop, permits, retryRatio, waiting } = settings
     const loops = new Loops(loop)

@@ -314,6 +314,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
           this.becomeLessBusy()
         })
       },
+      age: this.engine.age,
       hasTasks: () => this.scheduler.hasTasks(ownerPlace),
       store: (turn) => {
         // the interruptions that end the program in this process do not happen on replay

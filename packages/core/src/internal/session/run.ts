@@ -224,7 +224,7 @@ const withPauses = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, 
     const { engine } = fiber.getRef(CurrentProgram)!
     const origin = clock.currentTimeMillisUnsafe() - engine.age()
     const now = (): number => {
-      const age = engine.storage!.turnsOf(undefined).missingAge
+      const age = engine.storage!.turnsOf(undefined).replayedAge
       // a handler may use a service that has captured this clock
       const reader = Fiber.getCurrent()
       const isReplay = age !== undefined && reader !== undefined && programOf(reader)?.engine === engine

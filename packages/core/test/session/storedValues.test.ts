@@ -203,6 +203,16 @@ describe("a stored result that its changed schema refuses", () => {
       })
     )
 
+  it.effect("is accepted if the old schema refused its JSON too, because the program may be unchanged", () =>
+    Effect.gen(function* () {
+      // JSON drops the key, which the schema requires
+      const run = runs((success) => Session.step("fetch", Effect.succeed({ id: 7, body: undefined }), { success }))
+      const success = Schema.Struct({ id: Schema.Int, body: Schema.Any })
+      yield* run(success)
+      assert.deepStrictEqual(yield* run(success), { id: 7 })
+    })
+  )
+
   it.effect("of a promise tool is accepted, because that schema may come from an MCP server", () =>
     Effect.gen(function* () {
       const execute = () => Promise.resolve({ id: 7 })

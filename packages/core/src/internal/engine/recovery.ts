@@ -15,9 +15,8 @@ import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type { Account } from "../admission/account.ts"
 import type { Pace } from "../admission/admission.ts"
-import * as codec from "../data/codec.ts"
 import { defined } from "../data/json.ts"
-import { costsIn, decodeEvent, decodeOpening, isSamePlan, type Part, type PastPart } from "../log/encode.ts"
+import { costsIn, decodeEvent, decodeOpening, isSamePlan, type Part, type PastPart, refusedIn } from "../log/encode.ts"
 import { keyOf } from "../plan/node.ts"
 import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
@@ -81,13 +80,9 @@ const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefine
     }
     for (const call of settled) live.context.onSettled?.(live.run, call)
   }
-  const { id, tool } = live.run.calls.values().find(isRefusedNow)?.spec ?? {}
+  const { id, tool } = refusedIn(live.run.compiled, past) ?? {}
   return tool && `the success schema of "${tool.name}" refuses the stored result of ${id}`
 }
-
-/** Promise tools are exempt, because an MCP server may change its schemas, and the program could then never continue. */
-const isRefusedNow = ({ end, spec: { tool } }: CallFacts): boolean =>
-  end?._tag === "success" && tool.answers !== "encoded" && codec.restore(tool.success, end.json)._tag === "Failure"
 
 /** Counts a stored attempt against `retryRatio`, so that a restart grants no extra retries. Repeating an orphan is free. */
 const takeToken = (pace: Pace, { attempts, history, spec, tries }: CallFacts): void => {

@@ -19,7 +19,7 @@ import {
   text,
   thrown
 } from "../data/json.ts"
-import { type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
+import { type CallSpec, type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
 import type { Compared } from "../run/facts.ts"
@@ -282,6 +282,8 @@ interface SavedEnd extends WithBytes {
   readonly end: AttemptEnd["_tag"]
   /** The value with its secrets masked, if it has any. */
   readonly shown?: Json
+  /** The schema refused this JSON even when it was stored, so a refusal on replay proves no change. */
+  readonly isLossy?: true
   readonly error?: SavedError
 }
 
@@ -400,13 +402,31 @@ const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
 }
 
 const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
-  if (end._tag === "success")
+  if (end._tag === "success") {
+    const saved = end.json === undefined ? {} : saveBytes(end.json)
     return {
       end: "success",
-      ...(end.json === undefined ? {} : saveBytes(end.json)),
-      ...(end.shown === undefined ? {} : { shown: sanitize(end.shown) })
+      ...saved,
+      ...(end.shown === undefined ? {} : { shown: sanitize(end.shown) }),
+      ...(refuses(tool, saved) ? { isLossy: true } : {})
     }
+  }
   return { end: end._tag, ...("error" in end && end.error !== undefined ? { error: saveError(end.error, tool) } : {}) }
+}
+
+/** Promise tools are exempt, because an MCP server may change its schemas, and the program could then never continue. */
+const refuses = ({ answers, success }: Tool.Any, saved: WithBytes): boolean =>
+  answers !== "encoded" &&
+  codec.isEffectSchema(success) &&
+  Result.isFailure(codec.restore(success, restoreBytes(saved)))
+
+/** The first call whose `success` schema has changed, and now refuses the stored result. */
+export const refusedIn = (compiled: Compiled, parts: ReadonlyArray<Part>): CallSpec | undefined => {
+  for (const { events } of parts)
+    for (const { end, node } of events as unknown as ReadonlyArray<{ end?: SavedEnd; node: number }>)
+      if (end?.end === "success" && end.isLossy !== true && refuses(compiled.callAt(node)!.tool, end))
+        return compiled.callAt(node)
+  return undefined
 }
 
 const restoreEnd = (saved: SavedEnd, tool: Tool.Any): AttemptEnd => {

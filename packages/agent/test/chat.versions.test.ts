@@ -49,6 +49,23 @@ describe("an answer that another version of the tools began", () => {
     }).pipe(Effect.scoped)
   )
 
+  it.effect("continues if a tool's new success schema refuses a stored result", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const { payments, tools } = bank({ approval: "always" })
+      const model = ScriptedModel.make([calls(["a", "balance", {}]), calls(["b", "pay", { to: "the rent" }]), "Paid."])
+      const chatWith = <A>(success: Schema.Codec<A>, value: A) => {
+        const handler = () => Effect.succeed(value)
+        const Balance = Tool.make("balance", { success, contract: Contract.readOnly, handler })
+        return chatIn(log, { tools: [Balance, ...tools] }, model)
+      }
+      const [rent] = suspendedBy(yield* Effect.flip(chatWith(Schema.Int, 900).post("the rent")))
+      yield* Session.answer(log, "chat-1", rent!.id, true)
+      const result = yield* chatWith(Schema.String, "900 euros").run
+      assert.deepStrictEqual([resultsOf(result)["a"]!.result, payments.length], [900, 1])
+    })
+  )
+
   it.effect("undoes the calls of an unfinished atomic if their tools still exist", () =>
     Effect.gen(function* () {
       const log = yield* SqliteLog.make(":memory:")

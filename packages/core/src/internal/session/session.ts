@@ -175,11 +175,11 @@ export class State {
 
   private begun(plan: Plan.Any | undefined, tools: ReadonlyArray<Tool.Any> = []): Begun | undefined {
     const past = this.engine.storage?.past
-    const [first] = past?.of(this.placement(this.epoch + 1).place) ?? []
+    const parts = past?.of(this.placement(this.epoch + 1).place)
     const isRefused = past?.inputs.has(this.refusalAt(this.request(this.requests + 1))) === true
     // the session refuses the plan again
-    if (first === undefined || (isRefused && plan !== undefined)) return undefined
-    const begun = begunIn(first, plan, [...tools, ...past!.tools.values()])
+    if (parts === undefined || (isRefused && plan !== undefined)) return undefined
+    const begun = begunIn(parts, plan, [...tools, ...past!.tools.values()])
     if (begun === undefined) return undefined
     const giveUp = (reason: string) =>
       this.traced(this.fanout(Plan.unsafeFromNode(begun.node), {}, { source: "replan", reason })) as never

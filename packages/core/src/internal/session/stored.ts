@@ -31,6 +31,7 @@ import {
   partsByRun,
   type PastPart,
   type PastTurn,
+  refusedIn,
   type Status,
   type Tick,
   topIn
@@ -381,17 +382,17 @@ const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json): Run 
 
 /**
  * Rebuilds the plan of a stored fan-out with stub tools, which take their undos from `tools`. Returns `undefined` if
- * `plan` matches the stored plan.
+ * `plan` matches the stored plan, and its schemas accept the stored results.
  */
 export const begunIn = (
-  { opened }: PastPart,
+  parts: ReadonlyArray<PastPart>,
   plan: Plan.Any | undefined,
   tools: ReadonlyArray<Tool.Any>
 ): { readonly node: Node; readonly shown: Schema.Json } | undefined => {
-  const { contracts, names, plan: before, shown } = decodeOpening(opened!)
+  const { contracts, names, plan: before, shown } = decodeOpening(parts[0]!.opened!)
   const compiledOf = (node: Node | undefined) => node && compile(node, new Faults())
   const next = compiledOf(plan && Plan.toNode(plan))
-  if (next !== undefined && isSamePlan(next, before)) return undefined
+  if (next !== undefined && isSamePlan(next, before) && refusedIn(next, parts) === undefined) return undefined
   const node = readStored(before, "", toolsOf(contracts, names, tools))
   const compiled = compiledOf(node)
   return compiled && isSamePlan(compiled, before) ? { node, shown } : undefined

@@ -43,3 +43,21 @@ it("the value of a handle wins or loses a race as it did before, however long ea
     assert.deepStrictEqual((await runProcess(run, undefined, 100)).exit, exit, `seed ${seed}`)
   }
 })
+
+it("a nested program that loses a race is not stopped for good unless the log has stored the winner", async () => {
+  const unavailable = new Log.LogError({ reason: new Log.Unavailable({ cause: "offline" }) })
+  for (let ticks = 0; ticks < 6; ticks++) {
+    const [memory, own] = [Log.memory(), Log.memory()]
+    let left = ticks
+    const failing = wrapLog(memory, ({ append }) => ({
+      append: (tick) => {
+        if (left-- > 0) append(tick)
+      },
+      flush: Effect.suspend(() => (left < 0 ? Effect.fail(unavailable) : Effect.void))
+    }))
+    const race = Effect.raceFirst(nested("slow", 20, own), nested("fast", 10, own))
+    await runProcess(Session.run(race, { id: "s", log: failing }))
+    const { exit } = await runProcess(Session.run(race, { id: "s", log: memory }))
+    assert.deepStrictEqual(Exit.asVoid(exit!), Exit.void, `after ${ticks} ticks`)
+  }
+})

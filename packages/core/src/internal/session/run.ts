@@ -108,7 +108,7 @@ const runNow = <A, E, R>(
             end === undefined ? Effect.andThen(stored, exit) : Effect.andThen(host.overtaken.ended, Effect.fail(end))
           )
         })
-        return Effect.suspend(() => {
+        const interrupted = Effect.suspend(() => {
           // the enclosing handler or program will run this one again when it resumes
           if (caller?.signal.reason === suspension || parent?.engine.storage!.hasEnded === true) {
             host.storeAge()
@@ -135,6 +135,13 @@ const runNow = <A, E, R>(
           return Effect.flatMap(Effect.onError(Effect.sync(onInterrupt), stop), (how) =>
             how === "handOver" ? host.handOver(running, drain) : stop()
           )
+        })
+        return Effect.suspend(() => {
+          const around = programOf(fiber)?.engine.storage
+          if (around === undefined || around.hasEnded || around.isInterrupted || around.flush === Effect.void)
+            return interrupted
+          // a stop is final, so the parent must first store the result that has led to it, such as the winner of a race
+          return Effect.andThen(bounded(Effect.ignore(around.flush), drain), interrupted)
         })
       })
     )

@@ -61,3 +61,10 @@ it("a nested program that loses a race is not stopped for good unless the log ha
     assert.deepStrictEqual(Exit.asVoid(exit!), Exit.void, `after ${ticks} ticks`)
   }
 })
+
+it("a replay delivers the value of a handle whose scope closed in the instant in which its call succeeded", () => {
+  const log = Log.memory()
+  const value = Effect.flatMap(Fanout.start(read(Effect.sleep(10))), ({ value }) => value)
+  const program = Effect.andThen(Effect.forkChild(value), nested("beside", 10, log))
+  return isAlways(Exit.succeed("beside"), Effect.scoped(program))
+})

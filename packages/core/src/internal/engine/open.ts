@@ -15,6 +15,7 @@ import * as References from "effect/References"
 import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
 import { Current } from "../../Attempt.ts"
+import * as Decision from "../../Decision.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import { PlanError } from "../../PlanError.ts"
 import type { QuestionError } from "../../QuestionError.ts"
@@ -341,9 +342,9 @@ const notInterrupted = ({ caller, engine, run }: LiveRun, turns: Turns): Effect.
 /** Begins the run, and waits until it has closed. */
 const closes = (live: LiveRun, watch: Watch): Effect.Effect<void> =>
   waitFor(live, watch, (resume) => {
-    const { caller, engine, phase, result } = live
-    // after a restart, the owner may need the value before the result can come
-    if (Exit.isSuccess(result!.exit())) watch.succeeded?.()
+    const { caller, engine, phase, run } = live
+    // after a restart, the owner may need the value before the result can come, even if a stop has followed the decision
+    if (run.isClosed && Decision.decision(run.core, 0) === "succeeded") watch.succeeded?.()
     const continuesElsewhere = phase === "suspended" && caller === undefined && engine.storage !== undefined
     resume(continuesElsewhere ? Effect.interrupt : Effect.void)
   })

@@ -7,6 +7,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
 import { dyingLog, runProcess } from "./process.ts"
 
 /** Runs a call that takes 10 ms, and returns its name. */
@@ -120,4 +121,18 @@ it("a replay sees the time that a nested program took, and sees it only afterwar
   const run = Session.run(program, { id: "s", log })
   for (const name of ["the first run", "the replay"])
     assert.deepStrictEqual((await runProcess(run, undefined, 100)).exit, Exit.succeed([300, 310, 610, 620]), name)
+})
+
+it("a part that the replay skips does not advance the clock of a parallel branch", async () => {
+  const log = Log.memory()
+  const program = Effect.gen(function* () {
+    const session = yield* Session.make()
+    const start = yield* Clock.currentTimeMillis
+    const since = Effect.map(Clock.currentTimeMillis, (now) => now - start)
+    const part = session.once(Effect.repeat(Effect.sleep(100), { times: 2 }), { success: Schema.Void })
+    return yield* Effect.all([Effect.andThen(part, since), Effect.delay(since, 10)], { concurrency: 2 })
+  })
+  const run = Session.run(Effect.scoped(program), { id: "s", log })
+  for (const name of ["the first run", "the replay"])
+    assert.deepStrictEqual((await runProcess(run, undefined, 100)).exit, Exit.succeed([300, 10]), name)
 })

@@ -183,9 +183,9 @@ interface Waiter {
 export class Turns {
   /** The stored turns that are still to come, last one first. `begun` says how many stored runs must begin before. */
   private readonly next: Array<{ readonly turn: string; readonly begun: number; age: number }> = []
-  /** The age of the session at which the first run got the result that was last replayed. */
-  private deliveredAt = 0
-  /** Whether the owner may still be reacting to that result. */
+  /** The stored age of the last run or result that the replay has reached. */
+  private reachedAt = 0
+  /** Whether the owner may still be reacting to a stored result. */
   private isReacting = false
   /** For each stored turn, the milliseconds between the first request and the last one before that turn. */
   private readonly stored = new Map<string, number>()
@@ -242,6 +242,7 @@ export class Turns {
   begins(place: string, isStored: boolean): ReadonlyArray<string> | undefined {
     if (this.phase === "over") return undefined
     if (this.host.stuck === undefined && this.isLeftOut(place)) this.host.diverged(place)
+    this.reachedAt = this.replayedAge ?? this.reachedAt
     if (this.missing !== undefined) this.pass(place)
     this.open.add(place)
     this.markFresh()
@@ -445,7 +446,7 @@ export class Turns {
     // a stored turn must not be stored again, or the next replay would wait for its result twice
     const stored = this.next.pop()
     if (stored === undefined) came.push(turn)
-    else this.deliveredAt = stored.age
+    else this.reachedAt = stored.age
     this.isReacting = stored !== undefined && open.size > 0
     // store the order now: another result could overtake this one on replay, and there might be no next run
     if (open.size > 0 && came.length > 0 && !isLazy) host.store({ after: came.splice(0) })
@@ -480,12 +481,11 @@ export class Turns {
 
   /** The age that the session had at this point of the first run, or `undefined` after the replay. */
   get replayedAge(): number | undefined {
-    const { ages, begun, first } = this
+    const { ages, begun, first, reachedAt } = this
     if (this.phase === "over") return undefined
-    const reached = Math.max(this.deliveredAt, ages[begun - 1] ?? 0)
     // if a result comes before the next run, that run may have begun much later
-    if (first !== undefined && begun >= first.begun) return reached
-    return ages[begun] ?? (this.isReacting ? reached : undefined)
+    if (first !== undefined && begun >= first.begun) return reachedAt
+    return ages[begun] ?? (this.isReacting ? reachedAt : undefined)
   }
 
   /** The place of the request or the result that must come next. */

@@ -136,3 +136,15 @@ it("a part that the replay skips does not advance the clock of a parallel branch
   for (const name of ["the first run", "the replay"])
     assert.deepStrictEqual((await runProcess(run, undefined, 100)).exit, Exit.succeed([300, 10]), name)
 })
+
+it("every replay sees the same time after a result that came during a handover", async () => {
+  const log = Log.memory()
+  const call = (millis: number) => Fanout.run(Plan.effect(Effect.sleep(millis), Contract.readOnly))
+  const program = Effect.flatMap(Effect.cachedWithTTL(call(10), 250), (token) =>
+    Effect.andThen(token, Effect.all([Effect.all([call(100), token, Effect.sleep(10)]), call(400)], { concurrency: 2 }))
+  )
+  const run = Session.run(program, { id: "s", log, onInterrupt: "handOver" })
+  await runProcess(Effect.timeoutOption(run, 50))
+  const { exit } = await runProcess(run, undefined, 100)
+  assert.deepStrictEqual([exit?._tag, (await runProcess(run, undefined, 100)).exit], ["Success", exit])
+})

@@ -483,9 +483,8 @@ export class Turns {
   get replayedAge(): number | undefined {
     const { ages, begun, first, reachedAt } = this
     if (this.phase === "over") return undefined
-    // if a result comes before the next run, that run may have begun much later
-    if (first !== undefined && begun >= first.begun) return reachedAt
-    return ages[begun] ?? (this.isReacting ? reachedAt : undefined)
+    // the next run may have begun much later: after another result, or after a handover
+    return this.isReacting || (first !== undefined && begun >= first.begun) ? reachedAt : ages[begun]
   }
 
   /** The place of the request or the result that must come next. */

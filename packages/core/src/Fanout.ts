@@ -139,7 +139,7 @@ const inBackground = (
       while (unsettled.length > 0 && live.run.calls.get(unsettled.at(-1)!)!.settledAt !== undefined) unsettled.pop()
       if (unsettled.length === 0) Deferred.doneUnsafe(decided, Effect.void)
     }
-    // a program or handler that is ending leaves the run to its replay, and a finalizer must not wait for it forever
+    // when a program or handler is ending, only its replay can finish the run, so finalizers must not wait forever
     const release = Effect.andThen(Deferred.interrupt(closed), Deferred.interrupt(decided))
     const driver = (interruptible: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>) =>
       heeding(

@@ -124,8 +124,8 @@ export const run = <A, E, R>(
  * A step needs no approval, and a budget does not count it as a call.
  *
  * The log stores an error too. Without a `failure` schema, the error loses its class, and any field that is neither JSON
- * nor an error. The log also stores a defect: the step dies with an error that names it, and does not run again. So wrap a
- * promise that may reject in `Effect.tryPromise`, and retry it inside the step.
+ * nor an error. The log stores defects as well: the step dies with an error that names the step, and never runs again.
+ * So if a promise may reject, wrap it in `Effect.tryPromise` and retry it inside the step.
  *
  * @example
  * ```ts

@@ -115,7 +115,7 @@ it.effect("a promise tool fails with what its catch returns, and dies if that th
   })
 )
 
-it.effect("a commit of a promise tool that throws at once fails like one that rejects", () =>
+it.effect("a promise tool's commit fails the same way whether it throws or rejects", () =>
   Effect.gen(function* () {
     const callOf = (effect: () => Promise<unknown>) => {
       const contract = Contract.make({ effect: "additive", commit: "marked", failure: "nothing" })

@@ -125,7 +125,7 @@ const wholeOf = (journal: ReadonlyArray<Journal.Event>, options: Options): Whole
   const byRun = [...whole.all]
   const records = ledger === undefined ? undefined : "records" in ledger ? ledger.records : ledger
   for (const [id, events] of byRun) {
-    // a record names only the id of its run
+    // a ledger record identifies its run only by id, so we cannot match it to one of the runs that share that id
     const mine = distinct.shared.has(id)
       ? undefined
       : records?.filter(({ run }) => (run === undefined ? byRun.length === 1 : whole.idOf(run) === id))
@@ -155,7 +155,7 @@ const whole = law(
     const dropped = run.events.filter(({ type }) => type === "journal.dropped")
     if (opened.length === 0) complain("fanout.opened is missing, so the run cannot be checked", run.events.slice(0, 1))
     if (opened.length > 1)
-      complain("two runs with the same id overlap, so they cannot be checked: give each its own runId", opened)
+      complain("two overlapping runs share an id, so the laws cannot check them: give each its own runId", opened)
     if (dropped.length > 0) complain("the journal has dropped events, so the run cannot be checked", dropped)
     if (opened.length === 1 && run.index.nodes.length === 0)
       complain("the plan in fanout.opened cannot be read", opened)

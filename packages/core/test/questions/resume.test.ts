@@ -169,7 +169,7 @@ describe("a suspended run", () => {
   )
 })
 
-it.effect("a question is asked again if its stored answer no longer fits its schema, and takes the new answer", () =>
+it.effect("a question is asked again if its stored answer no longer fits its schema, and the new answer is used", () =>
   Effect.gen(function* () {
     const planOf = (schema: Schema.Codec<unknown>) =>
       Plan.effect(Effect.all([Question.ask({ prompt: "Who?", schema }), room]), Contract.readOnly)

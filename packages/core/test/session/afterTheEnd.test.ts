@@ -11,7 +11,7 @@ import { act, step } from "./replays.ts"
 
 type Task = Effect.Effect<unknown>
 
-describe("a program keeps its result and its status, although it leaves behind", () => {
+describe("a program keeps its result and its status, even if it is outlived by", () => {
   const leftovers: Record<string, (mail: Task) => Effect.Effect<unknown, never, Scope>> = {
     "a finalizer": (mail) => Effect.addFinalizer(() => mail),
     "a fiber that runs a plan": (mail) => Effect.forkScoped(Effect.delay(mail, 50)),
@@ -30,7 +30,7 @@ describe("a program keeps its result and its status, although it leaves behind",
     })
 })
 
-it("the log stores no pause that begins after the end of its program", async () => {
+it("the log stores no pause that begins after its program has ended", async () => {
   const log = Log.memory()
   const program = Effect.andThen(Effect.forkScoped(Effect.forever(Effect.sleep(20))), step(10))
   const sizeAfter = (millis: number) => Effect.delay(log.read("s"), millis).pipe(Effect.map(({ length }) => length))

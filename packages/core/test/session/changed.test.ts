@@ -69,7 +69,7 @@ describe("a pause of a stored program", () => {
 })
 
 describe("a changed program that gives up its stored fan-outs", () => {
-  /** Returns for each one whether it has a plan, and how it ends. */
+  /** Returns, for each stored request, whether it has a plan and how it ends. */
   const giveUp = (times: number) =>
     inSession((session) =>
       Effect.replicateEffect(
@@ -86,7 +86,7 @@ describe("a changed program that gives up its stored fan-outs", () => {
       )
     )
 
-  it.effect("meets the refusals between them again", () =>
+  it.effect("gets the same refusals between them", () =>
     Effect.gen(function* () {
       const log = Log.memory()
       const fails = Plan.call(Tool.make("fails", { contract: Contract.readOnly, handler: () => Effect.die("503") }))

@@ -58,7 +58,7 @@ describe.each(Object.entries(programs))("a program that %s", (_, programOf) => {
     return Effect.runSync(Session.runs(log, "s")).map(({ report }) => report.value)
   }
 
-  it("makes no call when it runs again after its end", async () => {
+  it("makes no calls when it runs again after finishing", async () => {
     const [log, made] = [Log.memory(), [] as Array<string>]
     const expected = await finish(log)
     assert.deepStrictEqual(await finish(log, made), expected)
@@ -104,7 +104,7 @@ it("a program reads the real time once its replay has caught up, and a handler a
   assert.deepStrictEqual([exit, read], [Exit.succeed(5_100), [0, 5_000]])
 })
 
-it("a replay sees the time that a nested program took, and sees it only afterwards", async () => {
+it("a replay advances the clock by a nested program's duration only after that program ends", async () => {
   const log = Log.memory()
   const call = Fanout.run(Plan.effect(Effect.sleep(10), Contract.readOnly))
   const nested = (id: string) => Session.run(Effect.sleep(300), { id, log })

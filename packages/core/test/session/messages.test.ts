@@ -235,7 +235,7 @@ describe("a log that fails", () => {
     })
   )
 
-  it.effect("while the program looks for replies lets it suspend", () =>
+  it.effect("during a check for replies still lets the program suspend", () =>
     Effect.gen(function* () {
       const { breaks, log, memory } = breaking("mail")
       const program = Effect.andThen(breaks, Fanout.run(ask("go")))

@@ -23,7 +23,7 @@ it("the same nested program wins a race on replay", () => {
   return isAlways(Exit.succeed("fast"), Effect.raceFirst(nested("slow", 20, log), nested("fast", 10, log)))
 })
 
-it("a nested program that a failure has interrupted adds no defect on replay", () => {
+it("a nested program interrupted by a failure adds no defect on replay", () => {
   const failing = Effect.andThen(step(10), Effect.fail("sold out"))
   const both = Effect.all([nested("slow", 20, Log.memory()), failing], { concurrency: 2 })
   return isAlways(Exit.fail("sold out"), both)
@@ -44,7 +44,7 @@ it("the value of a handle wins or loses a race as it did before, however long ea
   }
 })
 
-it("a nested program that loses a race is not stopped for good unless the log has stored the winner", async () => {
+it("a nested program that loses a race is stopped for good only after the log has stored the winner", async () => {
   const unavailable = new Log.LogError({ reason: new Log.Unavailable({ cause: "offline" }) })
   for (let ticks = 0; ticks < 6; ticks++) {
     const [memory, own] = [Log.memory(), Log.memory()]
@@ -62,7 +62,7 @@ it("a nested program that loses a race is not stopped for good unless the log ha
   }
 })
 
-it("a replay delivers the value of a handle whose scope closed in the instant in which its call succeeded", () => {
+it("a replay delivers the value of a handle whose scope closed just as its call succeeded", () => {
   const log = Log.memory()
   const value = Effect.flatMap(Fanout.start(read(Effect.sleep(10))), ({ value }) => value)
   const program = Effect.andThen(Effect.forkChild(value), nested("beside", 10, log))

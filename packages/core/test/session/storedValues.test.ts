@@ -90,7 +90,7 @@ it.effect("a step with a failure schema fails with the same error again", () =>
   })
 )
 
-it.effect("a step that fails with the error of one of its calls fails, and does not die", () =>
+it.effect("a step reports the error of one of its calls as a failure, not as a defect", () =>
   Effect.gen(function* () {
     const slow = Plan.settled(Plan.effect(Effect.never, Contract.readOnly, { timeout: 5 }))
     const failing = Effect.flatMap(Fanout.run(slow), (outcome) =>
@@ -157,7 +157,7 @@ it.effect("a part returns the same value at first and on replay, even if its sch
   })
 )
 
-describe("a stored result that its changed schema refuses", () => {
+describe("when a changed schema rejects a stored result", () => {
   const [before, after] = [Schema.Struct({ id: Schema.Int }), Schema.Struct({ code: Schema.String })]
   type Use = (success: Schema.Codec<any>) => Effect.Effect<unknown, unknown>
   const handler = () => Effect.succeed({ id: 7 })
@@ -172,13 +172,13 @@ describe("a stored result that its changed schema refuses", () => {
   }
 
   for (const [name, use] of Object.entries(uses))
-    it.effect(`of ${name} does not reach the program, which continues once the schema accepts it`, () =>
+    it.effect(`the program does not receive the result of ${name} until the schema accepts it`, () =>
       Effect.gen(function* () {
         const run = runs(use)
         yield* run(before)
         assert.match(
           String(yield* Effect.flip(run(after))),
-          /^Diverged: s\.1 differs from its log: the success schema of "book" refuses the stored result of \/;/
+          /^Diverged: s\.1 differs from its log: the success schema of "book" rejects the stored result of call \/;/
         )
         assert.deepStrictEqual(yield* run(Schema.Union([after, before])), { id: 7 })
       })
@@ -192,7 +192,7 @@ describe("a stored result that its changed schema refuses", () => {
     "a child run": (success) => Fanout.run(Plan.effect(beside(success), contract))
   }
   for (const [name, use] of Object.entries(unfinished))
-    it.effect(`in ${name} that waits for an answer stops nothing for good`, () =>
+    it.effect(`${name} that waits for an answer is not stopped for good`, () =>
       Effect.gen(function* () {
         const run = runs(use)
         const ends = yield* Effect.forEach([before, after, before], (success) => Effect.flip(run(success)))
@@ -203,7 +203,7 @@ describe("a stored result that its changed schema refuses", () => {
       })
     )
 
-  it.effect("is accepted if the old schema refused its JSON too, because the program may be unchanged", () =>
+  it.effect("the program receives it if the old schema rejected it too, as the code may be the same", () =>
     Effect.gen(function* () {
       // JSON drops the key, which the schema requires
       const run = runs((success) => Session.step("fetch", Effect.succeed({ id: 7, body: undefined }), { success }))
@@ -213,7 +213,7 @@ describe("a stored result that its changed schema refuses", () => {
     })
   )
 
-  it.effect("of a promise tool is accepted, because that schema may come from an MCP server", () =>
+  it.effect("the program receives it from a promise tool, whose schema may come from an MCP server", () =>
     Effect.gen(function* () {
       const execute = () => Promise.resolve({ id: 7 })
       const run = runs((success) => Fanout.run(Plan.call(Tool.fromPromise("book", { success, contract, execute }))))

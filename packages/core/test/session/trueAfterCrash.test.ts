@@ -81,7 +81,7 @@ it("stores the report that the program received, if its last attempt ends as it 
   )
 })
 
-it("says that a run has drained only after the late ends of all attempts", async () => {
+it("reports a run as drained only after all late attempts have ended", async () => {
   // the third call kills a worker that it shares with two calls that were just left behind
   const isKilled = Deferred.makeUnsafe<void>()
   const kills = Effect.map(Attempt.current, ({ onBound }) => onBound(() => Deferred.doneUnsafe(isKilled, Effect.void)))
@@ -140,7 +140,7 @@ it("withdraws a question once, if a handler reopens its child run after it was l
   )
 })
 
-it("keeps the question of a retry open, if the attempt before it reopens its child run after it was left behind", () => {
+it("keeps the question of a retry open, if an earlier attempt that was left behind reopens its child run", () => {
   const ask = Question.ask({ prompt: "Go on?", schema: Schema.String })
   const child = Fanout.run(
     Plan.all([Plan.effect(ask, Contract.readOnly), Plan.effect(Effect.sleep(50), Contract.readOnly)])

@@ -78,7 +78,7 @@ it("waits until a later parallel commit has supplied its undo", () =>
     true
   ))
 
-it.each([0, 20])("undoes a child run that begins %i ms after a commit in doubt, or does not let it act", (millis) =>
+it.each([0, 20])("undoes or blocks a child run that begins %i ms after a commit in doubt", (millis) =>
   afterEveryCrash(
     (world) => {
       const child = Effect.delay(Fanout.run(world.book("room", 5)), millis)
@@ -93,7 +93,7 @@ it.each([0, 20])("undoes a child run that begins %i ms after a commit in doubt, 
   )
 )
 
-it("undoes a call that its child run has left behind only after that call has ended", async () => {
+it("waits for a call that a child run left behind before undoing it", async () => {
   const program = (world: World) => {
     const contract = Contract.compensable({ compensate: () => world.act("undo room"), repeat: "keyed" })
     const deaf = Plan.effect(Effect.uninterruptible(Effect.delay(world.act("room"), 100)), contract)

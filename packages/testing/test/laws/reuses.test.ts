@@ -88,7 +88,7 @@ describe("runs that use one runId", () => {
       Effect.map(materialOf(stored(program)), (material) =>
         assert.deepStrictEqual(
           check(material).map(({ law, message }) => `${law}: ${message}`),
-          ["G11: two runs with the same id overlap, so they cannot be checked: give each its own runId"]
+          ["G11: two overlapping runs share an id, so the laws cannot check them: give each its own runId"]
         )
       )
     )

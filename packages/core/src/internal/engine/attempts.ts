@@ -175,7 +175,7 @@ const probeOf = (live: LiveRun, { spec }: Attempt, answer: Answer): Effect.Effec
 export const bound = (live: LiveRun, attempt: Attempt): void => {
   const { bounds, engine } = live
   const leave = () => {
-    // with `drain: 0`, the timer for the kill would fire only after this one
+    // with `drain: 0`, the kill timer would fire only after this timer
     if (!attempt.isOver) attempt.bound?.kill?.()
     leaveBehind(live, attempt)
   }

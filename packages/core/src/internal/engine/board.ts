@@ -148,7 +148,7 @@ export class Board implements Answers {
     return this.askerOf(id) !== undefined
   }
 
-  /** Whether the run at `place` has lost a question: its caller has withdrawn it, and a retry may have asked it again. */
+  /** Whether the caller of the run at `place` has withdrawn this question. A retry may have asked it again since. */
   isStale(id: string, place: string): boolean {
     const entry = this.entries.get(id)
     return entry !== undefined && (entry.question().state === "withdrawn" || !isAtOrInside(entry.run, place))

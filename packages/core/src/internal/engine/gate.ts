@@ -58,7 +58,8 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
         // in this synchronous step, so that intents are stored in the order of their numbers
         const passed = () => pass(caller, ordinal, forward, options, restore, context)
         const result = turns?.request(place, passed) ?? passed()
-        // undo after the turn, when the handler has reached all its stored commits and child runs, which supply their undos
+        // stored commits and child runs supply their own undos, so undo only after this turn,
+        // when the handler has reached all of them
         return attempt.gate.undoneFor === key ? Effect.ensuring(result, undone(live, attempt)) : result
       }
       live.note({ type: "effectRefused", node: spec.index, attempt: number, key, why: "contract" })
@@ -192,7 +193,7 @@ const undone = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
     Effect.andThen(() => Fiber.awaitAll(live.leftInside(attempt.spec.index).map(({ fiber }) => fiber!))),
     Effect.andThen(
       Effect.callback<void>((resume) => {
-        // an attempt that was left behind has not learned what its child runs have undone; its report lists what remains
+        // if the attempt was left behind, we cannot tell what its child runs have undone; the report lists what remains
         if (attempt.isOver) return resume(Effect.void)
         undoOrphan(live, live.callOf(attempt), () => resume(Effect.void))
       })

@@ -303,7 +303,7 @@ const inTurn = (live: LiveRun, turns: Turns, watch: Watch) => {
   let hasCome = false
   const take = (place: string) => turns.take(place, { came: () => (hasCome = true) })
   const turn = Effect.suspend(() =>
-    // the owner may also have been interrupted after the run had closed, which only the stored turn shows
+    // if the owner was interrupted after the run had closed, only the stored turn records the interruption
     live.run.isLeftByProgram || turns.isStored(`${place}!`)
       ? Effect.andThen(notInterrupted(live, turns), take(`${place}!`))
       : take(place)
@@ -343,7 +343,7 @@ const notInterrupted = ({ caller, engine, run }: LiveRun, turns: Turns): Effect.
 const closes = (live: LiveRun, watch: Watch): Effect.Effect<void> =>
   waitFor(live, watch, (resume) => {
     const { caller, engine, phase, run } = live
-    // after a restart, the owner may need the value before the result can come, even if a stop has followed the decision
+    // after a restart, the owner may need the value before the result arrives, even if a stop followed the decision
     if (run.isClosed && Decision.decision(run.core, 0) === "succeeded") watch.succeeded?.()
     const continuesElsewhere = phase === "suspended" && caller === undefined && engine.storage !== undefined
     resume(continuesElsewhere ? Effect.interrupt : Effect.void)

@@ -81,7 +81,7 @@ const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefine
     for (const call of settled) live.context.onSettled?.(live.run, call)
   }
   const { id, tool } = refusedIn(live.run.compiled, past) ?? {}
-  return tool && `the success schema of "${tool.name}" refuses the stored result of ${id}`
+  return tool && `the success schema of "${tool.name}" rejects the stored result of call ${id}`
 }
 
 /** Counts a stored attempt against `retryRatio`, so that a restart grants no extra retries. Repeating an orphan is free. */

@@ -193,7 +193,7 @@ export class Turns {
   private readonly duration: number = 0
   /** The places of the stored runs, in the order in which they began. */
   private readonly past: Array<string> = []
-  /** The age of the session when each of them began. */
+  /** The age of the session when each stored run began. */
   private readonly ages: Array<number> = []
   private readonly storedRequests = new Set<string>()
   /** The index of the first stored run that has neither begun again nor been left out. */
@@ -230,7 +230,7 @@ export class Turns {
       if (isRequest(run)) this.storedRequests.add(run)
     }
     this.next.reverse()
-    // a turn may be stored only after a long wait, but it came before the place of that wait was taken
+    // a turn that came before a long wait may be stored only after it, so cap its age at the start of that wait
     let latest = Infinity
     for (const one of this.next) one.age = latest = Math.min(latest, one.age, ageIn(one.turn) || Infinity)
   }
@@ -350,7 +350,7 @@ export class Turns {
       const waited = Effect.onExit(restore(wait(this.stored.has(turn))), (exit) =>
         isFinal(exit) ? this.take(turn, { isLazy }) : Effect.void
       )
-      // a nested program that was interrupted may die on replay, so let the same interruption replace that exit
+      // a nested program that was interrupted may die on replay, so let the repeated interruption replace the defect
       const held = Effect.flatMap(Effect.exit(waited), (exit) => Effect.andThen(restore(Effect.void), exit))
       return isLazy ? waited : this.whileOpen(turn, held)
     })
@@ -479,7 +479,7 @@ export class Turns {
     return this.phase === "over" ? undefined : this.past[this.begun]
   }
 
-  /** The age that the session had at this point of the first run, or `undefined` after the replay. */
+  /** The age of the session when it first reached this point, or `undefined` after the replay. */
   get replayedAge(): number | undefined {
     const { ages, begun, first, reachedAt } = this
     if (this.phase === "over") return undefined

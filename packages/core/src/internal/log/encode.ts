@@ -44,7 +44,10 @@ export interface Part extends Compared {
   readonly starts: ReadonlyArray<number>
   /** The request that opened the run; only in its first part. */
   readonly opened?: Json
-  /** The turn in which the run began; only in its first part, and absent if a finalizer began the run or the program had exited. */
+  /**
+   * The turn in which the run began; only in its first part. Absent if a finalizer began the run, or if the program had
+   * already exited.
+   */
   readonly turn?: Turn
 }
 
@@ -61,7 +64,8 @@ export interface Input {
  * - `open`: it has stored nothing, runs, is suspended, or waits for its next process after a crash or a handover.
  * - `succeeded`, `failed`: it has returned a value or an error.
  * - `interrupted`: somebody has stopped it.
- * - `died`: it has ended with a defect. A corrected program can continue the session, but a step that died does not run again.
+ * - `died`: it has ended with a defect. A corrected program can continue the session, but a step that died does not
+ *   run again.
  *
  * @since 0.1.0
  */
@@ -282,7 +286,7 @@ interface SavedEnd extends WithBytes {
   readonly end: AttemptEnd["_tag"]
   /** The value with its secrets masked, if it has any. */
   readonly shown?: Json
-  /** The schema refused this JSON even when it was stored, so a refusal on replay proves no change. */
+  /** The schema already rejected this JSON when we stored it, so a rejection on replay does not mean it has changed. */
   readonly isLossy?: true
   readonly error?: SavedError
 }
@@ -420,7 +424,7 @@ const refuses = ({ answers, success }: Tool.Any, saved: WithBytes): boolean =>
   codec.isEffectSchema(success) &&
   Result.isFailure(codec.restore(success, restoreBytes(saved)))
 
-/** The first call whose `success` schema has changed, and now refuses the stored result. */
+/** The first call whose `success` schema has changed and now rejects the stored result. */
 export const refusedIn = (compiled: Compiled, parts: ReadonlyArray<Part>): CallSpec | undefined => {
   for (const { events } of parts)
     for (const { end, node } of events as unknown as ReadonlyArray<{ end?: SavedEnd; node: number }>)

@@ -155,7 +155,7 @@ export type CallNote =
       readonly question: Question
     }
   | { readonly type: "reply"; readonly node: number; readonly question: string; readonly reply: Reply }
-  /** With `isStale`, a caller has already withdrawn the question, so the note counts only in its own run. */
+  /** With `isStale`, a caller has already withdrawn the question, so the note affects only its own run. */
   | {
       readonly type: "withdrawn"
       readonly node: number

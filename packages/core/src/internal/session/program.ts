@@ -5,8 +5,8 @@
  * - **X2 Suspend only when idle.** Every open run except pauses must be idle, and no request to the log may be
  *   pending. We check the mailbox first.
  * - **X3 A handover starts nothing.** Running work gets time to end, and the rest is left to the next owner.
- * - **X4 Later runs change no result.** A fiber may outlive its program. We store its runs, so that they happen once,
- *   but a replay does not wait for them, and the status stays.
+ * - **X4 The result is final.** A fiber may outlive its program. We store the fiber's runs so that they happen only
+ *   once, but a replay does not wait for them, and they do not change the status.
  */
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"

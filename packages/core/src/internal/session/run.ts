@@ -140,7 +140,7 @@ const runNow = <A, E, R>(
           const around = programOf(fiber)?.engine.storage
           if (around === undefined || around.hasEnded || around.isInterrupted || around.flush === Effect.void)
             return interrupted
-          // a stop is final, so the parent must first store the result that has led to it, such as the winner of a race
+          // a stop is final, so the parent must first store the result that caused it, such as the winner of a race
           return Effect.andThen(bounded(Effect.ignore(around.flush), drain), interrupted)
         })
       })
@@ -189,7 +189,7 @@ const runAlone = (
   )
 }
 
-/** A replay dies here too, so without this hint the user would look for the bug in code that no longer runs. */
+/** A replay dies with the stored defect too. Without this hint, the user would debug code that no longer runs. */
 const died = (step: string, error: CallError): Effect.Effect<never> => {
   const why = error.reason._tag === "Defect" ? describe(error.reason.defect) : error.message
   const message = `step "${step}" died: ${why}; the log stores this, so the step does not run again: catch the defect, or start a new session`
@@ -279,8 +279,8 @@ const endOf = ({ instant, storage }: Engine, place: string, millis: number): num
   const stored = storage!.past.openingOf(place)?.opening.pause
   if (stored === undefined) return now.age + millis
   const began = storage!.past.of(place)![0]!
-  // A program that sleeps until a fixed time requests a shorter pause on replay. It may have read the lagging clock or the
-  // real one, so we take the fixed time from the log.
+  // A program that sleeps until a fixed time requests a shorter pause on replay. We cannot tell whether it read the
+  // lagging clock or the real one, so we compute the fixed time from the log.
   const atFixedTime = now.age + began.time + stored - now.time
   return Math.min(began.age + stored, now.age + millis, Math.max(began.age + millis, atFixedTime))
 }

@@ -56,7 +56,10 @@ interface Replayed {
   readonly startedAt: number
   readonly plan: Schema.Json
   readonly account: Account
-  /** The last attempt of each try, by `NODE@TRY`. A handler that was left behind may open a child run during its retry. */
+  /**
+   * Maps `NODE@TRY` to the last attempt of that try. A handler that was left behind may open a child run while its call
+   * is being retried.
+   */
   readonly attempts: Map<string, number>
   /** Built for the first child run. */
   byId?: ReadonlyMap<string, number>

@@ -52,6 +52,6 @@ export const withDistinctIds = (journal: ReadonlyArray<Event>): Distinct => {
   return { events, shared }
 }
 
-/** Whether no later event can belong to this run. A session never reuses the ids that it chooses itself. */
+/** Whether later events with this id must belong to a new run. A session never reuses the ids that it generates. */
 const isFinal = ({ epoch, report, run, session }: Of<"fanout.closed">): boolean =>
   report.status !== "suspended" && !report.calls.some(({ leftBehind }) => leftBehind) && run !== `${session}.${epoch}`

@@ -54,7 +54,10 @@ const checkProgram = (session: Session, complain: Complain): void => {
   }
 }
 
-/** `session.once` numbers the fan-outs of a part itself, and a replay may skip them. A chosen `runId` hides its part. */
+/**
+ * `session.once` numbers the fan-outs of a part itself, and a replay may skip them. A custom `runId` does not show
+ * whether its run belongs to a part.
+ */
 const mayBeInPart = (session: Session, { id }: Run): boolean =>
   /\.part\d+\.\d+$/.test(id) || !id.startsWith(`${session.id}.`)
 
@@ -195,7 +198,7 @@ const checkClose = (session: Session, complain: Complain): void => {
   if (closings.length > openings.length) complain("the session was closed more than once", closings)
   // a handler that runs again may be stopped before it has repeated all its fan-outs
   const counted = closings.reduce((most, event) => Math.max(most, event.cohorts), 0)
-  // runs that overlap under one id count as several
+  // count overlapping runs separately, even though they share an id
   const ran = cohorts.flatMap(({ events }) => events.filter(({ type }) => type === "fanout.opened")).length
   if (counted > ran || counted < cohorts.filter((run) => !mayBeInPart(session, run)).length)
     complain(`session.closed says ${counted} fan-outs, but ${ran} ran`, [closed])

@@ -31,16 +31,7 @@ import { asks, commit, notRepeated } from "./gate.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { ask } from "./questions.ts"
 import { newTimeSlice } from "./storage.ts"
-import {
-  isAlone,
-  isWaiting,
-  quiet,
-  reasonForChildren,
-  release,
-  showLife,
-  startTimeouts,
-  stopChildren
-} from "./waiting.ts"
+import { isWaiting, quiet, reasonForChildren, release, showLife, startTimeouts, stopChildren } from "./waiting.ts"
 
 export const start = (live: LiveRun, index: number): void => {
   const { attempts, spec } = live.run.calls.get(index)!
@@ -103,7 +94,7 @@ const answered = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.
   const key = attempt.gate?.undoneFor
   // a handler may catch `NotRepeated`, but its answer would rely on changes that were undone
   const answer = attempt.recordAnswer(key !== undefined && Exit.isSuccess(exit) ? notRepeated(key) : exit)
-  if (attempt.passing > 0 || !isAlone(live, attempt)) return closeWhenQuiet(caller, answer)
+  if (attempt.passing > 0 || !live.isAlone(attempt)) return closeWhenQuiet(caller, answer)
   live.engine.answered(caller)
   return closeScope(caller, answer)
 }
@@ -130,7 +121,7 @@ const call = (attempt: Attempt, handler: Handler): Effect.Effect<unknown, unknow
 /** Also waits for child runs that a finalizer has begun. */
 const finish = (live: LiveRun, attempt: Attempt, answer: Answer): Effect.Effect<void> =>
   Effect.suspend(() => {
-    if (!isAlone(live, attempt)) return Effect.andThen(quiet(live, attempt), finish(live, attempt, answer))
+    if (!live.isAlone(attempt)) return Effect.andThen(quiet(live, attempt), finish(live, attempt, answer))
     attempt.finish(answer)
     return Effect.void
   })
@@ -138,7 +129,7 @@ const finish = (live: LiveRun, attempt: Attempt, answer: Answer): Effect.Effect<
 const closeScope = ({ live, own: attempt, scope }: InHandler, answer: Answer): Effect.Effect<void> | undefined => {
   const cleanup = Scope.closeUnsafe(scope, answer.exit)
   const probe = probeOf(live, attempt, answer)
-  if (cleanup === undefined && probe === undefined && isAlone(live, attempt)) {
+  if (cleanup === undefined && probe === undefined && live.isAlone(attempt)) {
     attempt.finish(answer)
     return undefined
   }
@@ -269,7 +260,7 @@ const waitsAsleep = (live: LiveRun, call: number): boolean =>
  */
 const staysOpen = (live: LiveRun, attempt: Attempt): boolean =>
   (attempt.signal.reason === suspension && live.callOf(attempt).stop === undefined) ||
-  (live.engine.storage?.isHandingOver === true && (live.asleep.has(attempt.spec.index) || !isAlone(live, attempt)))
+  (live.engine.storage?.isHandingOver === true && (live.asleep.has(attempt.spec.index) || !live.isAlone(attempt)))
 
 /** Ends the handlers that wait for people, or `all` handlers. They run again when the run resumes. */
 export const suspend = (live: LiveRun, all = false): void => {

@@ -520,6 +520,11 @@ export class LiveRun {
     return this.inside.size === 0 ? noChildren : (this.inside.get(attempt) ?? noChildren)
   }
 
+  /** Whether this attempt has no open child run. */
+  isAlone(attempt: Attempt): boolean {
+    return this.childrenOf(attempt).size === 0
+  }
+
   get children(): ReadonlyArray<LiveRun> {
     return [...this.inside.values()].flatMap((runs) => [...runs])
   }

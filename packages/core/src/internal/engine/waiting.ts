@@ -186,8 +186,6 @@ export const watchHold = (live: LiveRun, attempt: Attempt): void => {
 
 // ---- child runs
 
-export const isAlone = (live: LiveRun, attempt: Attempt): boolean => live.childrenOf(attempt).size === 0
-
 /** Waits for the effects at the gate, then stops the remaining child runs and waits until they have closed. */
 export const quiet = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
   Effect.callback<void>((resume) => {
@@ -196,7 +194,7 @@ export const quiet = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
     const look = () => {
       if (attempt.passing > 0) return
       stopChildren(live, attempt)
-      if (!isAlone(live, attempt)) return
+      if (!live.isAlone(attempt)) return
       attempt.onLess = undefined
       earlier?.()
       resume(Effect.void)

@@ -745,6 +745,34 @@ const found: { readonly [guarantee: string]: Scenario } = {
     },
     questions: { when: "suspend", seed: 8 },
     schedule: { order: "plain", seed: 0 }
+  },
+  "an attempt that ends while its run closes is journaled before the session opens its next fan-out": {
+    questions: { when: "wait", seed: 5 },
+    plan: {
+      toolscope: 1,
+      plan: {
+        call: "agent",
+        params: {
+          does: "session",
+          plan: {
+            toolscope: 1,
+            plan: {
+              call: "steadfast",
+              params: {
+                does: "fanout",
+                plan: {
+                  toolscope: 1,
+                  plan: { call: "reads", params: { then: "never", cleanup: { after: 10, then: "end" } } }
+                }
+              }
+            },
+            drain: 0
+          }
+        }
+      }
+    },
+    schedule: plain,
+    tools: reads
   }
 }
 

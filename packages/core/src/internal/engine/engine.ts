@@ -288,7 +288,7 @@ export class TheEngine implements Engine {
         else if (!live.hasReader) attempts.suspend(live)
       }
     }
-    for (const { afterTick } of changed) if (afterTick.length > 0) for (const task of afterTick.splice(0)) task()
+    changed.forEach(runAfterTick)
     return this.news.size + this.changed.size > 0
   }
 }
@@ -329,6 +329,11 @@ const startCalls = ({ commands: { approvals, requests, resumes, starts }, live }
 const canStartMore = ({ phase, run }: LiveRun): boolean => phase === "open" && Decision.canStartMore(run.core)
 
 const mayMove = (live: LiveRun): boolean => live.caller === undefined || waiting.mayMove(live, live.caller)
+
+/** A closed run calls this before it notifies its owner, so that its late ends come before the owner's next run. */
+const runAfterTick = ({ afterTick }: LiveRun): void => {
+  if (afterTick.length > 0) for (const task of afterTick.splice(0)) task()
+}
 
 const liveOf = (member: Member): LiveRun => member.owner as LiveRun
 
@@ -394,11 +399,13 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
         // the next owner cannot wait for these calls, and must undo them anyway
         hasLeftBehind: running.length > 0 && !isHandedOver
       })
+    runAfterTick(live)
     waiting.childHasClosed(live, () => live.owner?.closed())
     own.onLess?.()
     engine.hasChanged(parent)
   } else {
     context.close()
+    runAfterTick(live)
     if (!isSuspended || engine.storage === undefined) live.owner?.closed()
     engine.storage?.closed(live)
   }

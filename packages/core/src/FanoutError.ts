@@ -134,10 +134,12 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
       return `Suspended (waiting for answers to ${this.reason.questions.map(({ id, prompt }) => `${id}: ${prompt}`).join("; ")}): to answer later, run the plan under Session.run`
     // a denial is an outcome, not an error
     const denials = new Map(
-      this.report.calls.flatMap(({ id, outcome }) => (outcome._tag === "Denied" ? [[id, outcome]] : []))
+      this.report.calls.flatMap(({ id, outcome }) =>
+        outcome._tag === "Denied" ? [[id, new Denied({ ...outcome, expired: false })]] : []
+      )
     )
     const calls = this.reason.calls.map(({ error, id }) => {
-      const why = error ?? (denials.has(id) ? new Denied({ ...denials.get(id), expired: false }) : error)
+      const why = denials.get(id) ?? error
       return why === undefined ? id : `${id}: ${describe(why)}`
     })
     const causes = causedByAgree.has(this) ? [...calls, `agree threw: ${describe(this.cause)}`] : calls

@@ -16,7 +16,7 @@ import * as Decision from "../../Decision.ts"
 import type { Account } from "../admission/account.ts"
 import type { Pace } from "../admission/admission.ts"
 import { defined } from "../data/json.ts"
-import { costsIn, decodeEvent, decodeOpening, isSamePlan, type Part, type PastPart, refusedIn } from "../log/encode.ts"
+import { costsIn, decodeEvent, decodeOpening, isSamePlan, type Part, type PastPart, rejectedIn } from "../log/encode.ts"
 import { keyOf } from "../plan/node.ts"
 import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
@@ -80,7 +80,7 @@ const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefine
     }
     for (const call of settled) live.context.onSettled?.(live.run, call)
   }
-  const { id, tool } = refusedIn(live.run.compiled, past) ?? {}
+  const { id, tool } = rejectedIn(live.run.compiled, past) ?? {}
   return tool && `the success schema of "${tool.name}" rejects the stored result of call ${id}`
 }
 

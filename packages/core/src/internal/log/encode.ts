@@ -412,23 +412,23 @@ const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
       end: "success",
       ...saved,
       ...(end.shown === undefined ? {} : { shown: sanitize(end.shown) }),
-      ...(refuses(tool, saved) ? { isLossy: true } : {})
+      ...(rejects(tool, saved) ? { isLossy: true } : {})
     }
   }
   return { end: end._tag, ...("error" in end && end.error !== undefined ? { error: saveError(end.error, tool) } : {}) }
 }
 
 /** Promise tools are exempt, because an MCP server may change its schemas, and the program could then never continue. */
-const refuses = ({ answers, success }: Tool.Any, saved: WithBytes): boolean =>
+const rejects = ({ answers, success }: Tool.Any, saved: WithBytes): boolean =>
   answers !== "encoded" &&
   codec.isEffectSchema(success) &&
   Result.isFailure(codec.restore(success, restoreBytes(saved)))
 
 /** The first call whose `success` schema has changed and now rejects the stored result. */
-export const refusedIn = (compiled: Compiled, parts: ReadonlyArray<Part>): CallSpec | undefined => {
+export const rejectedIn = (compiled: Compiled, parts: ReadonlyArray<Part>): CallSpec | undefined => {
   for (const { events } of parts)
     for (const { end, node } of events as unknown as ReadonlyArray<{ end?: SavedEnd; node: number }>)
-      if (end?.end === "success" && end.isLossy !== true && refuses(compiled.callAt(node)!.tool, end))
+      if (end?.end === "success" && end.isLossy !== true && rejects(compiled.callAt(node)!.tool, end))
         return compiled.callAt(node)
   return undefined
 }

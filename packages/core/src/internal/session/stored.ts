@@ -31,7 +31,7 @@ import {
   partsByRun,
   type PastPart,
   type PastTurn,
-  refusedIn,
+  rejectedIn,
   type Status,
   type Tick,
   topIn
@@ -395,7 +395,7 @@ export const begunIn = (
   const { contracts, names, plan: before, shown } = decodeOpening(parts[0]!.opened!)
   const compiledOf = (node: Node | undefined) => node && compile(node, new Faults())
   const next = compiledOf(plan && Plan.toNode(plan))
-  if (next !== undefined && isSamePlan(next, before) && refusedIn(next, parts) === undefined) return undefined
+  if (next !== undefined && isSamePlan(next, before) && rejectedIn(next, parts) === undefined) return undefined
   const node = readStored(before, "", toolsOf(contracts, names, tools))
   const compiled = compiledOf(node)
   return compiled && isSamePlan(compiled, before) ? { node, shown } : undefined

@@ -210,7 +210,7 @@ export type WriteLater = (builder: Builder, time: number, node: number, kind: nu
 const later = Symbol("later")
 
 interface Lazy {
-  readonly events: Events
+  readonly events: Events | undefined
   readonly write: WriteLater
 }
 
@@ -226,7 +226,7 @@ export const writeLaterOf = (journal: Journal & { readonly [later]?: Lazy }): Wr
 const builtWhenRead = {
   enumerable: true,
   get(this: { readonly [later]: Lazy }): ReadonlyArray<Event> {
-    return this[later].events.read()
+    return this[later].events!.read()
   }
 }
 
@@ -281,19 +281,27 @@ class Events {
  *
  * @since 0.1.0
  */
-export const memory = (): Memory => {
-  const events = new Events()
-  const { isObserved, journal, skip } = numbered({ write: (event) => events.add(event), flush: Effect.void })
+export const memory = (): Memory => Object.defineProperty(lazy(new Events()), "events", builtWhenRead) as Memory
+
+/**
+ * Makes a journal that stores nothing, and builds an event only for its observers.
+ *
+ * @internal
+ */
+export const unstored = (): Journal => lazy(undefined)
+
+const lazy = (events: Events | undefined): Journal => {
+  const { isObserved, journal, skip } = numbered({ write: (event) => events?.add(event), flush: Effect.void })
   const write: WriteLater = (builder, time, node, kind) => {
-    if (!isObserved() && events.addLater(builder, time, node, kind)) skip()
+    if (!isObserved() && (events?.addLater(builder, time, node, kind) ?? true)) skip()
     else journal.write(builder.build(time, node, kind))
   }
-  Object.defineProperty(journal, later, { value: { events, write } satisfies Lazy })
-  return Object.defineProperty(journal, "events", builtWhenRead) as Memory
+  return Object.defineProperty(journal, later, { value: { events, write } satisfies Lazy })
 }
 
 /**
- * The journal that fan-outs write to. Default: each fan-out has its own, in memory.
+ * The journal that fan-outs write to. By default, no events are stored, but you can observe them through the `journal` of
+ * a handle or a session.
  *
  * @example
  * ```ts

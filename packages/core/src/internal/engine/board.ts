@@ -5,7 +5,8 @@
  * - **Q1 One reply.** Only an open question accepts a reply, and not while its run is suspended.
  * - **Q2 Checked first.** An answer that does not match the schema is refused, and the question stays open.
  * - **Q3 The handler decodes.** After a restart, an answer waits until its handler asks again and supplies the schema.
- * - **Q4 Closed stays closed.** A question opens again only if it is put on the board again.
+ * - **Q4 Closed stays closed.** A question opens again only if it is put on the board again. So the board keeps only
+ *   a copy of a closed question, and its run can be freed.
  */
 import type * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
@@ -157,10 +158,9 @@ export class Board implements Answers {
   withdrawn(id: string, reason: string): void {
     const entry = this.entries.get(id)
     if (entry === undefined) return
+    const question = entry.question()
     // the entry shows an old state if its run is suspended, or has not asked again since a restart
-    if (entry.question().state === "open") this.remember(withdrawn(entry.question(), reason), entry.of, entry.run)
-    // a retry that asks this question again must be announced again
-    if (entry.waiter !== undefined) entry.waiter.isAnnounced = false
+    this.remember(question.state === "open" ? withdrawn(question, reason) : question, entry.of, entry.run)
     this.listeners.get(entry.of)?.closed(id)
     release(entry.waiter)
   }
@@ -173,8 +173,11 @@ export class Board implements Answers {
   }
 
   private close(id: string, reply: Reply, value?: unknown): void {
-    const { of, waiter } = this.entries.get(id)!
+    const entry = this.entries.get(id)!
+    const { of, question, run, waiter } = entry
     waiter!.replied(reply, value)
+    // the handler may have continued at once, and a retry may have asked again
+    if (this.entries.get(id) === entry) this.remember(question(), of, run)
     this.listeners.get(of)?.closed(id)
     release(waiter)
   }

@@ -68,7 +68,7 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
     for (const child of live.childrenOf(attempt)) preventRetries(child, attempt.fiber)
   const { adopted, own } = call.history
   const effects = [...(effect === undefined ? own : withImplicit(own, effect)), ...adopted, ...inside]
-  event.acted = actedOf(effects, ({ order }) => live.engine.undos.has(order), isLeftBehind || call.history.leftBehind)
+  event.acted = actedOf(effects, ({ order }) => live.undos.has(order), isLeftBehind || call.history.leftBehind)
 }
 
 /** The charge for an attempt that has begun: the cost that it reported, or its ceiling if it reported none or may still run. */
@@ -151,12 +151,12 @@ const implicitEffect = (
 }
 
 /** Numbers the implicit effect and registers its undo. `before` is the order of the effect that it repeats. */
-const orderOf = ({ engine, run }: LiveRun, attempt: Attempt, before: number | undefined): number => {
+const orderOf = ({ engine, run, undos }: LiveRun, attempt: Attempt, before: number | undefined): number => {
   if (attempt.order !== undefined) return attempt.order
   const order = (attempt.order = engine.nextOrder())
   const undo = undoByContract(attempt.spec, keyOf(run.opening, attempt.spec, 0))
-  if (undo !== undefined) engine.undos.set(order, undo)
-  if (before !== undefined) engine.undos.delete(before)
+  if (undo !== undefined) undos.set(order, undo)
+  if (before !== undefined) undos.delete(before)
   return order
 }
 

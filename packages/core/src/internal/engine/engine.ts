@@ -29,7 +29,7 @@ import { valueOf } from "../run/run.ts"
 import * as attempts from "./attempts.ts"
 import { refuse, withdrawAll } from "./ends.ts"
 import { doneInSuspended } from "./inside.ts"
-import { type BoundUndo, type Caller, type Closed, type Engine, type LiveRun, placeOfAttempt } from "./live.ts"
+import { type Caller, type Closed, type Engine, type LiveRun, placeOfAttempt } from "./live.ts"
 import { approve } from "./questions.ts"
 import { recover } from "./recovery.ts"
 import type { Storage } from "./storage.ts"
@@ -39,7 +39,6 @@ import * as waiting from "./waiting.ts"
 
 export class TheEngine implements Engine {
   readonly clock: Clock.Clock
-  readonly undos = new Map<number, BoundUndo>()
   readonly firstOrder: number
   readonly storage: Storage<LiveRun> | undefined
   private readonly dispatcher: SchedulerDispatcher

@@ -88,7 +88,7 @@ const pass = (
     // after a stop, this may be a finalizer's commit that merely shares the stored commit's number
     if (attempt.signal.reason !== undefined) return Effect.interrupt
     // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
-    if (undo !== undefined) engine.undos.set(known.order, undo(context))
+    if (undo !== undefined) live.undos.set(known.order, undo(context))
     const failure = failures.get(known.order)
     // the handler must take the same path as before
     if (failure !== undefined) return failure.isDefect ? Effect.die(failure.error) : Effect.fail(failure.error)
@@ -99,7 +99,7 @@ const pass = (
     if (known.state === "committed" && !needsValue) return Effect.succeed(known.value)
     if (known.state !== "absent" && !mayRepeat) {
       // undo the whole call or nothing, so that a booking is not cancelled while its payment stays
-      const hasUndo = (effect: EffectFact) => !hasActed(effect) || engine.undos.has(effect.order)
+      const hasUndo = (effect: EffectFact) => !hasActed(effect) || live.undos.has(effect.order)
       const canUndo = Contract.canUndo(spec.contract) || live.callOf(attempt).effects.every(hasUndo)
       if (!canUndo) return notRepeated(key)
       gate.undoneFor ??= key
@@ -115,9 +115,9 @@ const pass = (
     return Effect.interrupt
   }
   const order = engine.nextOrder()
-  const undoBefore = known === undefined ? undefined : engine.undos.get(known.order)
+  const undoBefore = known === undefined ? undefined : live.undos.get(known.order)
   // keep the undo of the earlier attempt, in case this effect does not pass
-  if (undoBefore !== undefined) engine.undos.set(order, undoBefore)
+  if (undoBefore !== undefined) live.undos.set(order, undoBefore)
   const effect = { ordinal, key, order, state: "running", hasValue: false } as const
   live.note({ type: "intended", node, attempt: number, effect })
   const refuse = (why: EffectRefusal) => {
@@ -144,7 +144,7 @@ const pass = (
         return Effect.die(new CallError({ reason: new ContractViolation({ rule: "hasEnded" }) }))
       }
       pending.delete(order)
-      if (undo !== undefined) engine.undos.set(order, undo(context))
+      if (undo !== undefined) live.undos.set(order, undo(context))
       gate.hasPassed = true
       gate.passing++
       gate.holdsAtMost = engine.running() + (spec.terms.totalTimeout ?? Infinity)
@@ -274,12 +274,15 @@ const undoOf = (
 ): ((context: Context.Context<never>) => BoundUndo) | undefined => {
   const undo = (compensate as Contract.Compensate | undefined) ?? compensateOf(contract)
   if (undo === undefined) return undefined
-  return (context) => (value) =>
-    Effect.updateContext(
-      Effect.suspend(() => undo({ key, params, value })),
-      (own: Context.Context<Scope.Scope>) =>
-        Context.add(Context.merge(own, Context.omit(Current)(context)), Scope.Scope, Context.get(own, Scope.Scope))
-    )
+  return (context) => {
+    // omit the attempt now, or the undo would keep its whole run in memory
+    const services = Context.omit(Current, Scope.Scope)(context)
+    return (value) =>
+      Effect.updateContext(
+        Effect.suspend(() => undo({ key, params, value })),
+        (own: Context.Context<Scope.Scope>) => Context.merge(own, services)
+      )
+  }
 }
 
 /** By the contract, does this failure mean that nothing happened? */

@@ -27,12 +27,11 @@ export const restoreUndos = (
   { history, spec }: CallFacts,
   effects: ReadonlyArray<EffectFact> = history.own
 ): void => {
-  const { engine } = live
   for (const effect of effects) {
     const undo = undoByContract(spec, effect.key) ?? (Contract.canUndo(spec.contract) ? lost : undefined)
-    if (undo !== undefined && hasActed(effect)) engine.undos.set(effect.order, undo)
+    if (undo !== undefined && hasActed(effect)) live.undos.set(effect.order, undo)
   }
-  const { past } = engine.storage!
+  const { past } = live.engine.storage!
   const inside = history.adopted.filter(hasActed)
   if (inside.length === 0) return
   const runs = past.inside(live.run.opening, spec)
@@ -45,8 +44,7 @@ export const restoreUndos = (
   const values = new Map(own.flatMap(({ hasValue, order, value }) => (hasValue ? [[order, Option.some(value)]] : [])))
   for (const { key, order } of inside) {
     const undo = undos.get(key)
-    if (undo !== undefined && !undone.has(order))
-      engine.undos.set(order, () => undo(values.get(order) ?? Option.none()))
+    if (undo !== undefined && !undone.has(order)) live.undos.set(order, () => undo(values.get(order) ?? Option.none()))
   }
 }
 
@@ -142,11 +140,11 @@ const isDiscarded = ({ core }: Run, { history, spec }: CallFacts): boolean =>
 /** The effects of a suspended child run. If its caller is stopped before it resumes, the caller must undo the run's discarded calls. */
 export const doneInSuspended = (live: LiveRun, call: CallFacts): ReadonlyArray<EffectFact> =>
   doneBy(live, live.run, call).map((effect) =>
-    isDiscarded(live.run, call) && live.engine.undos.has(effect.order) ? { ...effect, isLeftover: true } : effect
+    isDiscarded(live.run, call) && live.undos.has(effect.order) ? { ...effect, isLeftover: true } : effect
   )
 
 /** The effects of a call in a run that has not closed. An unfinished attempt that commits at start may have acted. */
-const doneBy = ({ engine, run: own }: LiveRun, run: Run, call: CallFacts): ReadonlyArray<EffectFact> => {
+const doneBy = ({ engine, run: own, undos }: LiveRun, run: Run, call: CallFacts): ReadonlyArray<EffectFact> => {
   const { history, isRunning, spec } = call
   const key = keyOf(run.opening, spec, 0)
   const mayHaveActed = isRunning && history.orphan !== "notBegun" && Contract.actsAtStart(spec.contract)
@@ -154,6 +152,6 @@ const doneBy = ({ engine, run: own }: LiveRun, run: Run, call: CallFacts): Reado
   if (!mayHaveActed || seen.some((effect) => effect.key === key)) return seen
   const order = engine.nextOrder()
   const undo = run === own ? undoByContract(spec, key) : undefined
-  if (undo !== undefined) engine.undos.set(order, undo)
+  if (undo !== undefined) undos.set(order, undo)
   return [{ ordinal: 0, key, order, state: "unknown", hasValue: false }, ...seen]
 }

@@ -92,8 +92,6 @@ export interface Caller extends Running {
 /** The engine, as its parts see it. */
 export interface Engine {
   readonly clock: Clock
-  /** Undos of effects, by their order. They do not outlive the process. */
-  readonly undos: Map<number, BoundUndo>
   /** How many milliseconds the session has been alive, in all its processes. */
   readonly age: () => number
   /** Monotonic milliseconds. Counts only time in which an attempt or an undo could end. */
@@ -285,6 +283,8 @@ export class LiveRun {
   /** The attempts and undos that this run has left behind; and by call, those of its child runs. */
   readonly leftBehind = new Set<Attempt | Undoing>()
   readonly leftByChildren = new Map<number, ReadonlyArray<StillRunning>>()
+  /** The undos of effects, by their order. An outermost run shares them with its child runs, and they are freed with it. */
+  readonly undos: Map<number, BoundUndo>
   readonly undoings = new Set<Undoing>()
   /** The late undos of child runs at any depth, each with the call that contains it. An undo in another process has no fiber. */
   readonly lateUndos: Array<{ readonly node: number; readonly fiber: Fiber.Fiber<unknown, unknown> | undefined }> = []
@@ -331,6 +331,7 @@ export class LiveRun {
     this.recorder = recorder
     this.caller = caller
     this.telemetry = telemetry
+    this.undos = caller?.live.undos ?? new Map()
     this.number = engine.nextOrder()
     this.attempts = new Array(run.compiled.nodes.length).fill(undefined)
     this.member = context.isLimited || run.opening.isShared ? new Member(context, this) : undefined
@@ -445,7 +446,7 @@ export class LiveRun {
   /** Sums up the effects of a call for the policies. */
   actedOf(index: number): Acted {
     const { effects, history } = this.run.calls.get(index)!
-    return actedOf(effects, ({ order }) => this.engine.undos.has(order), history.leftBehind)
+    return actedOf(effects, ({ order }) => this.undos.has(order), history.leftBehind)
   }
 
   waitsOf(call: number): Waits {

@@ -365,7 +365,7 @@ const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", { 
         ? { _tag: "noAnswer", error: new CallError({ reason: new ProcessEnded() }) }
         : { _tag: "noAnswer" },
     result,
-    acted: actedOf(effects, ({ order }) => live.engine.undos.has(order), false),
+    acted: actedOf(effects, ({ order }) => live.undos.has(order), false),
     ...defined({ effect, probed, charged }),
     delay: 0,
     isOrphan: true

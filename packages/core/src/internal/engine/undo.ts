@@ -176,7 +176,7 @@ const tellLost = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void => {
     const hadNoUndo = Contract.actsAtStart(spec.contract) && !Contract.canUndo(spec.contract)
     for (const { order, state } of hadNoUndo ? history.adopted : effects) {
       const isOpen = state === "committed" || state === "unknown"
-      if (!isOpen || order >= engine.firstOrder || engine.undos.has(order)) continue
+      if (!isOpen || order >= engine.firstOrder || live.undos.has(order)) continue
       live.note({ type: "effect", node: spec.index, attempt, order, state: "compensationFailed", error: lostUndo })
     }
   }
@@ -236,11 +236,7 @@ export const leaveUndos = ({ children, undoings }: LiveRun): ReadonlyArray<Fiber
 ]
 
 /** Claims the undoable effects of these calls (U2), last one first (U1). */
-const take = (
-  { engine: { undos } }: LiveRun,
-  calls: ReadonlyArray<CallFacts>,
-  keys?: ReadonlySet<string>
-): ReadonlyArray<Item> => {
+const take = ({ undos }: LiveRun, calls: ReadonlyArray<CallFacts>, keys?: ReadonlySet<string>): ReadonlyArray<Item> => {
   const items: Array<Item> = []
   for (const call of calls)
     for (const effect of call.effects) {
@@ -272,8 +268,8 @@ export const forCaller = (run: Run, call: CallFacts): ReadonlyArray<KnownEffect>
   call.history.leftBehind && isDiscardedIn(run, call) ? call.effectsForCaller.map(asUndoneLate) : call.effectsForCaller
 
 const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attempt>): void => {
-  const { context, engine } = live
-  const { storage, undos } = engine
+  const { context, engine, undos } = live
+  const { storage } = engine
   const { index } = call.spec
   const inherited = call.effects.filter(({ order }) => order < engine.firstOrder)
   const earlier = storage?.overtaken.earlier(inherited) ?? []

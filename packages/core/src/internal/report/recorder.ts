@@ -11,7 +11,7 @@ import type { Progress } from "../../Attempt.ts"
 import type { Amounts } from "../../Budget.ts"
 import { CallError, JournalRefused } from "../../CallError.ts"
 import * as Decision from "../../Decision.ts"
-import { type Builder, type Draft, type Journal, make, memory, type WriteLater, writeLaterOf } from "../../Journal.ts"
+import { type Builder, type Draft, type Journal, make, unstored, type WriteLater, writeLaterOf } from "../../Journal.ts"
 import type { Report, StopReason } from "../../Report.ts"
 import { toJson } from "../../Report.ts"
 import { shownOf } from "../data/codec.ts"
@@ -50,8 +50,8 @@ export interface Source {
 /** Discards all records, for runs whose owner cannot read a journal. */
 export const unread: Journal = make({ write: () => {}, flush: Effect.void })
 
-/** Replaces `unread` with a journal in memory. */
-export const readable = (journal: Journal): Journal => (journal === unread ? memory() : journal)
+/** Replaces `unread` with a journal that the owner of a handle or a session can observe. */
+export const readable = (journal: Journal): Journal => (journal === unread ? unstored() : journal)
 
 /**
  * The key of the function that builds the large part of a record. All records share one getter: V8 keeps getters in

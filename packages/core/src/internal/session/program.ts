@@ -88,7 +88,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   readonly session: SessionContext
   readonly past: StoredPast
   readonly salt: string
-  private readonly turns = new Map<string, Turns>()
+  /** The turns of each handler and of the program. Weak, because a session may run millions of handlers. */
+  private readonly turns = new WeakMap<Caller | Program, Turns>()
   /** The runs that the program itself has open. */
   private readonly open = new Set<LiveRun>()
   /** The runs that resume when the program runs again. */
@@ -303,9 +304,9 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 
   turnsOf(caller: Caller | undefined): Turns {
-    const ownerPlace = placeOfAttempt(caller)
-    const known = this.turns.get(ownerPlace)
+    const known = this.turns.get(caller ?? this)
     if (known !== undefined) return known
+    const ownerPlace = placeOfAttempt(caller)
     const turns = new Turns(this.past.turnsOf(ownerPlace), {
       later: (task) => {
         this.busy++
@@ -327,7 +328,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       patience: (before) => (caller === undefined ? sleep(this.engine, 30_000) : patienceOf(caller, before)),
       isBusy: () => this.busy > 0
     })
-    this.turns.set(ownerPlace, turns)
+    this.turns.set(caller ?? this, turns)
     caller?.own.signal.onStop(() => {
       turns.end()
     })
@@ -336,7 +337,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   /** Reports a divergence if the program succeeded without replaying all its stored runs. */
   hasResult(): void {
-    const missing = this.turns.get("")?.missing
+    const missing = this.turnsOf(undefined).missing
     if (missing !== undefined) this.isMissing(missing)
   }
 
@@ -355,7 +356,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     // close the fences now: the interruption may come late, and a new effect would not be stored
     for (const live of this.open) live.requestStop({ source: "parent", reason: isEnd ? why.message : why })
     if (isEnd) this.end(why)
-    this.turns.get("")?.end()
+    this.turnsOf(undefined).end()
   }
 
   /** A halted program stays halted (X1). */
@@ -415,7 +416,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     })
     const ended = Effect.suspend(() => {
       this.endAs("ended")
-      this.turns.get("")?.end()
+      this.turnsOf(undefined).end()
       for (const end of handover.postponed) end()
       return Fiber.interrupt(running)
     })
@@ -481,7 +482,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     this.end(new Suspended({ session: this.id, questions }))
     // the program may be in a region that no interruption reaches
     for (const { owner } of this.suspended) owner?.closed()
-    this.turns.get("")?.end()
+    this.turnsOf(undefined).end()
   }
 
   /** Abandons a suspension once a stop has left only pauses suspended, so that the program can run its finalizers. */

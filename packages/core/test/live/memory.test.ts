@@ -1,0 +1,70 @@
+/**
+ * A session may serve one chat for months. The garbage collector must be able to free each fan-out that has ended.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
+import { setImmediate } from "node:timers/promises"
+import { setFlagsFromString } from "node:v8"
+import { runInNewContext } from "node:vm"
+
+setFlagsFromString("--expose-gc")
+const collect = runInNewContext("gc") as () => void
+
+type Task = Effect.Effect<unknown, unknown, Scope>
+
+const compensate = () => Effect.void
+const gated = Contract.make({ effect: "additive", commit: "marked", repeat: "keyed", compensate })
+const commit = Commit.run(() => Effect.void)
+const ask = Question.ask({ prompt: "Continue?", schema: Schema.Boolean })
+
+const callOf = (contract: Contract.Contract, work: Effect.Effect<unknown, unknown>, approval?: "always") =>
+  Plan.call(
+    Tool.make("tool", { contract, handler: () => Effect.orDie(Effect.asVoid(work)), ...(approval && { approval }) })
+  )
+
+const plans: Record<string, () => Plan.Any> = {
+  reads: () => callOf(Contract.readOnly, Effect.sleep(1)),
+  "commits at start": () => callOf(Contract.make({ effect: "additive", compensate }), Effect.void),
+  "passes the gate": () => Plan.atomic(callOf(gated, commit)),
+  "needs an approval": () => callOf(Contract.irreversible, Effect.void, "always"),
+  asks: () => callOf(Contract.readOnly, ask),
+  "has a child run": () => callOf(gated, Fanout.run(callOf(gated, Effect.andThen(ask, commit))))
+}
+
+type Body = (run: (plan: Plan.Any) => Task) => Task
+
+const inSession = (body: Body): Task => Effect.flatMap(Session.make({ keep: 1 }), ({ fanout }) => body(fanout as never))
+const stored = (program: Task): Task => Session.run(program, { id: "s", log: Log.memory() })
+
+const owners: Record<string, (body: Body) => Task> = {
+  "a session": inSession,
+  "a stored program": (body) => stored(body(Fanout.run as never)),
+  "a session in a stored program": (body) => stored(inSession(body)),
+  "a handler": (body) => Fanout.run(Plan.effect(Effect.scoped(body(Fanout.run as never)), gated)),
+  "a handler in a stored program": (body) => stored(owners["a handler"]!(body))
+}
+
+const yes = Questions.answering(({ id }, { answer }) => answer(id, true))
+
+for (const [owner, around] of Object.entries(owners))
+  describe(`${owner} frees a fan-out that has ended`, () => {
+    for (const [kind, planOf] of Object.entries(plans))
+      it(`if its call ${kind}`, async () => {
+        const body: Body = Effect.fnUntraced(function* (run) {
+          const watched: Array<WeakRef<object>> = []
+          // obsolete timers are removed in batches of 64, so we watch only the first fan-outs
+          for (let i = 0; i < 100; i++) {
+            const plan = planOf()
+            if (i < 20) watched.push(new WeakRef(Plan.toNode(plan)))
+            yield* run(plan)
+          }
+          // a `WeakRef` holds its target until the current task ends
+          yield* Effect.promise(() => setImmediate().then(() => collect()))
+          return watched.filter((plan) => plan.deref() !== undefined).length
+        })
+        assert.strictEqual(await Effect.runPromise(Effect.scoped(Effect.provide(around(body), yes))), 0)
+      })
+  })

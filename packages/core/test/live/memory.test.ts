@@ -20,18 +20,16 @@ const gated = Contract.make({ effect: "additive", commit: "marked", repeat: "key
 const commit = Commit.run(() => Effect.void)
 const ask = Question.ask({ prompt: "Continue?", schema: Schema.Boolean })
 
-const callOf = (contract: Contract.Contract, work: Effect.Effect<unknown, unknown>, approval?: "always") =>
-  Plan.call(
-    Tool.make("tool", { contract, handler: () => Effect.orDie(Effect.asVoid(work)), ...(approval && { approval }) })
-  )
+const toolOf = (contract: Contract.Contract, work: Effect.Effect<unknown, unknown>, approval?: "always") =>
+  Tool.make("tool", { contract, handler: () => Effect.orDie(Effect.asVoid(work)), ...(approval && { approval }) })
 
-const plans: Record<string, () => Plan.Any> = {
-  reads: () => callOf(Contract.readOnly, Effect.sleep(1)),
-  "commits at start": () => callOf(Contract.make({ effect: "additive", compensate }), Effect.void),
-  "passes the gate": () => Plan.atomic(callOf(gated, commit)),
-  "needs an approval": () => callOf(Contract.irreversible, Effect.void, "always"),
-  asks: () => callOf(Contract.readOnly, ask),
-  "has a child run": () => callOf(gated, Fanout.run(callOf(gated, Effect.andThen(ask, commit))))
+const tools: Record<string, () => ReturnType<typeof toolOf>> = {
+  reads: () => toolOf(Contract.readOnly, Effect.sleep(1)),
+  "commits at start": () => toolOf(Contract.make({ effect: "additive", compensate }), Effect.void),
+  "passes the gate": () => toolOf(gated, commit),
+  "needs an approval": () => toolOf(gated, commit, "always"),
+  asks: () => toolOf(Contract.readOnly, ask),
+  "has a child run": () => toolOf(gated, Fanout.run(Plan.call(toolOf(gated, Effect.andThen(ask, commit)))))
 }
 
 type Body = (run: (plan: Plan.Any) => Task) => Task
@@ -51,19 +49,19 @@ const yes = Questions.answering(({ id }, { answer }) => answer(id, true))
 
 for (const [owner, around] of Object.entries(owners))
   describe(`${owner} frees a fan-out that has ended`, () => {
-    for (const [kind, planOf] of Object.entries(plans))
+    for (const [kind, make] of Object.entries(tools))
       it(`if its call ${kind}`, async () => {
         const body: Body = Effect.fnUntraced(function* (run) {
           const watched: Array<WeakRef<object>> = []
           // obsolete timers are removed in batches of 64, so we watch only the first fan-outs
           for (let i = 0; i < 100; i++) {
-            const plan = planOf()
-            if (i < 20) watched.push(new WeakRef(Plan.toNode(plan)))
-            yield* run(plan)
+            const tool = make()
+            if (i < 20) watched.push(new WeakRef(tool))
+            yield* run(Plan.atomic(Plan.call(tool)))
           }
           // a `WeakRef` holds its target until the current task ends
           yield* Effect.promise(() => setImmediate().then(() => collect()))
-          return watched.filter((plan) => plan.deref() !== undefined).length
+          return watched.filter((tool) => tool.deref() !== undefined).length
         })
         assert.strictEqual(await Effect.runPromise(Effect.scoped(Effect.provide(around(body), yes))), 0)
       })

@@ -248,8 +248,9 @@ describe("a stored run", () => {
     const other = { tools: [its], session: { id: "s", log: session.log } }
     const refused = await reasonOf(run(all({ a: call(its), c: call(its) }), other))
     assert.deepStrictEqual(refused, { _tag: "Diverged", run: "s.1", why: "this is another plan" })
-    const faulty = await run({ call: "nobody" }, other)
-    assert.deepStrictEqual([faulty.status, faulty.runId], ["refused", "s"])
+    assert.strictEqual((await reasonOf(run({ call: "nobody" }, other)))._tag, "Diverged")
+    const faulty = await run({ call: "nobody" }, { ...other, session: { ...other.session, id: "new" } })
+    assert.deepStrictEqual([faulty.status, faulty.runId], ["refused", "new"])
     await session.answer("s.1/a?0", 1)
     await session.answer("s.1/b?0", 2)
     assert.strictEqual((await session.run()).status, "succeeded")

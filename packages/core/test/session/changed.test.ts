@@ -2,12 +2,13 @@
  * A stored program that has changed fails instead of mixing up results. A pause takes no time when an unchanged program runs again.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 import { untilQuiet } from "../support.ts"
-import { ask, inSession, runOnce } from "./replays.ts"
+import { act, ask, inSession, runOnce } from "./replays.ts"
 
 const works = (millis: number) => Fanout.run(Plan.effect(Effect.sleep(millis), Contract.readOnly))
 
@@ -32,11 +33,57 @@ describe("a stored program that has changed", () => {
     })
   )
 
+  it.effect("fails if it ends without any plan", () =>
+    Effect.gen(function* () {
+      assert.strictEqual(yield* changed(works(1), Effect.void), "p.1")
+    })
+  )
+
   it.effect("fails if results wait for a plan that it no longer runs", () =>
     Effect.gen(function* () {
       const both = (branch: Effect.Effect<unknown, unknown>) =>
         Effect.all([branch, works(50)], { concurrency: "unbounded" })
       assert.strictEqual(yield* changed(both(Effect.andThen(works(10), works(10))), both(works(10))), "p.3")
+    })
+  )
+})
+
+describe("code that falls back after a refused plan, if a parameter schema has changed", () => {
+  const [accepts, rejects] = [Schema.Number, Schema.Number.check(Schema.isLessThan(3))]
+  const trip = (done: Array<string>, nights: Schema.Codec<number>) => {
+    const handler = () =>
+      Effect.as(
+        Effect.sync(() => done.push("hotel")),
+        "hotel"
+      )
+    const book = Tool.make("book", { parameters: Schema.Struct({ nights }), contract: Contract.irreversible, handler })
+    return Effect.catchTag(Fanout.run(Plan.call(book, { nights: 5 })), "PlanError", () => Fanout.run(act(done, "tent")))
+  }
+
+  for (const [name, before, after, booked] of [
+    ["starts no fallback for a plan that has already run", accepts, rejects, "hotel"],
+    ["does not start a plan whose fallback has already run", rejects, accepts, "tent"]
+  ] as const)
+    it.effect(name, () =>
+      Effect.gen(function* () {
+        const done: Array<string> = []
+        const log = Log.memory()
+        const ends = yield* Effect.forEach([before, after, before], (nights) => runOnce(trip(done, nights), log))
+        assert.deepStrictEqual({ done, ends }, { done: [booked], ends: [booked, "Diverged", booked] })
+      })
+    )
+
+  it.effect("starts no fallback for a child run that has already run", () =>
+    Effect.gen(function* () {
+      const done: Array<string> = []
+      const log = Log.memory()
+      const keep = Question.ask({ prompt: "Keep it?", schema: Schema.String })
+      const marked = Contract.make({ effect: "additive", commit: "marked" })
+      const run = (nights: Schema.Codec<number>) =>
+        runOnce(Fanout.run(Plan.effect(Effect.andThen(trip(done, nights), keep), marked)), log)
+      yield* run(accepts)
+      yield* Session.answer(log, "s", "s.1/?0", "yes")
+      assert.deepStrictEqual([yield* run(rejects), yield* run(accepts), done], ["Diverged", "yes", ["hotel"]])
     })
   )
 })

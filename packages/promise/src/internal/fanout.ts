@@ -1,16 +1,18 @@
 /**
  * Reads a plan, starts it, and makes its report: for `run`, sessions and fan-outs inside handlers.
  */
+import { readOnly } from "@toolscope/core/Contract"
 import * as Fanout from "@toolscope/core/Fanout"
 import type { RunEvent } from "@toolscope/core/Format"
 import * as Journal from "@toolscope/core/Journal"
-import type * as CorePlan from "@toolscope/core/Plan"
+import * as CorePlan from "@toolscope/core/Plan"
 import * as PlanDocument from "@toolscope/core/PlanDocument"
 import type { PlanError } from "@toolscope/core/PlanError"
 import type * as CoreReport from "@toolscope/core/Report"
-import { type Any as CoreTool, isTool } from "@toolscope/core/Tool"
+import { type Any as CoreTool, isTool, make } from "@toolscope/core/Tool"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { approvalOf, checkApproval } from "./answering.ts"
 import { isObject, mustBe } from "./arguments.ts"
@@ -82,16 +84,20 @@ export const pick = <T extends object, K extends keyof T>(from: T, keys: Readonl
 
 /**
  * Starts a plan with the tools around it and its own, and returns an effect that waits for the report. When the scope closes, the fan-out is
- * stopped. A plan that is refused has a report, too, with the run id `refusedId`.
+ * stopped. A plan that is refused has a report, too, with the run id `refusedId`. A stored program passes `isProgram`.
  */
 export const start = (
   plan: unknown,
   options: InsideOptions,
-  refusedId: string
+  refusedId: string,
+  isProgram = false
 ): Effect.Effect<Effect.Effect<Report>, never, Scope.Scope> =>
   Effect.flatMap(Effect.service(Tools), (around) => {
     const tools = withTools(around, options.tools)
-    return Effect.flatMap(prepare(plan, tools, options), ({ plain, plan, settings }) =>
+    const prepared = Effect.tapError(prepare(plan, tools, options), (error) =>
+      isProgram ? countRefusal(error) : Effect.void
+    )
+    return Effect.flatMap(prepared, ({ plain, plan, settings }) =>
       Effect.map(Fanout.start(plan, { ...settings, ...pick(options, ["signal", "runId"]) }), ({ report }) =>
         Effect.map(report, plain)
       )
@@ -100,6 +106,16 @@ export const start = (
       Effect.provideService(Tools, tools)
     )
   })
+
+/**
+ * The core never sees a plan that we cannot read, so we give it a plan with the same fault. It then ends the program as diverged if
+ * the log has a run in this place. Otherwise a changed tool would turn a plan that has acted into one that "started nothing".
+ */
+const countRefusal = ({ faults }: PlanError): Effect.Effect<void> => {
+  const parameters = Schema.Unknown.check(Schema.makeFilter(() => faults[0]!.message))
+  const faulty = make("plan", { parameters, contract: readOnly, handler: () => Effect.void })
+  return Effect.ignore(Fanout.run(CorePlan.call(faulty, {})))
+}
 
 /** A journal that stores nothing and calls `onEvent`, whose errors it ignores. */
 export const journalOf = (

@@ -44,7 +44,7 @@ export const run: {
   check(options)
   const { session, tools: _, ...settings } = options
   const refusedId = options.runId ?? session?.id ?? newRunId()
-  const started = start(plan, settings, refusedId)
+  const started = start(plan, settings, refusedId, session !== undefined)
   const report =
     session === undefined ? Effect.scoped(Effect.flatten(started)) : stored(started, session, options.tools)
   return Effect.runPromise(provideOwner(report, options))

@@ -111,7 +111,7 @@ const runOnce = <A>(
         } catch (error) {
           return Promise.reject(error)
         }
-        const report = Effect.flatten(start(plan, settings, id))
+        const report = Effect.flatten(start(plan, settings, id, true))
         return unlessOver(() => Effect.runPromiseWith(services)(report))
       },
       step: <B>(name: string, call: () => B | PromiseLike<B>): Promise<B> => {

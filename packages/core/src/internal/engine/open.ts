@@ -5,6 +5,7 @@
  * - **I14 Place is identity.** The place of a child run is that of its caller, with the path of the call, the attempt and a number. Idempotency
  *   keys and ids of questions omit the attempt, so they are the same in all of them.
  */
+import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -87,10 +88,26 @@ export const prepare = (
   const placement = programOf(fiber)?.places.run(options.runId)
   if (caller !== undefined) caller.runs++
   const opened = open(plan, { engine, placement, fiber, options, hasHandle, caller })
-  if (Exit.isFailure(opened) && placement !== undefined)
-    engine.storage!.turnsOf(undefined).takenWithoutRun(placement.place)
+  const { storage } = engine
+  if (storage === undefined) return opened
+  const place = placement?.place ?? (caller === undefined || startsNothingIn(caller) ? undefined : placeOfChild(caller))
+  if (place === undefined) return opened
+  // a replay must refuse the same plans, or it would run both a plan and the fallback for its refusal
+  const isStored = storage.past.of(place) !== undefined
+  if (Exit.isFailure(opened)) {
+    const [fault] = (Cause.squash(opened.cause) as PlanError).faults
+    if (isStored) storage.diverged(place, `its plan now has a fault: ${fault!.message}`)
+    else if (placement !== undefined) storage.turnsOf(undefined).takenWithoutRun(place)
+  } else if (!isStored && placement !== undefined && storage.turnsOf(undefined).markOf(place) !== undefined)
+    storage.diverged(place, "its plan was refused before")
   return opened
 }
+
+/** A child run starts nothing if its handler has ended or is stopping. */
+const startsNothingIn = ({ live, own }: Caller): boolean => own.isDone || live.stoppingIn(own) !== undefined
+
+const placeOfChild = (caller: Caller): string =>
+  `${placeOfAttempt(caller)}${caller.runs === 1 ? "" : `~${caller.runs}`}`
 
 const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const { caller, engine, fiber, placement, options } = request
@@ -100,8 +117,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const program = compile(plan, faults, prefix)
   const permits = ownPermits(options, program, caller !== undefined, faults)
   if (program === undefined || faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
-  // a child run starts nothing if its handler has ended or is stopping
-  const startsNothing = caller !== undefined && (caller.own.isDone || caller.live.stoppingIn(caller.own) !== undefined)
+  const startsNothing = caller !== undefined && startsNothingIn(caller)
   const place = startsNothing && placement === undefined ? placeAfterStop(request, program) : placeOf(request, program)
   const stored = engine.storage?.past.openingOf(place.place)
   // a stored run keeps its budget, as the reports from its log do
@@ -205,7 +221,7 @@ const placeOf = ({ caller, engine, fiber, placement, options }: Request, program
   }
   const { inCommit, runs: number } = caller
   const parent = caller.live.run.opening
-  const place = `${placeOfAttempt(caller)}${number === 1 ? "" : `~${number}`}`
+  const place = placeOfChild(caller)
   // one `~` per level of nesting, so that keys differ by the level at which the second run began
   const mark = number === 1 && inCommit === "" ? "" : `${"~".repeat(depthOf(caller))}${number}${inCommit.slice(1)}`
   // a plan without ids has its one call on the path of its caller

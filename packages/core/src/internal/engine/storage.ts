@@ -327,7 +327,8 @@ export class Turns {
     return turn === undefined ? age : ageIn(turn)
   }
 
-  private markOf(place: string): string | undefined {
+  /** The stored turn that says that this place was taken without a run, if the replay has not passed it. */
+  markOf(place: string): string | undefined {
     return this.next.findLast(({ turn }) => turn.startsWith(`${place}+`))?.turn
   }
 

@@ -280,4 +280,19 @@ describe("a stored run of Effect 3 handlers", () => {
     assert.deepStrictEqual((await Effect.runPromise(buying)).value, { price: 1, buy: "bought" })
     assert.strictEqual(prices, 1)
   })
+
+  it("gets new idempotency keys if an earlier session had the same id", async () => {
+    const pay = Effect.runSync(
+      tool({
+        name: "pay",
+        contract: contract.irreversible,
+        handler: (_, { idempotencyKey }) => Effect.succeed(idempotencyKey)
+      })
+    )
+    const inNewLog = async () =>
+      Effect.runPromise(run(call(pay), { tools: [pay], session: { id: "s", log: await openLog() } }))
+    const [first, second] = [await inNewLog(), await inNewLog()]
+    assert.deepStrictEqual([first.runId, second.runId], ["s.1", "s.1"])
+    assert.notStrictEqual(first.value, second.value)
+  })
 })

@@ -27,11 +27,12 @@ export const run: {
   Effect.flatMap(Effect.serviceOption(Tracer.ParentSpan), (span) =>
     Effect.async<Promised.Report>((resume) => {
       const { session } = options
-      // a stored run continues under its earlier id
       const runId = options.runId ?? (session === undefined ? `run_${crypto.randomUUID()}` : `${session.id}.1`)
       if (Option.isSome(span)) spans.set(runId, span.value)
       const controller = new AbortController()
-      const report = Promised.run(plan, { ...options, runId, signal: controller.signal }).finally(() =>
+      // a stored session generates the same id itself, and adds a random part to its idempotency keys only then
+      const id = session === undefined ? { runId } : {}
+      const report = Promised.run(plan, { ...options, ...id, signal: controller.signal }).finally(() =>
         spans.delete(runId)
       )
       report.then(

@@ -84,6 +84,33 @@ describe("a chat", () => {
     })
   )
 
+  it.effect("does not store the keys of earlier messages again with each answer", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const { model, run } = chatIn(log, { tools: [] }, ScriptedModel.make(["Hello."]))
+      const post = (key: string) => Effect.andThen(Agent.send(log, "chat-1", "Hi", { key }), run)
+      const copies = Effect.map(log.read("chat-1"), (ticks) => JSON.stringify(ticks).split("first key").length - 1)
+      yield* post("first key")
+      const before = yield* copies
+      yield* post("second key")
+      assert.strictEqual(yield* copies, before)
+      yield* post("first key")
+      assert.strictEqual(model.prompts().length, 2)
+    })
+  )
+
+  it.effect("remembers the key of a message that arrived during an answer", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const send = Effect.orDie(Agent.send(log, "chat-1", "With breakfast", { key: "request 8" }))
+      const Search = Tool.make("search", { contract: Contract.readOnly, handler: () => send })
+      const { post, run } = chatIn(log, { tools: [Search] }, ScriptedModel.make([calls(["1", "search"]), "Found."]))
+      yield* post("A hotel")
+      const { history } = yield* Effect.andThen(send, run)
+      assert.deepStrictEqual(said(history), ["A hotel", "(results)", "With breakfast", "Found."])
+    })
+  )
+
   it.effect("treats an option that is undefined or null as absent", () =>
     Effect.gen(function* () {
       const log = Log.memory()

@@ -117,7 +117,6 @@ const Answered = Schema.Struct({
   turns: Schema.Int,
   input: Schema.Number,
   output: Schema.Number,
-  keys: Schema.Array(Schema.String),
   end: Schema.Json
 })
 
@@ -134,9 +133,9 @@ const answerOnce = (
     let live: End.End | undefined
     const kept = Effect.map(answer, (end): typeof Answered.Type => {
       live = end
-      const { heard, history, input, keys, output, turns } = state
+      const { heard, history, input, output, turns } = state
       const added = Ai.Prompt.fromMessages(history.content.slice(before))
-      return { added, heard, turns, input, output, keys: [...keys], end: encodeEnd(end) }
+      return { added, heard, turns, input, output, end: encodeEnd(end) }
     })
     return Effect.map(run.session.once(kept, { success: Answered }), (answered) =>
       live === undefined ? restoreAnswer(run, state, answered) : live
@@ -146,11 +145,11 @@ const answerOnce = (
 const restoreAnswer = (
   run: Run,
   state: State,
-  { added, end, heard, input, keys, output, turns }: typeof Answered.Type
+  { added, end, heard, input, output, turns }: typeof Answered.Type
 ): End.End | undefined => {
   state.history = Ai.Prompt.concat(state.history, added)
   for (const [id, text] of Ai.textsIn(added)) run.texts.set(id, text)
-  for (const key of keys) state.keys.add(key)
+  for (const { key } of heard) if (key !== undefined) state.keys.add(key)
   Object.assign(state, { turns, input, output })
   for (const message of heard) run.emit?.(turns, { _tag: "Message", ...message })
   for (const delta of Ai.writtenIn(added)) run.emit?.(turns, { _tag: "Text", delta })

@@ -10,7 +10,7 @@ import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import { AiError, Prompt } from "effect/ai"
 import * as TestClock from "effect/testing/TestClock"
-import { bank, chatIn, contentOf, said, suspendedBy, textOf } from "./chats.ts"
+import { bank, chatIn, contentOf, payer, said, suspendedBy, textOf } from "./chats.ts"
 import { calls, callsIn } from "./support.ts"
 
 describe("a chat", () => {
@@ -235,6 +235,21 @@ describe("a chat", () => {
       assert.deepStrictEqual(said(end.history), ["the rent", "(results)", "Paid.", "Look!", "(results)", "Nice."])
       assert.deepStrictEqual([payments.length, model.prompts().length], [1, 2])
     }).pipe(Effect.scoped)
+  )
+
+  it.effect("continues if the Effect that lists its tools has a cache and a timeout", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const fetched = Effect.orDie(Effect.timeout(Effect.delay(Effect.succeed(bank().tools), 50), "5 seconds"))
+      const tools = yield* Effect.cachedWithTTL(fetched, "1 hour")
+      const run = Effect.provide(Session.run(Agent.run({ chat: true, tools }), { id: "chat-1", log }), payer().layer)
+      for (const text of ["the rent", "the gardener"]) {
+        yield* Agent.send(log, "chat-1", text)
+        const fiber = yield* Effect.forkChild(run, { startImmediately: true })
+        for (let i = 0; i < 10; i++) yield* TestClock.adjust("10 seconds")
+        assert.deepStrictEqual(said((yield* Fiber.join(fiber)).history).slice(-3), [text, "(results)", "Paid."])
+      }
+    })
   )
 })
 

@@ -5,6 +5,8 @@
  * plan.
  */
 import { PlanError, Tool } from "@toolscope/core"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as StrictSchema from "../StrictSchema.ts"
 import {
@@ -124,7 +126,24 @@ export const toolsOf = (
   })
 
 const listOf = (input: unknown): Effect.Effect<ReadonlyArray<Tool.Any>, never, any> =>
-  (Effect.isEffect(input) ? input : Effect.succeed(input)) as Effect.Effect<ReadonlyArray<Tool.Any>>
+  (Effect.isEffect(input) ? withUnstoredPauses(input) : Effect.succeed(input)) as Effect.Effect<ReadonlyArray<Tool.Any>>
+
+/**
+ * Keeps an effect's timeouts and retry delays out of the log, because a replay may not repeat them. `Session.run` stores
+ * a pause only if it finds its program in the context of the sleeping fiber.
+ */
+const withUnstoredPauses = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.clockWith((clock) =>
+    Effect.provideService(effect, Clock.Clock, {
+      currentTimeMillisUnsafe: () => clock.currentTimeMillisUnsafe(),
+      currentTimeMillis: clock.currentTimeMillis,
+      currentTimeNanosUnsafe: () => clock.currentTimeNanosUnsafe(),
+      currentTimeNanos: clock.currentTimeNanos,
+      monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe(),
+      monotonicTimeNanos: clock.monotonicTimeNanos,
+      sleep: (duration) => Effect.setContext(clock.sleep(duration), Context.empty())
+    })
+  )
 
 const faultsOf = (tools: ReadonlyArray<Tool.Any>, { plans, policies }: Declarations): ReadonlyArray<PlanError.Fault> =>
   tools.flatMap((tool, i) => {

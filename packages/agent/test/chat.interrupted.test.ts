@@ -56,7 +56,8 @@ it.effect("a chat answers all later messages, wherever a timeout has interrupted
             mail: Effect.delay(opened.mail, 2)
           }))
       }
-      const run = Effect.provide(Session.run(Agent.run({ chat: true, tools: [Slow] }), { id: "chat", log }), model)
+      const agent = Agent.run({ chat: true, prompt: [{ role: "assistant", content: "Welcome!" }], tools: [Slow] })
+      const run = Effect.provide(Session.run(agent, { id: "chat", log }), model)
       yield* Agent.send(log, "chat", "one")
       yield* exitOf(Effect.timeout(run, millis))
       for (const text of ["two", "three"]) {

@@ -180,7 +180,9 @@ export const checkPrompt = (prompt: Ai.Prompt.Prompt): Effect.Effect<void, PlanE
     const now = Ai.saidIn(prompt)
     // in a handler, the arguments of the call decide about the prompt
     if (now.length === 0 || (yield* Attempt.Current) !== undefined) return
-    const before = yield* Session.step("prompt", Effect.succeed(now), { success: Schema.Array(Schema.String) })
+    const step = Session.step("prompt", Effect.succeed(now), { success: Schema.Array(Schema.String) })
+    // a stopped step would end every later run of the session
+    const before = yield* Effect.uninterruptible(step)
     if (JSON.stringify(before) === JSON.stringify(now)) return
     yield* fault(
       `this session began with the prompt ${quoted(before)}, and cannot answer ${quoted(now)}: use another session id, or pass chat: true and send further messages with Agent.send`

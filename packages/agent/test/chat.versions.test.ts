@@ -66,6 +66,25 @@ describe("an answer that another version of the tools began", () => {
     })
   )
 
+  it.effect("continues if the model has read more of a result that is no longer cut", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const Read = Tool.make("read", { contract: Contract.readOnly, handler: () => Effect.succeed("x".repeat(3_000)) })
+      const { payments, tools } = bank({ approval: "always" })
+      const model = ScriptedModel.make([
+        calls(["a", "read"]),
+        calls(["b", "toolscope_read_more", { id: "a", from: 1_000 }]),
+        calls(["c", "pay", { to: "the rent" }]),
+        "Paid."
+      ])
+      const chatWith = (call: number) => chatIn(log, { tools: [Read, ...tools], resultLimits: { call } }, model)
+      const [rent] = suspendedBy(yield* Effect.flip(chatWith(2_000).post("the rent")))
+      yield* Session.answer(log, "chat-1", rent!.id, true)
+      const end = yield* chatWith(4_000).run
+      assert.deepStrictEqual([textOf(end), resultsOf(end, 2)["b"]!.isFailure, payments.length], ["Paid.", true, 1])
+    })
+  )
+
   it.effect("undoes the calls of an unfinished atomic if their tools still exist", () =>
     Effect.gen(function* () {
       const log = yield* SqliteLog.make(":memory:")

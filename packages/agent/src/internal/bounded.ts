@@ -21,17 +21,26 @@ export const readMore = (texts: CutTexts, limits: Excerpt.Limits): Tool.Any =>
     contract: Contract.readOnly,
     // Used for calls inside a plan, whose result is then cut as a whole.
     toModelOutput: ({ from, id }) => Excerpt.read(texts.get(id)!, from, limits.call, id),
-    handler: (place) =>
-      texts.has(place.id)
-        ? Effect.succeed(place)
-        : Effect.fail(`no text has the id ${place.id}. Ids: ${[...texts.keys()].join(", ")}`)
+    handler: (place) => (texts.has(place.id) ? Effect.succeed(place) : Effect.fail(noText(place, texts)))
   })
 
+const noText = ({ id }: typeof Place.Type, texts: CutTexts): string =>
+  `no text has the id ${id}. Ids: ${[...texts.keys()].join(", ") || "none"}`
+
+/** A stored call may refer to a text that is no longer cut, because the limits or the tools have changed. */
+const checked = (result: Result, texts: CutTexts): Result => {
+  const place = placeIn(result)
+  if (place === undefined || texts.has(place.id)) return result
+  const failure = { outcome: "Failed", message: `Failed: ${noText(place, texts)}.` }
+  return { id: result.id, name: result.name, isFailure: true, result: failure }
+}
+
 export const boundResults = (
-  results: ReadonlyArray<Result>,
+  all: ReadonlyArray<Result>,
   limits: Excerpt.Limits,
   texts: CutTexts
 ): ReadonlyArray<Result> => {
+  const results = all.map((result) => checked(result, texts))
   const lengths = results.map((result) => lengthOf(result, texts))
   const most = Math.min(limits.call, Excerpt.shareOf(lengths, limits.turn))
   return results.map((result) => {

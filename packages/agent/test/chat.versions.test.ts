@@ -85,6 +85,35 @@ describe("an answer that another version of the tools began", () => {
     })
   )
 
+  for (const kept of [["fail"], ["pay"], []])
+    it.effect(`reports a call that ran beside a loop, if the remaining tools are [${kept.join()}]`, () =>
+      Effect.gen(function* () {
+        const log = Log.memory()
+        const Fail = Tool.make("fail", {
+          failure: Schema.String,
+          contract: Contract.readOnly,
+          handler: () => Effect.fail("no")
+        })
+        const Confirm = Tool.make("confirm", {
+          contract: Contract.readOnly,
+          approval: "always",
+          handler: () => Effect.void
+        })
+        const { payments, tools } = bank()
+        const failing = ["a", "b", "c"].map((id) => calls([id, "fail"]))
+        const last = calls(["d", "fail"], ["e", "pay", { to: "the rent" }])
+        const model = ScriptedModel.make([...failing, last, calls(["f", "confirm"]), "Paid."])
+        const all = [Fail, ...tools]
+        const [question] = suspendedBy(yield* Effect.flip(chatIn(log, { tools: [...all, Confirm] }, model).post("Pay")))
+        yield* Session.answer(log, "chat-1", question!.id, true)
+        const end = yield* chatIn(log, { tools: [...all.filter(({ name }) => kept.includes(name)), Confirm] }, model)
+          .run
+        const { d, e } = resultsOf(end, 4)
+        assert.deepStrictEqual([textOf(end), d!.result.outcome, e!.isFailure], ["Paid.", "Refused", false])
+        assert.strictEqual(payments.length, 1)
+      })
+    )
+
   it.effect("undoes the calls of an unfinished atomic if their tools still exist", () =>
     Effect.gen(function* () {
       const log = yield* SqliteLog.make(":memory:")

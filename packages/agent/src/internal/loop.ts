@@ -259,9 +259,17 @@ const giveUp = (
   }
   return Effect.matchEffect(ended, {
     onSuccess: () => concluded(run.session.reports().at(-1)!),
-    onFailure: (error): Effect.Effect<End.End | undefined, RunError> =>
-      error._tag === "FanoutError" ? concluded(error.report) : addResults(run, state, refuseAll(turn, error.message))
+    onFailure: (error): Effect.Effect<End.End | undefined, RunError, any> =>
+      error._tag === "FanoutError"
+        ? concluded(error.report)
+        : (giveUpRest(run, state, turn) ?? addResults(run, state, refuseAll(turn, error.message)))
   })
+}
+
+/** After the session refused a loop, an earlier version may have run the other calls of the turn. */
+const giveUpRest = (run: Run, state: State, turn: Turn): ReturnType<typeof giveUp> | undefined => {
+  const begun = run.toolsMayChange ? run.session.begun(undefined, [...turn.tools.values()]) : undefined
+  return begun === undefined || isModelCall(begun.plan) ? undefined : giveUp(run, state, turn, begun)
 }
 
 const planOf = (run: Run, turn: Turn): Plan.Plan<unknown, unknown, any> | undefined => {
@@ -336,6 +344,8 @@ const refusedBySession = (
     // the other calls can still run, unless the application's plan may tie them to these, as `atomic` does
     if (run.options.plan === undefined && looped.size > 0 && looped.size < turn.planned.length)
       return runTurn(run, state, without(turn, looped))
+    const rest = giveUpRest(run, state, turn)
+    if (rest !== undefined) return rest
     return Effect.map(addResults(run, state, refuseAll(without(turn, looped), reason.message)), () =>
       ++state.refusals < maxRefusals
         ? undefined

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
@@ -50,6 +51,25 @@ describe("a run that another process takes over", () => {
         questions.map(({ prompt }) => prompt),
         ["How many nights?"]
       )
+    })
+  )
+
+  it.effect("stores the new choices of a question whose prompt is the same", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const asks = (...free: ReadonlyArray<string>) => {
+        const room = Question.ask({ prompt: "Which room?", schema: Schema.Literals(free) })
+        return Session.run(Fanout.run(Plan.effect(room, Contract.readOnly)), { id: "s", log })
+      }
+      const [{ id }] = suspendedBy(yield* Effect.flip(asks("101", "102"))).questions as [Question.Question]
+      yield* Session.answer(log, "s", id, "101")
+      const shown = suspendedBy(yield* Effect.flip(asks("204", "205"))).questions
+      for (const [question] of [shown, yield* Session.questions(log, "s")])
+        assert.deepInclude(question!.schema as object, { enum: ["204", "205"] })
+      // an answer that still fits counts, although the choices have changed again
+      yield* Session.answer(log, "s", id, "204")
+      assert.strictEqual(yield* asks("204", "301"), "204")
+      assert.deepStrictEqual(Laws.check(yield* Session.journal(log, "s")), [])
     })
   )
 

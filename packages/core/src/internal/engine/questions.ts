@@ -5,6 +5,7 @@
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
 import * as JsonPointer from "effect/JsonPointer"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -164,8 +165,9 @@ const waitFor = (
         leave(reason)
         resume(Effect.interrupt)
       })
-      // after a restart, the question may already be open
-      const isNew = stillOpen(live, node, id)?.prompt !== question.prompt
+      // after a restart, the question may already be open, but its choices may have changed
+      const before = stillOpen(live, node, id)
+      const isNew = before?.prompt !== question.prompt || !Equal.equals(before.schema, question.schema)
       if (isNew) live.note({ type: "question", node, attempt: attempt.number, ordinal, question })
       opened(live, node, id)
       const replied = (reply: Reply, value: unknown) => {

@@ -1,6 +1,7 @@
 /**
  * The law about questions: who may ask, how a question is closed, and that suspending and resuming a run loses and repeats nothing.
  */
+import * as Equal from "effect/Equal"
 import { endsCall } from "./above.ts"
 import { stateAfter } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
@@ -119,7 +120,8 @@ const checkAsked = (
   const suffix = asked.kind === "approval" ? "?approval" : /\?\d+$/.exec(id)?.[0]
   if (suffix === undefined || !id.endsWith(`${asked.call}${suffix}`)) say(`does not name its call ${asked.call}`)
   // after a resume, a handler may ask something else under the same number
-  if (before?.type === "question.asked" && (before.prompt === asked.prompt || before.attempt === asked.attempt))
+  const isSame = ({ prompt, schema }: typeof asked) => prompt === asked.prompt && Equal.equals(schema, asked.schema)
+  if (before?.type === "question.asked" && (isSame(before) || before.attempt === asked.attempt))
     say("was asked again while it was open", before)
   const replied = events.findLast((other) => other.type === "question.answered" && isBefore(run, other, asked))
   const repliedTo = replied === undefined ? undefined : askedBefore(run, events, replied)

@@ -214,8 +214,10 @@ const journalOf = (file: JournalFile | undefined, scenes: Map<string, Scene>, ou
   return Journal.make({
     write: (event) => {
       file?.write(event)
-      const scene = scenes.get(event.run) ?? new Scene()
-      scenes.set(event.run, scene)
+      if (event.type === "fanout.opened") scenes.set(event.run, new Scene())
+      const scene = scenes.get(event.run)
+      // a late answer arrives after its run has closed
+      if (scene === undefined) return
       scene.note(event)
       if (event.type === "attempt.leftBehind") {
         const { state, tool } = scene.unfinished().find(({ call }) => call === event.call) ?? {}

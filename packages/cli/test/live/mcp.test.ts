@@ -152,7 +152,11 @@ describe("toolscope mcp", () => {
     const send = (message: object) => child.stdin.write(`${JSON.stringify({ jsonrpc: "2.0", ...message })}\n`)
     const clientInfo = { name: "bare", version: "1" }
     send({ id: 1, method: "initialize", params: { protocolVersion: "2025-06-18", capabilities: {}, clientInfo } })
-    send({ id: 2, method: "tools/call", params: { name: "deaf", arguments: {} } })
+    // this call ends after its run has closed
+    const late = { plan: { call: "write", timeout: "50 millis" }, drain: 0 }
+    send({ id: 2, method: "tools/call", params: { name: "fanout", arguments: late } })
+    await until(() => read(files.path("ledger")).includes("ended"))
+    send({ id: 3, method: "tools/call", params: { name: "deaf", arguments: {} } })
     await until(() => read(files.path("ledger")).includes("deaf began"))
     child.kill("SIGINT")
     await until(() => stderr.includes("waiting for 1 call"))
@@ -160,6 +164,7 @@ describe("toolscope mcp", () => {
     const code = await new Promise((resolve) => child.on("close", resolve))
     assert.strictEqual(code, 130)
     assert.match(stderr, /exited at once \(SIGINT\).*\n.*\n {2}\/ {5}deaf {2}may have acted/)
+    assert.notInclude(stderr, "no call was running")
   })
 
   it("leaves a tool that ignores the stop behind at its bound, and tells the host", async () => {

@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { Gateway } from "@toolscope/mcp"
 import { InMemoryTransport } from "@modelcontextprotocol/sdk/inMemory.js"
+import { fromJsonSchema } from "../../src/internal/jsonSchema.ts"
 import { changing, connect, reportOf, textOf } from "./host.ts"
 import { until } from "../support.ts"
 
@@ -413,6 +414,21 @@ describe("a question", () => {
       })
       assert.strictEqual(textOf(yield* call("send", { to: "ada@example.org" })), "sent to ada@example.org")
       assert.include(message, 'Parameters: {"to":"ada@example.org"}')
+    })
+  )
+
+  it.live("that only needs a confirmation becomes a form without fields", () =>
+    Effect.gen(function* () {
+      const forms: Array<unknown> = []
+      const confirmation = fromJsonSchema({ type: "object", properties: {} }, "expected an answer")
+      const { call } = yield* connect([asking(confirmation as never)], {
+        elicit: ({ requestedSchema }) => {
+          forms.push(requestedSchema.properties)
+          return { action: "accept" }
+        }
+      })
+      assert.strictEqual(textOf(yield* call("room")), "{}")
+      assert.deepStrictEqual(forms, [{}])
     })
   )
 

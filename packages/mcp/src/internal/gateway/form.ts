@@ -54,8 +54,9 @@ const flat = (schema: Json): Form | undefined => {
   const fields = Object.entries(properties).map(
     ([name, one]) => [name, isObject(one) ? fieldOf(one) : undefined] as const
   )
-  if (fields.length === 0 || fields.some(([name, field]) => field === undefined || name === "__proto__"))
-    return undefined
+  // a form without fields asks for a confirmation, but a dictionary needs JSON text
+  if (fields.length === 0 && (schema.additionalProperties ?? false) !== false) return undefined
+  if (fields.some(([name, field]) => field === undefined || name === "__proto__")) return undefined
   return {
     schema: {
       type: "object",

@@ -69,6 +69,8 @@ export interface Listener {
 interface Waiting {
   readonly ask: Ask | undefined
   readonly stop: AbortController
+  /** Closes the HTTP connection on which the answer would arrive. */
+  readonly stream: AbortController
 }
 
 export interface Sent {
@@ -98,8 +100,8 @@ export class Live {
     logger: {}
   })
   private readonly waiting = new Map<number, Waiting>()
-  /** The id of the request that was sent last. */
-  private lastId = -1
+  /** The request that was sent last. */
+  private last = { id: -1, stream: new AbortController() }
   private onIdle = () => {}
   /** Has nobody started the server yet? */
   isNew = true
@@ -124,8 +126,9 @@ export class Live {
     }
     const send = connection.send.bind(connection)
     connection.send = (message, options) => {
-      if (isJSONRPCRequest(message)) this.lastId = Number(message.id)
-      return send(message, options)
+      if (!isJSONRPCRequest(message)) return send(message, options)
+      const { stream } = (this.last = { id: Number(message.id), stream: new AbortController() })
+      return send(message, { ...options, requestSignal: options?.requestSignal ?? stream.signal })
     }
   }
 
@@ -219,8 +222,8 @@ export class Live {
       ...(headers === undefined ? {} : { headers }),
       ...(onProgress === undefined ? {} : { onprogress: onProgress })
     })
-    const id = this.lastId
-    this.waiting.set(id, { ask, stop })
+    const { id, stream } = this.last
+    this.waiting.set(id, { ask, stop, stream })
     const done = () => {
       this.waiting.delete(id)
       if (this.waiting.size === 0) this.onIdle()
@@ -273,8 +276,9 @@ export class Live {
     }
   }
 
-  /** Stops waiting for this answer. */
+  /** Stops waiting for this answer. We close its stream, because a server that never answers keeps it open. */
   forget(id: number): void {
+    this.waiting.get(id)?.stream.abort()
     this.connection.onmessage?.(failed(id, new Lost("nobody waited for the answer")))
   }
 

@@ -66,6 +66,21 @@ describe("a server over HTTP", () => {
     )
   }
 
+  for (const modes of ["", "json"]) {
+    it.live(`keeps no connection for a stopped call that only reads (${modes === "" ? "streams" : modes})`, () =>
+      Effect.gen(function* () {
+        const { child, file, url } = yield* web(modes)
+        const tools = yield* McpTools.connect(config({ s: { url, ...reads("obedient") } }))
+        const handle = yield* run(tools, { call: "s__obedient", params: { id: "a" } }, { drain: "20 seconds" })
+        yield* written(file, "obedient a began")
+        yield* handle.stop("enough")
+        yield* written(file, "connection of tools/call was released")
+        assert.strictEqual((yield* reportOf(tools, pid)).value, String(child.pid))
+        assert.strictEqual(count(file, "POST initialize"), 1)
+      })
+    )
+  }
+
   it.live("loses its session when the scope closes", () =>
     Effect.gen(function* () {
       const { file, url } = yield* web("")

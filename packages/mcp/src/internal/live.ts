@@ -67,11 +67,14 @@ export interface Listener {
 }
 
 interface Waiting {
-  readonly ask: Ask | undefined
+  /** `undefined` if the request is not a call, or we have cancelled it. */
+  ask: Ask | undefined
   readonly stop: AbortController
   /** Closes the HTTP connection on which the answer would arrive. */
   readonly stream: AbortController
 }
+
+const isCancelled = ({ ask }: Waiting): boolean => ask === undefined
 
 export interface Sent {
   readonly id: number
@@ -116,11 +119,9 @@ export class Live {
       else this.onNotice(notice)
       return Promise.resolve()
     }
-    // before 2026-07-28 nothing says to which call a question belongs: we take the latest
-    this.client.setRequestHandler("elicitation/create", ({ params }) => {
-      const ask = [...this.waiting.values()].findLast(({ ask }) => ask !== undefined)?.ask
-      return ask === undefined || !("requestedSchema" in params) ? { action: "cancel" } : ask(params)
-    })
+    this.client.setRequestHandler("elicitation/create", ({ params }, { mcpReq }) =>
+      "requestedSchema" in params ? this.elicit(params, mcpReq.signal) : { action: "cancel" }
+    )
     for (const method of ["tools/call", ...Object.values(lists).map(({ method }) => method)]) {
       for (const type of ["complete", "input_required"]) this.client.acceptResultType(method, type)
     }
@@ -238,14 +239,30 @@ export class Live {
 
   /** Tells the server that we no longer need an answer. Resolves when that has reached it, as far as we can know. */
   async cancel(id: number, reason: string): Promise<void> {
+    const request = this.waiting.get(id)
+    if (request !== undefined) request.ask = undefined
     if (!this.isModern || this.connection.hasPerRequestStream !== true) {
       await this.client.notification({ method: "notifications/cancelled", params: { requestId: id, reason } })
-    } else this.waiting.get(id)?.stop.abort("the call was stopped, which closes the stream of its answer")
+    } else request?.stop.abort("the call was stopped, which closes the stream of its answer")
   }
 
   /** Resolves when the server has answered, and so has read everything that we sent before. */
   async ping(): Promise<void> {
     await this.request(this.isModern ? "server/discover" : "ping", {}).answer
+  }
+
+  /**
+   * Before 2026-07-28, the protocol does not say which call a question belongs to, so we ask through the latest call. If the server answers that call
+   * while it still waits for the person, the question belongs to an earlier call.
+   */
+  private async elicit(form: ElicitRequestFormParams, withdrawn: AbortSignal): Promise<ElicitResult> {
+    for (const [id, request] of [...this.waiting].reverse()) {
+      if (request.ask === undefined || !this.waiting.has(id) || withdrawn.aborted) continue
+      const said = await request.ask(form)
+      const hasOutlivedCall = said.action === "cancel" && !this.waiting.has(id) && !isCancelled(request)
+      if (!hasOutlivedCall) return said
+    }
+    return { action: "cancel" }
   }
 
   private async subscribeToLists(): Promise<void> {

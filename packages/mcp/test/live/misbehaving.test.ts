@@ -2,6 +2,7 @@
  * A server that misbehaves never makes a call run twice, and never makes it look successful.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { Questions } from "@toolscope/core"
 import { McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
@@ -35,6 +36,44 @@ describe("a call is not sent again", () => {
       // the server reads in order
       yield* call("works")
       assert.strictEqual(callsOf("asksWhenCancelled"), 1)
+    })
+  )
+})
+
+describe("the question of an earlier call reaches a person", () => {
+  const answered = { action: "accept", content: { room: 7 } }
+  const waitingForAnswer = Effect.gen(function* () {
+    const server = yield* connected()
+    const handle = yield* run(server.tools, { call: "s__needsAnswer" }).pipe(
+      Effect.provideService(Questions.Current, {
+        whenOnlyQuestionsRemain: "wait",
+        asked: ({ id }, { answer }) => answer(id, answered.content)
+      })
+    )
+    yield* written(server.file, "needsAnswer")
+    return { ...server, value: Effect.map(handle.report, ({ value }) => value) }
+  })
+
+  it.live("although the latest call ends before anybody answers", () =>
+    Effect.gen(function* () {
+      const { call, tools, value } = yield* waitingForAnswer
+      yield* run(tools, { call: "s__overtakes", params: { text: "now" } }).pipe(
+        Effect.provideService(Questions.Current, {
+          whenOnlyQuestionsRemain: "wait",
+          asked: () => Effect.asVoid(Effect.scoped(call("releases")))
+        })
+      )
+      assert.deepStrictEqual(yield* value, answered)
+    })
+  )
+
+  it.live("although the latest call was stopped and never ends", () =>
+    Effect.gen(function* () {
+      const { file, tools, value } = yield* waitingForAnswer
+      const latest = yield* run(tools, { call: "s__overtakes" }, { drain: 0 })
+      yield* written(file, "overtakes")
+      yield* latest.stop()
+      assert.deepStrictEqual(yield* value, answered)
     })
   )
 })

@@ -22,6 +22,7 @@ import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
+import { type EarlierContracts, judgedBy, noteContracts, wouldRepeat } from "./contracts.ts"
 import { askAgain, compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos, unfinishedInside } from "./inside.ts"
@@ -43,7 +44,7 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   // we cannot wait for calls that an earlier owner left behind
   live.noteDrained()
   addApprovals(live)
-  revive(live)
+  revive(live, noteContracts(live, past))
   if (live.inbox.length > 0 || Decision.canStartMore(run.core)) engine.hasNews(live)
 }
 
@@ -186,13 +187,14 @@ const notes = new Set<string>([
   "drained",
   "received",
   "approvalsAdded",
+  "contractsChanged",
   "notBegun"
 ] satisfies ReadonlyArray<Note["type"]>)
 
 const isNote = (event: Event | Note): event is Note => notes.has(event.type)
 
 /** Continues a run that is still open. */
-const revive = (live: LiveRun): void => {
+const revive = (live: LiveRun, earlier: EarlierContracts): void => {
   const {
     context: { board },
     engine,
@@ -221,12 +223,12 @@ const revive = (live: LiveRun): void => {
       call.history.own.some(({ state }) => state === "running") ||
       engine.storage!.past.placesInside(run.opening, call.spec).length > 0
     )
-      adoptOrphan(live, call)
+      adoptOrphan(live, call, earlier)
     else {
       live.asleep.add(index)
       const wake = () => {
         const isAsleep = live.asleep.delete(index)
-        if (isAsleep) adoptOrphan(live, call)
+        if (isAsleep) adoptOrphan(live, call, earlier)
         return isAsleep
       }
       for (const question of questions) restoreQuestion(live, index, question, wake, wake)
@@ -246,15 +248,17 @@ const restoreClosed = (live: LiveRun): void => {
 }
 
 /** Finds out whether an orphan has acted, and whether it may run again. */
-const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
-  const { contract, params } = call.spec
+const adoptOrphan = (live: LiveRun, call: CallFacts, earlier: EarlierContracts): void => {
+  const { params } = call.spec
+  const contract = judgedBy(call.spec.contract, earlier.get(call.spec.index))
   if (call.history.orphan === "undoing") return endAfterUndo(live, call)
   if (call.history.orphan === "notBegun") return end(live, call, isStillWanted(live, call) ? "retry" : "failure")
   const doubtful = call.history.own.filter(({ state }) => state === "running")
   const actsAtStart = Contract.actsAtStart(contract)
   const keys = actsAtStart ? [keyOf(live.run.opening, call.spec, 0)] : doubtful.map(({ key }) => key)
   const probe = contract.effect === "none" ? undefined : contract.probe
-  if (probe === undefined || keys.length === 0) return conclude(live, call, doubtful, actsAtStart ? ["unknown"] : [])
+  if (probe === undefined || keys.length === 0)
+    return conclude(live, call, contract, doubtful, actsAtStart ? ["unknown"] : [])
   live.orphans.add(call.spec.index)
   const { bounds, context, engine } = live
   const answers = keys.map((): ProbeAnswer => "unknown")
@@ -268,7 +272,7 @@ const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
     probing.isOver = true
     fiber.interruptUnsafe()
     live.orphans.delete(call.spec.index)
-    conclude(live, call, doubtful, answers)
+    conclude(live, call, contract, doubtful, answers)
   }
   // the whole run waits for this probe, even a stop (invariant I10)
   engine.limit(probing, engine.running() + bounds.drain, over)
@@ -278,11 +282,12 @@ const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
 const conclude = (
   live: LiveRun,
   call: CallFacts,
+  contract: Contract.Contract,
   doubtful: ReadonlyArray<EffectFact>,
   answers: ReadonlyArray<ProbeAnswer>
 ): void => {
   const { engine, run } = live
-  const { contract, index: node } = call.spec
+  const { index: node } = call.spec
   const canRepeat = Contract.mayRepeat(contract, true)
   const actsAtStart = Contract.actsAtStart(contract)
   if (!actsAtStart)
@@ -296,7 +301,9 @@ const conclude = (
   const mayHaveActed = actsAtStart && answer !== "no"
   // read the findings from the log, because an earlier process may have stored some of them before it died
   const cutOff = call.history.own.filter(({ cutOffIn }) => cutOffIn === call.attempts)
-  const isInDoubt = actsAtStart ? mayHaveActed : cutOff.length > 0 && hasProbe(contract)
+  const isInDoubt = actsAtStart
+    ? mayHaveActed
+    : (cutOff.length > 0 && hasProbe(contract)) || wouldRepeat(call, contract)
   const effect: EffectFact | undefined = mayHaveActed
     ? {
         ordinal: 0,

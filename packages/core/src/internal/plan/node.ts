@@ -248,9 +248,11 @@ export class CallSpec {
   }
 }
 
-/** The contracts of a plan: by the name of the tool, or by the id of the call if that is an inline Effect. */
+/** The log stores a contract under the name of its tool, or under the id of the call if that is an inline Effect. */
+export const contractNameOf = (call: CallSpec): string => (call.node.inline ? call.id : call.tool.name)
+
 export const contractsOf = ({ typical }: Compiled): Readonly<Record<string, Contract.Data>> => {
-  const byName = new Map(typical.map((call) => [call.node.inline ? call.id : call.tool.name, call.contract]))
+  const byName = new Map(typical.map((call) => [contractNameOf(call), call.contract]))
   return Object.fromEntries(Array.from(byName, ([name, contract]) => [name, Contract.toData(contract)]))
 }
 

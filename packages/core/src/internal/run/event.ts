@@ -9,6 +9,7 @@
  * `node` is the index of a call or of a policy in the plan of the run.
  */
 import type { Amounts, Shortage } from "../../Budget.ts"
+import type * as Contract from "../../Contract.ts"
 import type { Acted } from "../../Decision.ts"
 import type { Question } from "../../Question.ts"
 import type { StopReason } from "../../Format.ts"
@@ -198,5 +199,7 @@ export type RunNote =
   | { readonly type: "received" }
   /** After a restart, these calls have not started, and now need an approval. */
   | { readonly type: "approvalsAdded"; readonly prompts: ReadonlyArray<readonly [node: number, prompt: string]> }
+  /** After a restart, the tools have these contracts instead of the stored ones. */
+  | { readonly type: "contractsChanged"; readonly contracts: Readonly<Record<string, Contract.Data>> }
 
 export type EffectRefusal = "stop" | "journal" | "contract" | "failure" | "probe"

@@ -97,6 +97,7 @@ describe("a setting", () => {
 
   for (const [options, message] of [
     [{}, "id must be a string"],
+    [{ id: "s", ifRunning: "waits" }, 'ifRunning must be "takeOver" or "wait"'],
     [{ id: "s", onInterrupt: "handover" }, 'onInterrupt must be "stop", "handOver" or a function']
   ] as const)
     it.effect(`of Session.run is checked: ${message}`, () =>

@@ -73,7 +73,9 @@ export const runSession = async <A>(
     signal?.throwIfAborted()
     return await runOnce(begin, options, decide)
   } catch (error) {
-    if (signal?.aborted !== true || error !== signal.reason || state.hasBegun || decide() !== "stop") throw error
+    if (signal?.aborted !== true || error !== signal.reason || state.hasBegun) throw error
+    // a request that gave up while it waited must not stop the session of another request
+    if (options.ifRunning === "wait" || decide() !== "stop") throw error
     // the abort came before the log was open, so we begin the program only to stop it
     const again = new AbortController()
     const abortFirst = (session: SessionContext) => {
@@ -147,7 +149,7 @@ const runOnce = <A>(
     tools: coreTools(options.tools),
     onInterrupt,
     stop,
-    ...pick(options, ["drain"])
+    ...pick(options, ["drain", "ifRunning"])
   }
   const ran = Effect.mapError(
     Core.run(Effect.provideService(Effect.scoped(body), CurrentSession, identity), settings),
@@ -212,11 +214,13 @@ const thrown = (error: unknown): unknown => {
 
 const check = (program: unknown, options: RunSessionOptions): void => {
   if (typeof program !== "function") throw mustBe("runSession()", "the program", "a function", program)
-  checkOptions("runSession()", options, [...ownerOptions, "id", "log", "signal", "onAbort", "drain"])
-  const { drain, onAbort, signal } = options
+  checkOptions("runSession()", options, [...ownerOptions, "id", "log", "signal", "onAbort", "ifRunning", "drain"])
+  const { drain, ifRunning, onAbort, signal } = options
   checkSignal("runSession()", signal)
   if (typeof onAbort !== "function" && ![undefined, "stop", "handOver"].includes(onAbort))
     throw mustBe("runSession()", "onAbort", '"stop", "handOver" or a function', onAbort)
+  if (![undefined, "takeOver", "wait"].includes(ifRunning))
+    throw mustBe("runSession()", "ifRunning", '"takeOver" or "wait"', ifRunning)
   checkDuration("runSession()", "drain", drain)
   checkStored("runSession()", options)
   checkOwner("runSession()", options)

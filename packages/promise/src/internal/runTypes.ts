@@ -45,6 +45,13 @@ export interface RunSessionOptions extends StoredSession, OwnerOptions {
    * A function gets the reason of the signal, and decides.
    */
   readonly onAbort?: OnAbort | ((reason: unknown) => OnAbort)
+  /**
+   * Decides what happens if this process already runs the session with the same `log` object:
+   *
+   * - `"takeOver"` ends the earlier run as if its process had died. This is the default.
+   * - `"wait"` waits until the earlier run has ended. If `signal` aborts before the program has begun, the session stays as it was.
+   */
+  readonly ifRunning?: "takeOver" | "wait"
   /** How long a handover waits for running calls to end, and how long a stop waits for a replay to catch up. Default 2 seconds. */
   readonly drain?: Duration
 }

@@ -44,6 +44,8 @@ const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOpt
     return Effect.die(
       new Error(`Session.run: ${mustBe("onInterrupt", '"stop", "handOver" or a function', onInterrupt)}`)
     )
+  if (!["takeOver", "wait"].includes(ifRunning))
+    return Effect.die(new Error(`Session.run: ${mustBe("ifRunning", '"takeOver" or "wait"', ifRunning)}`))
   const interruption = typeof onInterrupt === "function" ? onInterrupt : () => onInterrupt
   return Effect.withFiber((fiber) => {
     // ask now: the parent may finish its replay while this log opens

@@ -531,3 +531,15 @@ describe("code that a replay skips", () => {
     assert.deepStrictEqual(values, [1, 2])
   })
 })
+
+it("refuses an answer that is not JSON, and keeps the question open", async () => {
+  const session = await start()
+  const program = ({ run }: SessionContext) => run(call(asks))
+  const open = await questionsOf(session.run(program))
+  for (const value of [1n, NaN, undefined, { rooms: [new Date(0)] }])
+    assert.match(
+      String(await errorOf(session.answer(open[0]!, value))),
+      /^TypeError: answer\(\): the answer .*must be JSON/
+    )
+  assert.deepStrictEqual(await questionsOf(session.run(program)), open)
+})

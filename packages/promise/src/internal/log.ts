@@ -9,6 +9,7 @@ import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import { checkOptions, checkText, mustBe } from "./arguments.ts"
+import { asJson } from "./json.ts"
 import { checkStored, coreLog, keepLog, logError } from "./logOf.ts"
 import type { Log } from "./logTypes.ts"
 import { questionError } from "./questionErrorOf.ts"
@@ -62,8 +63,9 @@ export const openLog = async (file?: string): Promise<Log> => {
 /**
  * Answers a question of a stored session with JSON, from any process. The session takes the answer when it runs again.
  *
- * The promise rejects with a `QuestionError` if nobody asked the question or it has a reply already, and with a `LogError` if the log cannot
- * be used. If the answer does not match the schema of the question, the question stays open, and the session is suspended again.
+ * The promise rejects with a `QuestionError` if nobody asked the question or it has a reply already, with a `LogError` if the log cannot
+ * be used, and with a `TypeError` if the answer is not JSON. If the answer does not match the schema of the question, the question stays
+ * open, and the session is suspended again.
  *
  * @since 0.1.0
  */
@@ -75,7 +77,7 @@ export const answer = (
   options: { readonly by?: string } = {}
 ): Promise<void> =>
   reply("answer()", log, session, question, options, ["by"], (core) =>
-    Session.answer(core, session, question, answer as never, options)
+    Session.answer(core, session, question, asJson("answer()", "the answer", answer), options)
   )
 
 /**

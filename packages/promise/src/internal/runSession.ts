@@ -8,10 +8,11 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import { checkDuration, checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
+import { checkDuration, checkOptions, mustBe, wrong } from "./arguments.ts"
 import { current, CurrentSession, within } from "./around.ts"
 import { checkFanout, coreTools, knownOptions, pick, start } from "./fanout.ts"
 import type { FanoutOptions } from "./fanoutTypes.ts"
+import { asJson } from "./json.ts"
 import { checkStored, coreLog, logError } from "./logOf.ts"
 import { LogError, SuspendedError } from "./logError.ts"
 import { checkOwner, ownerOptions, provideOwner } from "./owner.ts"
@@ -125,7 +126,7 @@ const runOnce = <A>(
         }
         const answer = fromFunction(async () => {
           const value: unknown = await within({ kind: "step", session: identity }, call)
-          return value === undefined ? {} : { value: asJson(value, name) }
+          return value === undefined ? {} : { value: asJson("step()", `the answer of ${JSON.stringify(name)}`, value) }
         }).pipe(Effect.tapError(() => (isHandingOver() ? leaveToNextOwner : Effect.void)))
         const step = Effect.forkScoped(Core.step(name, answer, { success: StepAnswer }), { startImmediately: true })
         const joined = Effect.mapError(Effect.flatMap(step, Fiber.join), thrown)
@@ -176,21 +177,6 @@ const runOnce = <A>(
  * during a handover, that interrupts the enclosing step before its result is stored.
  */
 const leaveToNextOwner = Effect.exit(Core.step("handover", Effect.void, { success: Schema.Void }))
-
-const isJson = Schema.is(Schema.Json)
-
-/** Drops the fields that are `undefined`. Throws for anything else that is not JSON, and names its path. */
-const asJson = (value: unknown, step: string, path = "", above: ReadonlyArray<unknown> = []): Schema.Json => {
-  if (isJson(value)) return value
-  const below = (inner: unknown, key: string | number) => asJson(inner, step, `${path}/${key}`, [...above, value])
-  const isCircular = above.includes(value)
-  if (!isCircular && Array.isArray(value)) return Array.from(value, below)
-  if (!isCircular && isObject(value) && Object.getPrototypeOf(value) === Object.prototype) {
-    const fields = Object.entries(value).filter(([, inner]) => inner !== undefined)
-    return Object.fromEntries(fields.map(([key, inner]) => [key, below(inner, key)]))
-  }
-  throw mustBe("step()", `the answer of ${JSON.stringify(step)}${path && ` at ${path}`}`, "JSON", value)
-}
 
 const advice = {
   step: "call it before or after that step",

@@ -73,19 +73,23 @@ describe("code that falls back after a refused plan, if a parameter schema has c
       })
     )
 
-  it.effect("starts no fallback for a child run that has already run", () =>
-    Effect.gen(function* () {
-      const done: Array<string> = []
-      const log = Log.memory()
-      const keep = Question.ask({ prompt: "Keep it?", schema: Schema.String })
-      const marked = Contract.make({ effect: "additive", commit: "marked" })
-      const run = (nights: Schema.Codec<number>) =>
-        runOnce(Fanout.run(Plan.effect(Effect.andThen(trip(done, nights), keep), marked)), log)
-      yield* run(accepts)
-      yield* Session.answer(log, "s", "s.1/?0", "yes")
-      assert.deepStrictEqual([yield* run(rejects), yield* run(accepts), done], ["Diverged", "yes", ["hotel"]])
-    })
-  )
+  for (const [name, before, after, booked] of [
+    ["starts no fallback for a child run that has already run", accepts, rejects, "hotel"],
+    ["does not start a child run whose fallback has already run", rejects, accepts, "tent"]
+  ] as const)
+    it.effect(name, () =>
+      Effect.gen(function* () {
+        const done: Array<string> = []
+        const log = Log.memory()
+        const keep = Question.ask({ prompt: "Keep it?", schema: Schema.String })
+        const marked = Contract.make({ effect: "additive", commit: "marked" })
+        const run = (nights: Schema.Codec<number>) =>
+          runOnce(Fanout.run(Plan.effect(Effect.andThen(trip(done, nights), keep), marked)), log)
+        yield* run(before)
+        yield* Session.answer(log, "s", "s.1/?0", "yes")
+        assert.deepStrictEqual([yield* run(after), yield* run(before), done], ["Diverged", "yes", [booked]])
+      })
+    )
 })
 
 describe("a pause of a stored program", () => {

@@ -104,7 +104,7 @@ export const prepare = (
 }
 
 /** A child run starts nothing if its handler has ended or is stopping. */
-const startsNothingIn = ({ live, own }: Caller): boolean => own.isDone || live.stoppingIn(own) !== undefined
+export const startsNothingIn = ({ live, own }: Caller): boolean => own.isDone || live.stoppingIn(own) !== undefined
 
 const placeOfChild = (caller: Caller): string =>
   `${placeOfAttempt(caller)}${caller.runs === 1 ? "" : `~${caller.runs}`}`

@@ -24,6 +24,7 @@ import type { Account } from "../admission/account.ts"
 import * as codec from "../data/codec.ts"
 import { describeError, sanitizeWhole } from "../data/json.ts"
 import { type Caller, type LiveRun, placeOfAttempt } from "../engine/live.ts"
+import { startsNothingIn } from "../engine/open.ts"
 import { chargeAgain } from "../engine/recovery.ts"
 import type { Storage } from "../engine/storage.ts"
 import type { Mailbox, Message } from "../log/mailbox.ts"
@@ -93,8 +94,14 @@ export const storingRefusal = <A, E>(
   return Effect.catch(request(), (error) => (isStored(error) ? refuse(jsonOf(error)) : Effect.fail(error)))
 }
 
-/** Prepares a handler's fan-out and stores an `OverBudget` refusal, because more budget may be free on replay. */
-export const inHandler = <A>(caller: Caller, request: () => Exit.Exit<A, PlanError>): Effect.Effect<A, PlanError> => {
+/**
+ * Prepares a handler's fan-out and stores an `OverBudget` refusal, because more budget may be free on replay. A replay
+ * that accepts any other refused plan has diverged, because the plan's fallback may have run.
+ */
+export const inHandler = (
+  caller: Caller,
+  request: () => Exit.Exit<LiveRun, PlanError>
+): Effect.Effect<LiveRun, PlanError> => {
   const storage = caller.live.engine.storage!
   // sessions are numbered from 1, so no other run has this place
   const place = `${placeOfAttempt(caller)}~s0~refused${caller.runs + 1}`
@@ -102,8 +109,11 @@ export const inHandler = <A>(caller: Caller, request: () => Exit.Exit<A, PlanErr
   if (storage.past.inputs.has(place)) caller.runs++
   return storingRefusal({ storage, caller, place }, () => {
     const prepared = request()
-    if (Exit.isFailure(prepared) && !isStored(Cause.squash(prepared.cause)))
-      storage.turnsOf(caller).takenWithoutRun(place)
+    const turns = storage.turnsOf(caller)
+    if (Exit.isFailure(prepared)) {
+      if (!isStored(Cause.squash(prepared.cause))) turns.takenWithoutRun(place)
+    } else if (!startsNothingIn(caller) && turns.markOf(place) !== undefined)
+      storage.diverged(prepared.value.run.id, "its plan was refused before")
     return prepared
   })
 }

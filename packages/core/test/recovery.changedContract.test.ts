@@ -3,9 +3,12 @@
  * contract under which it began.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Attempt, Commit, Contract, Fanout, Log, Plan, type Report, Session, Tool } from "@toolscope/core"
+import { Attempt, Commit, Contract, Fanout, Log, Plan, Question, type Report, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { dyingLog } from "./session/process.ts"
+import { runOnce } from "./session/replays.ts"
 
 /** The payments so far. A version sends its key only if its contract needs one. */
 type Bank = Array<string | undefined>
@@ -20,6 +23,9 @@ const acting = (["atStart", "marked"] as const).flatMap((commit) =>
   )
 )
 const versions: ReadonlyArray<Version> = ["reads", ...acting]
+
+const gated = { commit: "marked", repeat: "never", hasProbe: false } as const
+const irreversible = { ...gated, commit: "atStart" } as const
 
 const nameOf = (version: Version) =>
   version === "reads" ? version : `${version.commit}, ${version.repeat}${version.hasProbe ? ", probe" : ""}`
@@ -49,17 +55,23 @@ const toolOf = (version: Version, bank: Bank, crash?: Crash): Pay => {
   })
 }
 
-/** Runs one process for a second. Its call of `tool` starts when `first` has ended. */
-const deploy = Effect.fnUntraced(function* (log: Log.Log, tool: Pay, first: Effect.Effect<void> = Effect.void) {
-  const plan = Plan.all([Plan.effect(first, Contract.readOnly), Plan.settled(Plan.call(tool, {}))])
+/** Runs one process for a second. */
+const reportOf = Effect.fnUntraced(function* (log: Log.Log, plan: Plan.Plan<unknown, unknown>) {
   let report: Report.Report | undefined
   const program = Effect.gen(function* () {
     report = yield* (yield* Fanout.start(plan, { concurrency: 1 })).report
   })
   yield* Effect.forkDetach(Session.run(Effect.scoped(program), { id: "s", log }), { startImmediately: true })
   yield* TestClock.adjust("1 second")
-  return report?.calls[1]
+  return report
 })
+
+/** The call of `tool` starts when `first` has ended. */
+const planOf = (tool: Pay, first: Effect.Effect<void> = Effect.void) =>
+  Plan.all([Plan.effect(first, Contract.readOnly), Plan.settled(Plan.call(tool, {}))])
+
+const deploy = (log: Log.Log, tool: Pay, first?: Effect.Effect<void>) =>
+  Effect.map(reportOf(log, planOf(tool, first)), (report) => report?.calls[1])
 
 const crashAndDeploy = Effect.fnUntraced(function* (from: Version, to: Version, crash: Crash, opener?: Version) {
   const log = Log.memory()
@@ -89,8 +101,6 @@ describe("after a crash, a call whose contract has changed", () => {
       })
     )
 
-  const gated = { commit: "marked", repeat: "never", hasProbe: false } as const
-  const irreversible = { ...gated, commit: "atStart" } as const
   const once = { paid: 1, outcome: "Succeeded", states: ["committed"] as const }
 
   it.effect("runs again if it had not reached its gate", () =>
@@ -111,13 +121,56 @@ describe("after a crash, a call whose contract has changed", () => {
     })
   )
 
-  it.effect("is not reported as undone by an undo that its old handler never prepared for", () =>
+  for (const from of [irreversible, gated])
+    it.effect(`is not reported as undone by an undo that its old handler never prepared for (${from.commit})`, () =>
+      Effect.gen(function* () {
+        const log = Log.memory()
+        yield* deploy(log, toolOf(from, [], "during"))
+        const contract = Contract.make({ effect: "additive", commit: from.commit, compensate: () => Effect.void })
+        const tool = Tool.make("pay", { contract, handler: () => Commit.run(Effect.void) })
+        const { effects, outcome } = (yield* deploy(log, tool))!
+        assert.deepStrictEqual([outcome._tag, effects[0]!.state], ["Unknown", "unknown"])
+      })
+    )
+
+  it.effect("pays once, even if the process that recovered it under the old contract died too", () =>
+    Effect.gen(function* () {
+      for (const to of [irreversible, { ...gated, repeat: "keyed" }] as const)
+        for (const ticks of [1, 2, 3, 4]) {
+          const log = Log.memory()
+          const bank: Bank = []
+          yield* deploy(log, toolOf(gated, bank, "during"))
+          yield* deploy(dyingLog(log, ticks).log, toolOf(gated, bank))
+          const { outcome } = (yield* deploy(log, toolOf(to, bank)))!
+          assert.deepStrictEqual([bank.length, outcome._tag], [1, "Unknown"], `${nameOf(to)}, after ${ticks} ticks`)
+        }
+    })
+  )
+
+  it.effect("is not retried under a key that its old handler never sent", () =>
     Effect.gen(function* () {
       const log = Log.memory()
-      yield* deploy(log, toolOf(irreversible, [], "during"))
-      const contract = Contract.compensable({ compensate: () => Effect.void })
-      const { effects, outcome } = (yield* deploy(log, Tool.make("pay", { contract, handler: () => Effect.void })))!
-      assert.deepStrictEqual([outcome._tag, effects[0]!.state], ["Unknown", "unknown"])
+      const bank: Bank = []
+      const deployed = (repeat: "never" | "keyed", then: Effect.Effect<void, string>) => {
+        const pay = (key: string) => Effect.sync(() => bank.includes(key) || bank.push(repeat === "keyed" ? key : ""))
+        const contract = Contract.make({ effect: "additive", commit: "marked", repeat })
+        return reportOf(log, Plan.effect(Effect.andThen(Commit.run(pay), then), contract, { retry: 1 }))
+      }
+      yield* deployed("never", Effect.never)
+      const { effects, outcome } = (yield* deployed("keyed", Effect.fail("no receipt")))!.calls[0]!
+      assert.deepStrictEqual([bank.length, outcome._tag, effects[0]!.state], [1, "Unknown", "committed"])
+    })
+  )
+
+  it.effect("continues after a failed commit that its handler has caught", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const deployed = (repeat: "never" | "keyed", then: Effect.Effect<void>) => {
+        const handler = Effect.andThen(Effect.ignore(Commit.run(Effect.fail("timeout"))), then)
+        return reportOf(log, Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked", repeat })))
+      }
+      yield* deployed("never", Effect.never)
+      assert.strictEqual((yield* deployed("keyed", Effect.void))!.status, "succeeded")
     })
   )
 
@@ -125,6 +178,45 @@ describe("after a crash, a call whose contract has changed", () => {
     Effect.gen(function* () {
       const result = yield* crashAndDeploy(irreversible, { ...gated, repeat: "keyed", hasProbe: true }, "during")
       assert.deepStrictEqual(result, { paid: 1, outcome: "Unknown", states: ["unknown"] })
+    })
+  )
+})
+
+describe("a handler that does not get back to its child run after a crash", () => {
+  const marked = Contract.make({ effect: "additive", commit: "marked" })
+  const inHandler = (log: Log.Log, handler: Effect.Effect<unknown, unknown>) =>
+    reportOf(log, Plan.effect(handler, marked))
+  const statesIn = (log: Log.Log) =>
+    Effect.map(inHandler(log, Effect.fail("gives up")), (report) => report!.calls[0]!.effects.map(({ state }) => state))
+
+  /** The child run opens under one contract, and its call begins under another. */
+  const statesAfter = Effect.fnUntraced(function* (opener: Version, from: Version, crash: Crash) {
+    const log = Log.memory()
+    yield* inHandler(log, Fanout.run(planOf(toolOf(opener, []), Effect.never), { concurrency: 1 }))
+    yield* inHandler(log, Fanout.run(planOf(toolOf(from, [], crash))))
+    return yield* statesIn(log)
+  })
+
+  it.effect("reports a payment that began under a changed contract", () =>
+    Effect.gen(function* () {
+      for (const opener of ["reads", gated] as const)
+        assert.deepStrictEqual(yield* statesAfter(opener, irreversible, "during"), ["unknown"])
+    })
+  )
+
+  it.effect("reports nothing if the call had not reached the gate of its changed contract", () =>
+    Effect.gen(function* () {
+      assert.deepStrictEqual(yield* statesAfter(irreversible, gated, "before"), [])
+    })
+  )
+
+  it.effect("reports nothing for a call that only asked a question, although its tool now commits at start", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const ask = Question.ask({ prompt: "Pay?", schema: Schema.Boolean })
+      for (const contract of [marked, Contract.irreversible])
+        yield* runOnce(Fanout.run(Plan.effect(Fanout.run(Plan.effect(ask, contract)), marked)), log)
+      assert.deepStrictEqual(yield* statesIn(log), [])
     })
   )
 })

@@ -6,31 +6,45 @@
 import * as Equal from "effect/Equal"
 import * as Contract from "../../Contract.ts"
 import { decodeOpening, type PastPart } from "../log/encode.ts"
-import { contractNameOf, contractsOf } from "../plan/node.ts"
-import type { Note } from "../run/event.ts"
+import { type Compiled, contractNameOf, contractsOf } from "../plan/node.ts"
+import type { EffectFact, Note } from "../run/event.ts"
 import { type CallFacts, hasActed } from "../run/facts.ts"
 import type { LiveRun } from "./live.ts"
 
-/** By call: the contract under which its last attempt began, if that differs from its present contract. */
-export type EarlierContracts = ReadonlyMap<number, Contract.Data>
+/** The stored contracts that differ from the present ones. */
+export interface EarlierContracts {
+  /** By call: the contract under which its last stored attempt began. */
+  readonly ofCalls: ReadonlyMap<number, Contract.Data>
+  /** By order: the contract under which an effect began. */
+  readonly ofEffects: ReadonlyMap<number, Contract.Data>
+  /** Whether the last stored contracts differ from the present ones. */
+  readonly haveChanged: boolean
+}
 
-/** Stores the present contracts if they have changed, before any attempt begins under them. */
-export const noteContracts = (live: LiveRun, past: ReadonlyArray<PastPart>): EarlierContracts => {
-  const { compiled } = live.run
+export const earlierContracts = (compiled: Compiled, past: ReadonlyArray<PastPart>): EarlierContracts => {
   const present = contractsOf(compiled)
-  const earlier = new Map<number, Contract.Data>()
+  const ofCalls = new Map<number, Contract.Data>()
+  const ofEffects = new Map<number, Contract.Data>()
   let { contracts } = decodeOpening(past[0]!.opened!)
   for (const { events, starts } of past) {
     const note = events[0] as unknown as Note | undefined
     if (note?.type === "contractsChanged") contracts = note.contracts
+    for (const { effect, node } of events as unknown as ReadonlyArray<{ effect?: EffectFact; node: number }>)
+      if (effect !== undefined && ofCalls.has(node)) ofEffects.set(effect.order, ofCalls.get(node)!)
     for (const node of starts) {
       const name = contractNameOf(compiled.callAt(node)!)
-      if (Equal.equals(contracts[name], present[name])) earlier.delete(node)
-      else earlier.set(node, contracts[name]!)
+      if (Equal.equals(contracts[name], present[name])) ofCalls.delete(node)
+      else ofCalls.set(node, contracts[name]!)
     }
   }
-  if (!Equal.equals(contracts, present)) live.note({ type: "contractsChanged", contracts: present })
-  return earlier
+  return { ofCalls, ofEffects, haveChanged: !Equal.equals(contracts, present) }
+}
+
+/** Stores the present contracts if they have changed, before any attempt begins under them. */
+export const noteContracts = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
+  const { compiled } = live.run
+  live.earlier = earlierContracts(compiled, past)
+  if (live.earlier.haveChanged) live.note({ type: "contractsChanged", contracts: contractsOf(compiled) })
 }
 
 /**
@@ -50,10 +64,21 @@ export const judgedBy = (present: Contract.Contract, earlier: Contract.Data | un
   })
 }
 
-/** Whether the present handler would repeat a commit of the old one, because it has no gate, or because its gate now allows that. */
-export const wouldRepeat = ({ history, spec: { contract } }: CallFacts, judged: Contract.Contract): boolean => {
-  if (Contract.mayRepeat(judged, true)) return false
-  const acted = history.own.filter(hasActed)
-  if (contract.effect === "none" || contract.commit === "atStart") return acted.length > 0
-  return contract.repeat !== "never" && acted.some(({ isProbed, state }) => isProbed === true || state !== "committed")
-}
+/**
+ * Finds an effect of an old handler that the next attempt would repeat, or undo with a new undo. `isReplay`: the attempt
+ * repeats an orphan, so the gate returns the stored results of its commits.
+ */
+export const unsafeEffect = (
+  { earlier }: LiveRun,
+  { history, spec: { contract } }: CallFacts,
+  isReplay: boolean
+): EffectFact | undefined =>
+  history.own.find((effect) => {
+    const judged = judgedBy(contract, earlier?.ofEffects.get(effect.order))
+    if (judged === contract || !hasActed(effect) || Contract.mayRepeat(judged, true)) return false
+    if (!isReplay || !hasGate(judged) || !hasGate(contract)) return true
+    if (history.failures.has(effect.order) || (effect.state === "committed" && effect.isProbed !== true)) return false
+    return Contract.mayRepeat(contract, true) || (Contract.canUndo(contract) && !Contract.canUndo(judged))
+  })
+
+const hasGate = (contract: Contract.Contract): boolean => contract.effect !== "none" && contract.commit === "marked"

@@ -13,6 +13,7 @@ import { keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact } from "../run/event.ts"
 import { asSeen, type CallFacts, hasActed } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
+import { earlierContracts, judgedBy } from "./contracts.ts"
 import { compensateOf, undoByContract } from "./ends.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
 import type { Past } from "./storage.ts"
@@ -114,6 +115,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
     const caller = callers.get(inside)
     // an attempt that has ended lists the effects of its runs itself, in a newer state
     const isListed = caller !== undefined && caller.running !== attempt
+    const { ofCalls } = earlierContracts(run.compiled, past.of(place)!)
     for (const call of run.calls.values()) {
       const mustGo = caller?.mustGo === true || (!run.isClosed && isDiscarded(run, call))
       callers.set(placeInside(run.opening, call.spec), {
@@ -121,7 +123,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
         mustGo
       })
       if (isListed) continue
-      for (const effect of doneBy(live, run, call))
+      for (const effect of doneBy(live, run, call, ofCalls.get(call.spec.index)))
         effects.push({ origin: place, ...effect, ...(mustGo && undos.has(effect.key) ? { isLeftover: true } : {}) })
     }
   }
@@ -138,16 +140,25 @@ const isDiscarded = ({ core }: Run, { history, spec }: CallFacts): boolean =>
   )
 
 /** The effects of a suspended child run. If its caller is stopped before it resumes, the caller must undo the run's discarded calls. */
-export const doneInSuspended = (live: LiveRun, call: CallFacts): ReadonlyArray<EffectFact> =>
-  doneBy(live, live.run, call).map((effect) =>
+export const doneInSuspended = (live: LiveRun, call: CallFacts): ReadonlyArray<EffectFact> => {
+  const { index } = call.spec
+  const earlier = live.attempts[index] === undefined ? live.earlier?.ofCalls.get(index) : undefined
+  return doneBy(live, live.run, call, earlier).map((effect) =>
     isDiscarded(live.run, call) && live.undos.has(effect.order) ? { ...effect, isLeftover: true } : effect
   )
+}
 
 /** The effects of a call in a run that has not closed. An unfinished attempt that commits at start may have acted. */
-const doneBy = ({ engine, run: own, undos }: LiveRun, run: Run, call: CallFacts): ReadonlyArray<EffectFact> => {
+const doneBy = (
+  { engine, run: own, undos }: LiveRun,
+  run: Run,
+  call: CallFacts,
+  earlier: Contract.Data | undefined
+): ReadonlyArray<EffectFact> => {
   const { history, isRunning, spec } = call
   const key = keyOf(run.opening, spec, 0)
-  const mayHaveActed = isRunning && history.orphan !== "notBegun" && Contract.actsAtStart(spec.contract)
+  const mayHaveActed =
+    isRunning && history.orphan !== "notBegun" && Contract.actsAtStart(judgedBy(spec.contract, earlier))
   const seen = forCaller(run, call).map(asSeen)
   if (!mayHaveActed || seen.some((effect) => effect.key === key)) return seen
   const order = engine.nextOrder()

@@ -42,6 +42,7 @@ import { type Telemetry, warn } from "../telemetry/spans.ts"
 import type { Answering } from "./answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
 import { Board } from "./board.ts"
+import type { EarlierContracts } from "./contracts.ts"
 import type { Storage } from "./storage.ts"
 
 /** The state that the runs of a session or a stored program share. */
@@ -312,6 +313,8 @@ export class LiveRun {
   answering: Answering | undefined
   /** How many readers stream the questions of its handle. */
   readers = 0
+  /** Present if this run continues after a restart. */
+  earlier: EarlierContracts | undefined
   /** Whether an earlier process has stored the end of this run. */
   wasClosed = false
   /** The log write that records this run's caller as left behind. Once it succeeds, no later owner continues this run. */

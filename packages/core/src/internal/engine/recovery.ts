@@ -22,7 +22,7 @@ import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
-import { type EarlierContracts, judgedBy, noteContracts, wouldRepeat } from "./contracts.ts"
+import { judgedBy, noteContracts, unsafeEffect } from "./contracts.ts"
 import { askAgain, compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos, unfinishedInside } from "./inside.ts"
@@ -44,7 +44,8 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   // we cannot wait for calls that an earlier owner left behind
   live.noteDrained()
   addApprovals(live)
-  revive(live, noteContracts(live, past))
+  noteContracts(live, past)
+  revive(live)
   if (live.inbox.length > 0 || Decision.canStartMore(run.core)) engine.hasNews(live)
 }
 
@@ -194,7 +195,7 @@ const notes = new Set<string>([
 const isNote = (event: Event | Note): event is Note => notes.has(event.type)
 
 /** Continues a run that is still open. */
-const revive = (live: LiveRun, earlier: EarlierContracts): void => {
+const revive = (live: LiveRun): void => {
   const {
     context: { board },
     engine,
@@ -223,12 +224,12 @@ const revive = (live: LiveRun, earlier: EarlierContracts): void => {
       call.history.own.some(({ state }) => state === "running") ||
       engine.storage!.past.placesInside(run.opening, call.spec).length > 0
     )
-      adoptOrphan(live, call, earlier)
+      adoptOrphan(live, call)
     else {
       live.asleep.add(index)
       const wake = () => {
         const isAsleep = live.asleep.delete(index)
-        if (isAsleep) adoptOrphan(live, call, earlier)
+        if (isAsleep) adoptOrphan(live, call)
         return isAsleep
       }
       for (const question of questions) restoreQuestion(live, index, question, wake, wake)
@@ -248,9 +249,9 @@ const restoreClosed = (live: LiveRun): void => {
 }
 
 /** Finds out whether an orphan has acted, and whether it may run again. */
-const adoptOrphan = (live: LiveRun, call: CallFacts, earlier: EarlierContracts): void => {
+const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
   const { params } = call.spec
-  const contract = judgedBy(call.spec.contract, earlier.get(call.spec.index))
+  const contract = judgedBy(call.spec.contract, live.earlier!.ofCalls.get(call.spec.index))
   if (call.history.orphan === "undoing") return endAfterUndo(live, call)
   if (call.history.orphan === "notBegun") return end(live, call, isStillWanted(live, call) ? "retry" : "failure")
   const doubtful = call.history.own.filter(({ state }) => state === "running")
@@ -303,7 +304,7 @@ const conclude = (
   const cutOff = call.history.own.filter(({ cutOffIn }) => cutOffIn === call.attempts)
   const isInDoubt = actsAtStart
     ? mayHaveActed
-    : (cutOff.length > 0 && hasProbe(contract)) || wouldRepeat(call, contract)
+    : (cutOff.length > 0 && hasProbe(contract)) || unsafeEffect(live, call, true) !== undefined
   const effect: EffectFact | undefined = mayHaveActed
     ? {
         ordinal: 0,

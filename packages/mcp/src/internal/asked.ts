@@ -2,7 +2,9 @@
  * Questions of a server to a person (`elicitation`) become questions of the call. A refusal is an answer, too: the tool decides what follows.
  */
 import { type ElicitResult, isInputRequiredResult } from "@modelcontextprotocol/client"
-import { CallError, type Tool } from "@toolscope/core"
+import { CallError, Question, type Tool } from "@toolscope/core"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { Lost } from "./connection.ts"
 import { fromJsonSchema } from "./jsonSchema.ts"
@@ -14,22 +16,26 @@ const maxPrompt = 4_000
 /** A tool that asks more often asks forever. */
 const maxRounds = 20
 
+/** A question closes when the server withdraws it, or when `ended` aborts because the call is over. */
 export const askerOf =
-  ({ name, secrets }: Resolved, context: Tool.PromiseContext): Ask =>
-  async ({ message, requestedSchema }) => {
+  ({ name, secrets }: Resolved, { services }: Tool.PromiseContext, ended: AbortSignal): Ask =>
+  async ({ message, requestedSchema }, withdrawn) => {
     const prompt = `${cleaned(secrets.redactAnswer(message), maxPrompt)} (asked by MCP server ${JSON.stringify(name)})`
     const shown = cleanedSchema(secrets.redactJson(requestedSchema), maxPrompt) as object
     const schema = fromJsonSchema(requestedSchema, "expected an answer", shown)
-    try {
-      const answer = await context.askResult({ prompt, schema, mayHaveActed: true })
+    const signal = withdrawn === undefined ? ended : AbortSignal.any([ended, withdrawn])
+    const asked = Question.askResult({ prompt, schema, mayHaveActed: true })
+    const exit = await Effect.runPromiseExitWith(services)(asked, { signal })
+    if (exit._tag === "Success") {
+      const answer = exit.value
       if (Result.isSuccess(answer))
         return { action: "accept", content: answer.success as NonNullable<ElicitResult["content"]> }
       return { action: answer.failure.expired ? "cancel" : "decline" }
-    } catch (error) {
-      // nobody can be asked here, or the call was stopped
-      if (error instanceof CallError.CallError || context.signal.aborted) return { action: "cancel" }
-      throw error
     }
+    const error = Cause.squash(exit.cause)
+    // the question was closed, the call was stopped, or nobody can be asked here
+    if (Cause.hasInterruptsOnly(exit.cause) || error instanceof CallError.CallError) return { action: "cancel" }
+    throw error
   }
 
 /** Answers the questions in a result and sends the call again, until there are no more. */

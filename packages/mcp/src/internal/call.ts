@@ -66,8 +66,9 @@ export const call = async (called: Called, params: unknown, context: Tool.Promis
       await pause(wait, context.signal)
       continue
     }
+    const ended = new AbortController()
     try {
-      return await exchange(called, live, params, context)
+      return await exchange(called, live, params, context, ended.signal)
     } catch (error) {
       // the server may have ended without our noticing
       if (!(error instanceof NotSent)) throw error
@@ -76,6 +77,8 @@ export const call = async (called: Called, params: unknown, context: Tool.Promis
         throw gone(called, `server ${shown(called)} no longer reads its input`, live.connection.end())
       }
       live.kill()
+    } finally {
+      ended.abort("the call has ended")
     }
   }
 }
@@ -93,7 +96,13 @@ const waitFor = (called: Called, ready: Promise<Live>, signal: AbortSignal): Pro
     else signal.addEventListener("abort", onStop, { once: true })
   })
 
-const exchange = (called: Called, live: Live, params: unknown, context: Tool.PromiseContext): Promise<unknown> =>
+const exchange = (
+  called: Called,
+  live: Live,
+  params: unknown,
+  context: Tool.PromiseContext,
+  ended: AbortSignal
+): Promise<unknown> =>
   new Promise((resolve, reject) => {
     const { contract, supervisor, tool } = called
     const { onBound, signal } = context
@@ -102,7 +111,7 @@ const exchange = (called: Called, live: Live, params: unknown, context: Tool.Pro
       onProgress: (said) => {
         context.progress(progressOf(called, said))
       },
-      ask: askerOf(supervisor.resolved, context),
+      ask: askerOf(supervisor.resolved, context, ended),
       headers: live.isModern ? paramHeaders(tool.inputSchema, args) : {}
     }
     const _meta = metaFor(context.runId)

@@ -57,7 +57,7 @@ const anything = {
 } as const
 
 /** Asks the person behind a call. */
-export type Ask = (form: ElicitRequestFormParams) => Promise<ElicitResult>
+export type Ask = (form: ElicitRequestFormParams, withdrawn?: AbortSignal) => Promise<ElicitResult>
 
 export interface Listener {
   readonly onProgress?: (progress: Progress) => void
@@ -258,7 +258,7 @@ export class Live {
   private async elicit(form: ElicitRequestFormParams, withdrawn: AbortSignal): Promise<ElicitResult> {
     for (const [id, request] of [...this.waiting].reverse()) {
       if (request.ask === undefined || !this.waiting.has(id) || withdrawn.aborted) continue
-      const said = await request.ask(form)
+      const said = await request.ask(form, withdrawn)
       const hasOutlivedCall = said.action === "cancel" && !this.waiting.has(id) && !isCancelled(request)
       if (!hasOutlivedCall) return said
     }

@@ -78,6 +78,19 @@ describe("the question of an earlier call reaches a person", () => {
   )
 })
 
+it.live("a question closes when its server withdraws it, so the call can time out again", () =>
+  Effect.gen(function* () {
+    const { call, tools } = yield* connected()
+    const report = yield* reportOf(tools, { call: "s__asks", timeout: "1 second" }, { drain: 0 }).pipe(
+      Effect.provideService(Questions.Current, {
+        whenOnlyQuestionsRemain: "wait",
+        asked: () => Effect.asVoid(Effect.scoped(call("withdraws")))
+      })
+    )
+    assert.strictEqual(report.calls[0]!.stoppedBy?.source, "timeout")
+  })
+)
+
 describe("a tool that no longer only reads is not called", () => {
   for (const [change, when] of [
     ["changesAndFails", "reading the new list fails"],

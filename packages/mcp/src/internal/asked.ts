@@ -16,6 +16,16 @@ const maxPrompt = 4_000
 /** A tool that asks more often asks forever. */
 const maxRounds = 20
 
+/** The gateway's reasons for denying a question that nobody has declined. Details may follow them. */
+export const noReply = {
+  cannotAsk: "the host cannot ask its user",
+  failed: "the host failed to ask its user",
+  closed: "the user closed the question"
+}
+
+const isDeclined = ({ expired, why = "" }: CallError.Denied): boolean =>
+  !expired && !Object.values(noReply).some((reason) => why.startsWith(reason))
+
 /** A question closes when the server withdraws it, or when `ended` aborts because the call is over. */
 export const askerOf =
   ({ name, secrets }: Resolved, { services }: Tool.PromiseContext, ended: AbortSignal): Ask =>
@@ -30,7 +40,7 @@ export const askerOf =
       const answer = exit.value
       if (Result.isSuccess(answer))
         return { action: "accept", content: answer.success as NonNullable<ElicitResult["content"]> }
-      return { action: answer.failure.expired ? "cancel" : "decline" }
+      return { action: isDeclined(answer.failure) ? "decline" : "cancel" }
     }
     const error = Cause.squash(exit.cause)
     // the question was closed, the call was stopped, or nobody can be asked here

@@ -6,6 +6,7 @@ import { Questions } from "@toolscope/core"
 import { McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
+import { connect, type HostOptions } from "../gateway/host.ts"
 import { config, errorOf, type Extra, newFile, outcomesOf, reportOf, run, serverOf, written } from "../support.ts"
 
 const connected = Effect.fn(function* (toolscope: Extra["toolscope"] = {}, mode = "older") {
@@ -90,6 +91,21 @@ it.live("a question closes when its server withdraws it, so the call can time ou
     assert.strictEqual(report.calls[0]!.stoppedBy?.source, "timeout")
   })
 )
+
+describe("behind the gateway, a server learns that its question", () => {
+  for (const [action, when, options] of [
+    ["decline", "was declined, if the user declines", { elicit: () => ({ action: "decline" }) }],
+    ["cancel", "was cancelled, if the user closes it", { elicit: () => ({ action: "cancel" }) }],
+    ["cancel", "was cancelled, if the host fails to ask", { elicit: () => Promise.reject(new Error("no window")) }],
+    ["cancel", "was cancelled, if the host cannot ask", {}]
+  ] satisfies ReadonlyArray<[string, string, HostOptions]>)
+    it.live(when, () =>
+      Effect.gen(function* () {
+        const { call } = yield* connect((yield* connected()).tools, options)
+        assert.deepStrictEqual((yield* call("s__asks")).structuredContent, { action })
+      })
+    )
+})
 
 describe("a tool that no longer only reads is not called", () => {
   for (const [change, when] of [

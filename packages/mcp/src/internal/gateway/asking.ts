@@ -6,6 +6,7 @@ import type { ElicitRequestFormParams, ElicitResult } from "@modelcontextprotoco
 import type { Question, Questions } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
+import { noReply } from "../asked.ts"
 import { formOf } from "./form.ts"
 
 /** Asks through the host. Rejects if the host does not answer. */
@@ -18,7 +19,7 @@ export const policyOf = (elicit: () => Elicit | undefined): Questions.Policy => 
   asked: (question, answers) => {
     const ask = elicit()
     return ask === undefined
-      ? answers.deny(question.id, { reason: "the host cannot ask its user: it does not support elicitation" })
+      ? answers.deny(question.id, { reason: `${noReply.cannotAsk}: it does not support elicitation` })
       : through(ask, question, answers, 1, undefined)
   }
 })
@@ -39,13 +40,10 @@ const through = (
         catch: (error) => (error instanceof Error ? error.message : String(error))
       })
     )
-    if (Result.isFailure(asked))
-      return yield* answers.deny(id, { reason: `the host failed to ask its user: ${asked.failure}` })
+    if (Result.isFailure(asked)) return yield* answers.deny(id, { reason: `${noReply.failed}: ${asked.failure}` })
     const { action, content } = asked.success
     if (action !== "accept") {
-      return yield* answers.deny(id, {
-        reason: action === "decline" ? "the user declined" : "the user closed the question"
-      })
+      return yield* answers.deny(id, { reason: action === "decline" ? "the user declined" : noReply.closed })
     }
     const read = form.read(content ?? {})
     const taken = Result.isFailure(read)

@@ -66,7 +66,7 @@ describe("an answer that another version of the tools began", () => {
     })
   )
 
-  it.effect("continues if the model has read more of a result that is no longer cut", () =>
+  it.effect("continues if the model asked for the rest of a result that now fits", () =>
     Effect.gen(function* () {
       const log = Log.memory()
       const Read = Tool.make("read", { contract: Contract.readOnly, handler: () => Effect.succeed("x".repeat(3_000)) })
@@ -86,7 +86,7 @@ describe("an answer that another version of the tools began", () => {
   )
 
   for (const kept of [["fail"], ["pay"], []])
-    it.effect(`reports a call that ran beside a loop, if the remaining tools are [${kept.join()}]`, () =>
+    it.effect(`reports the other call of a turn that looped, if the tools are now [${kept.join()}]`, () =>
       Effect.gen(function* () {
         const log = Log.memory()
         const Fail = Tool.make("fail", {

@@ -10,7 +10,7 @@ import * as TestClock from "effect/testing/TestClock"
 import { dyingLog } from "./session/process.ts"
 import { runOnce } from "./session/replays.ts"
 
-/** The payments so far. A version sends its key only if its contract needs one. */
+/** The key of each payment so far. A version of the tool sends a key only if its contract needs one. */
 type Bank = Array<string | undefined>
 
 type Version = "reads" | (Pick<Contract.Acting, "commit" | "repeat"> & { readonly hasProbe: boolean })
@@ -55,7 +55,7 @@ const toolOf = (version: Version, bank: Bank, crash?: Crash): Pay => {
   })
 }
 
-/** Runs one process for a second. */
+/** Simulates a process that runs for one second. */
 const reportOf = Effect.fnUntraced(function* (log: Log.Log, plan: Plan.Plan<unknown, unknown>) {
   let report: Report.Report | undefined
   const program = Effect.gen(function* () {
@@ -115,14 +115,14 @@ describe("after a crash, a call whose contract has changed", () => {
     })
   )
 
-  it.effect("runs again if the change came before its attempt", () =>
+  it.effect("runs again if the contract changed before its attempt began", () =>
     Effect.gen(function* () {
       assert.deepEqual<object>(yield* crashAndDeploy(gated, gated, "after", irreversible), once)
     })
   )
 
   for (const from of [irreversible, gated])
-    it.effect(`is not reported as undone by an undo that its old handler never prepared for (${from.commit})`, () =>
+    it.effect(`is not reported as undone if only the new contract has an undo (${from.commit})`, () =>
       Effect.gen(function* () {
         const log = Log.memory()
         yield* deploy(log, toolOf(from, [], "during"))

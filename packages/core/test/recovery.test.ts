@@ -54,7 +54,7 @@ describe("a run that another process takes over", () => {
     })
   )
 
-  it.effect("stores the new choices of a question whose prompt is the same", () =>
+  it.effect("stores a question's new choices even if its prompt has not changed", () =>
     Effect.gen(function* () {
       const log = Log.memory()
       const asks = (...free: ReadonlyArray<string>) => {

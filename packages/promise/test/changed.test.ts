@@ -56,7 +56,7 @@ for (const [name, book] of Object.entries(ways))
     })
   })
 
-it("a program that has continued after a refusal gets that refusal again, or does not continue", async () => {
+it("a program that continued after a refusal diverges if its tool now accepts the refused plan", async () => {
   const { booked, lax, session, strict } = await start()
   const program = async ({ run }: SessionContext) =>
     (await run(plan)).status === "refused" && (await run(call(strict, { nights: 3 }))).status

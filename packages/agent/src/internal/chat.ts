@@ -181,7 +181,7 @@ export const checkPrompt = (prompt: Ai.Prompt.Prompt): Effect.Effect<void, PlanE
     // in a handler, the arguments of the call decide about the prompt
     if (now.length === 0 || (yield* Attempt.Current) !== undefined) return
     const step = Session.step("prompt", Effect.succeed(now), { success: Schema.Array(Schema.String) })
-    // a stopped step would end every later run of the session
+    // the log would store an interrupted step as stopped, and that would end every later run of the session
     const before = yield* Effect.uninterruptible(step)
     if (JSON.stringify(before) === JSON.stringify(now)) return
     yield* fault(

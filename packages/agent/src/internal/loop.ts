@@ -266,7 +266,7 @@ const giveUp = (
   })
 }
 
-/** After the session refused a loop, an earlier version may have run the other calls of the turn. */
+/** If the session refused some calls as a loop, an earlier version may have run the rest of the turn. Gives up that fan-out too. */
 const giveUpRest = (run: Run, state: State, turn: Turn): ReturnType<typeof giveUp> | undefined => {
   const begun = run.toolsMayChange ? run.session.begun(undefined, [...turn.tools.values()]) : undefined
   return begun === undefined || isModelCall(begun.plan) ? undefined : giveUp(run, state, turn, begun)

@@ -130,7 +130,7 @@ const listOf = (input: unknown): Effect.Effect<ReadonlyArray<Tool.Any>, never, a
 
 /**
  * Keeps an effect's timeouts and retry delays out of the log, because a replay may not repeat them. `Session.run` stores
- * a pause only if it finds its program in the context of the sleeping fiber.
+ * a pause only if the sleeping fiber's context contains the program, so we sleep with an empty context.
  */
 const withUnstoredPauses = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.clockWith((clock) =>

@@ -216,7 +216,7 @@ const journalOf = (file: JournalFile | undefined, scenes: Map<string, Scene>, ou
       file?.write(event)
       if (event.type === "fanout.opened") scenes.set(event.run, new Scene())
       const scene = scenes.get(event.run)
-      // a late answer arrives after its run has closed
+      // a call that was left behind can answer after its run has closed
       if (scene === undefined) return
       scene.note(event)
       if (event.type === "attempt.leftBehind") {

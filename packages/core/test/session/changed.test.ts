@@ -48,7 +48,7 @@ describe("a stored program that has changed", () => {
   )
 })
 
-describe("code that falls back after a refused plan, if a parameter schema has changed", () => {
+describe("after a parameter schema has changed, a program with a fallback for refused plans", () => {
   const [accepts, rejects] = [Schema.Number, Schema.Number.check(Schema.isLessThan(3))]
   const trip = (done: Array<string>, nights: Schema.Codec<number>) => {
     const handler = () =>

@@ -30,7 +30,7 @@ export const run: {
       const runId = options.runId ?? (session === undefined ? `run_${crypto.randomUUID()}` : `${session.id}.1`)
       if (Option.isSome(span)) spans.set(runId, span.value)
       const controller = new AbortController()
-      // a stored session generates the same id itself, and adds a random part to its idempotency keys only then
+      // let a stored session generate this id itself: if we passed it, the idempotency keys would lack their random part
       const id = session === undefined ? { runId } : {}
       const report = Promised.run(plan, { ...options, ...id, signal: controller.signal }).finally(() =>
         spans.delete(runId)

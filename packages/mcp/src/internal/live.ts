@@ -67,7 +67,7 @@ export interface Listener {
 }
 
 interface Waiting {
-  /** `undefined` if the request is not a call, or we have cancelled it. */
+  /** `undefined` if the request is not a tool call, or if we have cancelled it. */
   ask: Ask | undefined
   readonly stop: AbortController
   /** Closes the HTTP connection on which the answer would arrive. */
@@ -252,8 +252,8 @@ export class Live {
   }
 
   /**
-   * Before 2026-07-28, the protocol does not say which call a question belongs to, so we ask through the latest call. If the server answers that call
-   * while it still waits for the person, the question belongs to an earlier call.
+   * Before 2026-07-28, the protocol does not say which call a question belongs to, so we assign it to the latest
+   * call. If the server finishes that call without withdrawing the question, we move the question to an earlier call.
    */
   private async elicit(form: ElicitRequestFormParams, withdrawn: AbortSignal): Promise<ElicitResult> {
     for (const [id, request] of [...this.waiting].reverse()) {
@@ -293,7 +293,7 @@ export class Live {
     }
   }
 
-  /** Stops waiting for this answer. We close its stream, because a server that never answers keeps it open. */
+  /** Stops waiting for this answer. Also closes its stream, which would stay open if the server never answered. */
   forget(id: number): void {
     this.waiting.get(id)?.stream.abort()
     this.connection.onmessage?.(failed(id, new Lost("nobody waited for the answer")))

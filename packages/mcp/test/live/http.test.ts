@@ -67,7 +67,7 @@ describe("a server over HTTP", () => {
   }
 
   for (const modes of ["", "json"]) {
-    it.live(`keeps no connection for a stopped call that only reads (${modes === "" ? "streams" : modes})`, () =>
+    it.live(`closes the connection of a stopped read-only call (${modes === "" ? "streams" : modes})`, () =>
       Effect.gen(function* () {
         const { child, file, url } = yield* web(modes)
         const tools = yield* McpTools.connect(config({ s: { url, ...reads("obedient") } }))

@@ -55,7 +55,7 @@ describe("the question of an earlier call reaches a person", () => {
     return { ...server, value: Effect.map(handle.report, ({ value }) => value) }
   })
 
-  it.live("although the latest call ends before anybody answers", () =>
+  it.live("even if the latest call ends before anybody answers", () =>
     Effect.gen(function* () {
       const { call, tools, value } = yield* waitingForAnswer
       yield* run(tools, { call: "s__overtakes", params: { text: "now" } }).pipe(
@@ -68,7 +68,7 @@ describe("the question of an earlier call reaches a person", () => {
     })
   )
 
-  it.live("although the latest call was stopped and never ends", () =>
+  it.live("even if the latest call was stopped and never ends", () =>
     Effect.gen(function* () {
       const { file, tools, value } = yield* waitingForAnswer
       const latest = yield* run(tools, { call: "s__overtakes" }, { drain: 0 })

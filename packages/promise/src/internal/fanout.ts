@@ -84,7 +84,7 @@ export const pick = <T extends object, K extends keyof T>(from: T, keys: Readonl
 
 /**
  * Starts a plan with the tools around it and its own, and returns an effect that waits for the report. When the scope closes, the fan-out is
- * stopped. A plan that is refused has a report, too, with the run id `refusedId`. A stored program passes `isProgram`.
+ * stopped. A plan that is refused has a report, too, with the run id `refusedId`. Set `isProgram` if a stored program starts the plan.
  */
 export const start = (
   plan: unknown,
@@ -108,8 +108,9 @@ export const start = (
   })
 
 /**
- * The core never sees a plan that we cannot read, so we give it a plan with the same fault. It then ends the program as diverged if
- * the log has a run in this place. Otherwise a changed tool would turn a plan that has acted into one that "started nothing".
+ * Tells the core that we refused a plan, by running a placeholder with the same fault. If the log has a run in this place,
+ * the core ends the program as diverged. Without this, a changed tool could make us report that a plan started nothing
+ * when it has already acted.
  */
 const countRefusal = ({ faults }: PlanError): Effect.Effect<void> => {
   const parameters = Schema.Unknown.check(Schema.makeFilter(() => faults[0]!.message))

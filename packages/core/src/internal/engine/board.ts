@@ -5,8 +5,8 @@
  * - **Q1 One reply.** Only an open question accepts a reply, and not while its run is suspended.
  * - **Q2 Checked first.** An answer that does not match the schema is refused, and the question stays open.
  * - **Q3 The handler decodes.** After a restart, an answer waits until its handler asks again and supplies the schema.
- * - **Q4 Closed stays closed.** A question opens again only if it is put on the board again. So the board keeps only
- *   a copy of a closed question, and its run can be freed.
+ * - **Q4 Closed stays closed.** A question opens again only if it is put on the board again. The board keeps only
+ *   a copy of a closed question, so the garbage collector can free the question's run.
  */
 import type * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"

@@ -9,20 +9,10 @@ import { decodeOpening, type PastPart } from "../log/encode.ts"
 import { type Compiled, contractNameOf, contractsOf } from "../plan/node.ts"
 import type { EffectFact, Note } from "../run/event.ts"
 import { type CallFacts, hasActed } from "../run/facts.ts"
-import type { LiveRun } from "./live.ts"
-
-/** The stored contracts that differ from the present ones. */
-export interface EarlierContracts {
-  /** By call: the contract under which its last stored attempt began. */
-  readonly ofCalls: ReadonlyMap<number, Contract.Data>
-  /** By order: the contract under which an effect began. */
-  readonly ofEffects: ReadonlyMap<number, Contract.Data>
-  /** Whether the last stored contracts differ from the present ones. */
-  readonly haveChanged: boolean
-}
+import type { EarlierContracts, LiveRun } from "./live.ts"
 
 export const earlierContracts = (compiled: Compiled, past: ReadonlyArray<PastPart>): EarlierContracts => {
-  const present = contractsOf(compiled)
+  const current = contractsOf(compiled)
   const ofCalls = new Map<number, Contract.Data>()
   const ofEffects = new Map<number, Contract.Data>()
   let { contracts } = decodeOpening(past[0]!.opened!)
@@ -33,14 +23,14 @@ export const earlierContracts = (compiled: Compiled, past: ReadonlyArray<PastPar
       if (effect !== undefined && ofCalls.has(node)) ofEffects.set(effect.order, ofCalls.get(node)!)
     for (const node of starts) {
       const name = contractNameOf(compiled.callAt(node)!)
-      if (Equal.equals(contracts[name], present[name])) ofCalls.delete(node)
+      if (Equal.equals(contracts[name], current[name])) ofCalls.delete(node)
       else ofCalls.set(node, contracts[name]!)
     }
   }
-  return { ofCalls, ofEffects, haveChanged: !Equal.equals(contracts, present) }
+  return { ofCalls, ofEffects, haveChanged: !Equal.equals(contracts, current) }
 }
 
-/** Stores the present contracts if they have changed, before any attempt begins under them. */
+/** Stores the current contracts if they have changed, before any attempt begins under them. */
 export const noteContracts = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { compiled } = live.run
   live.earlier = earlierContracts(compiled, past)
@@ -48,12 +38,12 @@ export const noteContracts = (live: LiveRun, past: ReadonlyArray<PastPart>): voi
 }
 
 /**
- * The contract by which recovery judges an orphan. If the orphan's tool was declared read-only, we trust the present
- * contract, because it may correct a mistake.
+ * The contract by which recovery judges an orphan. If the orphan's tool was declared read-only, we trust the current
+ * contract, because the old declaration may have been a mistake.
  */
-export const judgedBy = (present: Contract.Contract, earlier: Contract.Data | undefined): Contract.Contract => {
-  if (earlier === undefined || earlier.effect === "none") return present
-  const { compensate, commit, probe, repeat } = present as Partial<Contract.Acting>
+export const judgedBy = (current: Contract.Contract, earlier: Contract.Data | undefined): Contract.Contract => {
+  if (earlier === undefined || earlier.effect === "none") return current
+  const { compensate, commit, probe, repeat } = current as Partial<Contract.Acting>
   return Contract.make({
     effect: earlier.effect,
     commit: earlier.commit!,
@@ -65,8 +55,8 @@ export const judgedBy = (present: Contract.Contract, earlier: Contract.Data | un
 }
 
 /**
- * Finds an effect of an old handler that the next attempt would repeat, or undo with a new undo. `isReplay`: the attempt
- * repeats an orphan, so the gate returns the stored results of its commits.
+ * Finds an effect of an old handler that the next attempt would repeat, or pass to an undo that only the new contract
+ * has. Pass `isReplay` if that attempt repeats an orphan, because the gate then returns the stored results of its commits.
  */
 export const unsafeEffect = (
   { earlier }: LiveRun,

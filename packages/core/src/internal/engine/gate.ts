@@ -275,7 +275,7 @@ const undoOf = (
   const undo = (compensate as Contract.Compensate | undefined) ?? compensateOf(contract)
   if (undo === undefined) return undefined
   return (context) => {
-    // omit the attempt now, or the undo would keep its whole run in memory
+    // drop the attempt from the context now, or the undo would keep the whole run in memory
     const services = Context.omit(Current, Scope.Scope)(context)
     return (value) =>
       Effect.updateContext(

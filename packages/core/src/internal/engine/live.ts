@@ -42,8 +42,17 @@ import { type Telemetry, warn } from "../telemetry/spans.ts"
 import type { Answering } from "./answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
 import { Board } from "./board.ts"
-import type { EarlierContracts } from "./contracts.ts"
 import type { Storage } from "./storage.ts"
+
+/** The stored contracts that differ from the current ones. */
+export interface EarlierContracts {
+  /** By call: the contract under which its last stored attempt began. */
+  readonly ofCalls: ReadonlyMap<number, ContractData>
+  /** By order: the contract under which an effect began. */
+  readonly ofEffects: ReadonlyMap<number, ContractData>
+  /** Whether the last stored contracts differ from the current ones. */
+  readonly haveChanged: boolean
+}
 
 /** The state that the runs of a session or a stored program share. */
 export interface SessionContext {
@@ -284,7 +293,7 @@ export class LiveRun {
   /** The attempts and undos that this run has left behind; and by call, those of its child runs. */
   readonly leftBehind = new Set<Attempt | Undoing>()
   readonly leftByChildren = new Map<number, ReadonlyArray<StillRunning>>()
-  /** The undos of effects, by their order. An outermost run shares them with its child runs, and they are freed with it. */
+  /** The undos of effects, by their order. An outermost run owns this map and shares it with its child runs. */
   readonly undos: Map<number, BoundUndo>
   readonly undoings = new Set<Undoing>()
   /** The late undos of child runs at any depth, each with the call that contains it. An undo in another process has no fiber. */

@@ -92,7 +92,7 @@ export const prepare = (
   if (storage === undefined) return opened
   const place = placement?.place ?? (caller === undefined || startsNothingIn(caller) ? undefined : placeOfChild(caller))
   if (place === undefined) return opened
-  // a replay must refuse the same plans, or it would run both a plan and the fallback for its refusal
+  // a replay must refuse the same plans as the first run, or both a plan and the program's fallback could run
   const isStored = storage.past.of(place) !== undefined
   if (Exit.isFailure(opened)) {
     const [fault] = (Cause.squash(opened.cause) as PlanError).faults

@@ -327,7 +327,7 @@ export class Turns {
     return turn === undefined ? age : ageIn(turn)
   }
 
-  /** The stored turn that says that this place was taken without a run, if the replay has not passed it. */
+  /** Finds the stored turn that marks this place as taken without a run. Ignores turns that the replay has passed. */
   markOf(place: string): string | undefined {
     return this.next.findLast(({ turn }) => turn.startsWith(`${place}+`))?.turn
   }

@@ -248,7 +248,7 @@ export class CallSpec {
   }
 }
 
-/** The log stores a contract under the name of its tool, or under the id of the call if that is an inline Effect. */
+/** The log stores a contract under the name of its tool, or under the call's id for an inline Effect. */
 export const contractNameOf = (call: CallSpec): string => (call.node.inline ? call.id : call.tool.name)
 
 export const contractsOf = ({ typical }: Compiled): Readonly<Record<string, Contract.Data>> => {

@@ -199,7 +199,7 @@ export type RunNote =
   | { readonly type: "received" }
   /** After a restart, these calls have not started, and now need an approval. */
   | { readonly type: "approvalsAdded"; readonly prompts: ReadonlyArray<readonly [node: number, prompt: string]> }
-  /** After a restart, the tools have these contracts instead of the stored ones. */
+  /** The contracts changed across a restart. These replace the stored ones. */
   | { readonly type: "contractsChanged"; readonly contracts: Readonly<Record<string, Contract.Data>> }
 
 export type EffectRefusal = "stop" | "journal" | "contract" | "failure" | "probe"

@@ -88,6 +88,17 @@ it("the model can read a long result to its last character", async () => {
   assert.isTrue(text === log)
 })
 
+it("the model reads the rest of the right result, even if its provider reuses call ids", async () => {
+  const long = { a: returning("a".repeat(3_000)), b: returning("b".repeat(3_000)) }
+  await using ts = await toolscope(long, { resultLimits: { call: 1_000 } })
+  const first = modelOf([said("0", "a")], [said("0", "b")])
+  await generate({ model: first.model, tools: ts.tools })
+  const ids = first.shown.slice(1).map((prompt) => /"id": "(.+?)"/.exec(readIn(prompt).at(-1)!)![1])
+  const { model, shown } = modelOf(ids.map((id, i) => said(`${i}`, "toolscope_read_more", { id, from: 2_997 })))
+  await generate({ model, tools: ts.tools })
+  assert.deepStrictEqual(readIn(shown[1]!), ["aaa", "bbb"])
+})
+
 it("the limit holds for the messages of a user interface, which have whole results", async () => {
   await using ts = await toolscope(tools, { resultLimits: { call: 20_000 } })
   const part = { type: "tool-read", toolCallId: "r", state: "output-available", input: {}, output: log } as const

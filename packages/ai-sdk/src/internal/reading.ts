@@ -99,8 +99,11 @@ export class Reading {
     }
   })
 
-  private excerpt(id: string, value: unknown, room: number): unknown {
-    const { texts, value: short } = Excerpt.make(value, room, id)
+  /** Some providers reuse call ids in every request, so a different text gets a numbered id. */
+  private excerpt(id: string, value: unknown, room: number, number = 1): unknown {
+    const { texts, value: short } = Excerpt.make(value, room, number === 1 ? id : `${id}_${number}`)
+    const isTaken = Object.entries(texts).some(([id, text]) => (this.texts.get(id) ?? text) !== text)
+    if (isTaken) return this.excerpt(id, value, room, number + 1)
     for (const [id, text] of Object.entries(texts)) this.texts.set(id, text)
     return short
   }

@@ -136,6 +136,43 @@ for (const [name, run] of both) {
       assert.notInclude(JSON.stringify(shown), "hunter2")
     })
 
+    it("ends an aborted request even if claim never answers", async () => {
+      const { sent, tools } = world()
+      const request = new AbortController()
+      const claim: Claim = () => {
+        request.abort()
+        return new Promise(() => {})
+      }
+      await using ts = await toolscope(tools, { contracts, claim })
+      const asked = await run({ model: modelOf(asks.slice(0, 1)).model, tools: ts.tools })
+      const messages = replied(asked.messages, { 1: true })
+      await run({ model: modelOf("done").model, tools: ts.tools, messages, abortSignal: request.signal })
+      await ts.drained()
+      assert.deepStrictEqual(sent, [])
+    })
+
+    it("ends an aborted request that repeats the approval of a running call, and reports that call as unknown", async () => {
+      const outcomes: Array<string> = []
+      // the call runs until the second request has ended
+      const repeat = async (): Promise<string> => {
+        const request = new AbortController()
+        const claim = () => {
+          request.abort()
+          return false
+        }
+        await using ts = await toolscope(tools, { claim, onReport: ({ calls }) => outcomes.push(calls[0]!.outcome) })
+        await run({ model: modelOf("done").model, tools: ts.tools, messages, abortSignal: request.signal })
+        return "sent"
+      }
+      const tools = { send: tool({ inputSchema: z.object({}), ...asking, execute: repeat }) }
+      await using first = await toolscope(tools, { onReport: ({ calls }) => outcomes.push(calls[0]!.outcome) })
+      const asked = await run({ model: modelOf([said("send")]).model, tools: first.tools })
+      const messages = replied(asked.messages, { send: true })
+      await run({ model: modelOf("done").model, tools: first.tools, messages })
+      await first.drained()
+      assert.deepStrictEqual(outcomes, ["Unknown", "Succeeded"])
+    })
+
     it("does not deadlock when two requests share two approvals and each claims one", async () => {
       const { sent, tools } = world()
       await using first = await toolscope(tools, { contracts })

@@ -77,6 +77,14 @@ export class Arrival {
     this.give({ _tag: "Error", error: this.error(`not started: ${why}`, "Skipped", undefined, cause) })
   }
 
+  /** Stops waiting for the result of an earlier request that used the same approval. */
+  abandon(): void {
+    if (this.given !== undefined) return
+    const message =
+      "outcome unknown (an earlier request is still running it): it may have acted; check before you repeat it"
+    this.give({ _tag: "Error", error: this.error(message, "Unknown") })
+  }
+
   private error(message: string, outcome: Outcome<unknown>["_tag"], report?: CallReport, cause?: unknown) {
     return new ToolCallError(this.reading.messageOf(this.id, message), {
       toolCallId: this.id,

@@ -45,3 +45,10 @@ export const wholeOf = (
     }
   }
 }
+
+/** Resolves to `false` when the signal aborts, so that a race can treat an abort as a refusal. */
+export const whenAborted = (signal: AbortSignal): Promise<false> =>
+  new Promise((resolve) => {
+    if (signal.aborted) resolve(false)
+    else signal.addEventListener("abort", () => resolve(false), { once: true })
+  })

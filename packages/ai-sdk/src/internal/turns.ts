@@ -27,7 +27,7 @@ import { type Approval, approvalsIn, claimHere, giveBack, remember, remembered }
 import type { Arrival, Inside } from "./arrival.ts"
 import type { Gathered } from "./gather.ts"
 import { pathsOf } from "./paths.ts"
-import { wholeOf } from "./signals.ts"
+import { whenAborted, wholeOf } from "./signals.ts"
 import type { Call, CallSettings, Claim, Options, Turn } from "./types.ts"
 
 /** The turn whose fan-out the session is running. */
@@ -100,6 +100,7 @@ export class Turns {
 
   private async turn(messages: object, inside: Inside | undefined, arrivals: ReadonlyArray<Arrival>): Promise<void> {
     const { forget, signal } = wholeOf(arrivals, this.options.signal)
+    const stopped = whenAborted(signal)
     const approvals = approvalsIn(Array.isArray(messages) ? messages : [])
     const number = ++this.begun
     const keys = this.keysOf(number, inside, arrivals, approvals)
@@ -120,7 +121,7 @@ export class Turns {
     }
     let refusal: Error | undefined
     try {
-      const allowed = await this.claim(state)
+      const allowed = await this.claim(state, stopped)
       for (const [arrival, key] of keys) this.byKey.set(key, arrival)
       if (allowed.length > 0)
         await (inside === undefined ? this.alone(messages, allowed, state) : this.fanout(allowed, state))
@@ -128,14 +129,14 @@ export class Turns {
       refusal = error instanceof Error ? error : new Error(String(error))
       for (const arrival of arrivals) if (!repeated.has(arrival)) arrival.refuse(wordingOf(refusal), refusal)
     }
-    forget()
     for (const [arrival, key] of keys) {
       if (this.byKey.get(key) === arrival) this.byKey.delete(key)
       const approval = approvals.get(arrival.id)
       if (approval !== undefined && claimed.has(arrival) && neverStarted(arrival)) giveBack(approval.id)
     }
     // Waiting any earlier could deadlock: the other turn may be waiting for one of this turn's calls.
-    for (const { result } of repeated) await result
+    for (const arrival of repeated) await Promise.race([arrival.result, stopped.then(() => arrival.abandon())])
+    forget()
     this.tell(state, refusal)
   }
 
@@ -173,7 +174,10 @@ export class Turns {
   }
 
   /** Returns the calls that may run. If an approval was used before, its call gets the earlier result. */
-  private async claim({ approvals, arrivals, claimed: mine, repeated }: State): Promise<ReadonlyArray<Arrival>> {
+  private async claim(
+    { approvals, arrivals, claimed: mine, repeated, signal }: State,
+    stopped: Promise<false>
+  ): Promise<ReadonlyArray<Arrival>> {
     const { claim = claimHere } = this.options
     const claimed = await Promise.all(
       arrivals.map(async (arrival) => {
@@ -184,14 +188,18 @@ export class Turns {
           arrival.refuse("the approval is for an earlier call with the same id; this call needs an approval of its own")
           return []
         }
-        if (await claimQuietly(claim, id)) {
+        if (await claimQuietly(claim, id, stopped)) {
           mine.add(arrival)
           remember(id, arrival.result)
           return [arrival]
         }
         const before = remembered(id)
         if (before === undefined)
-          arrival.refuse("its approval has already been used elsewhere: look for the result there")
+          arrival.refuse(
+            signal.aborted
+              ? "stopped by the caller"
+              : "its approval has already been used elsewhere: look for the result there"
+          )
         else {
           repeated.add(arrival)
           void before.then((result) => {
@@ -358,9 +366,9 @@ const wordingOf = (error: Error): string => {
 }
 
 /** Hides the error from `claim`: the model sees refusal messages, and a database error may contain credentials. */
-const claimQuietly = async (claim: Claim, id: string): Promise<boolean> => {
+const claimQuietly = async (claim: Claim, id: string, stopped: Promise<false>): Promise<boolean> => {
   try {
-    return await claim(id)
+    return await Promise.race([claim(id), stopped])
   } catch (cause) {
     throw new Error("an approval could not be checked: try again later", { cause })
   }

@@ -6,8 +6,10 @@ import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Log, Plan, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
 import { bank, chatIn, contentOf, mortal, said, suspendedBy, textOf } from "./chats.ts"
 import { calls, resultsOf } from "./support.ts"
@@ -113,6 +115,30 @@ describe("an answer that another version of the tools began", () => {
         assert.strictEqual(payments.length, 1)
       })
     )
+
+  it.effect("ends if its session closes just before it gives up the old calls", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const model = ScriptedModel.make([calls(["a", "pay", { to: "the rent" }]), "Paid."])
+      const chat = (closes: boolean) =>
+        Effect.gen(function* () {
+          const scope = yield* Scope.make()
+          const session = yield* Scope.provide(Session.make(), scope)
+          return yield* Agent.run({
+            chat: true,
+            session,
+            tools: bank({ approval: "always" }).tools,
+            plan: ([call]) => {
+              if (closes) Effect.runFork(Scope.close(scope, Exit.void))
+              return closes ? Plan.settled(call!.plan) : call!.plan
+            }
+          })
+        }).pipe((program) => Session.run(program, { id: "chat-1", log }), Effect.provide(model.layer), Effect.flip)
+      yield* Agent.send(log, "chat-1", "Pay")
+      suspendedBy(yield* chat(false))
+      assert.include(String(yield* chat(true)), "closed")
+    })
+  )
 
   it.effect("undoes the calls of an unfinished atomic if their tools still exist", () =>
     Effect.gen(function* () {

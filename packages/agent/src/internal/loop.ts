@@ -259,10 +259,13 @@ const giveUp = (
   }
   return Effect.matchEffect(ended, {
     onSuccess: () => concluded(run.session.reports().at(-1)!),
-    onFailure: (error): Effect.Effect<End.End | undefined, RunError, any> =>
-      error._tag === "FanoutError"
-        ? concluded(error.report)
-        : (giveUpRest(run, state, turn) ?? addResults(run, state, refuseAll(turn, error.message)))
+    onFailure: (error): Effect.Effect<End.End | undefined, RunError, any> => {
+      if (error._tag === "FanoutError") return concluded(error.report)
+      const isLoop = error._tag === "SessionError" && error.reason._tag === "LoopDetected"
+      return (
+        (isLoop ? giveUpRest(run, state, turn) : undefined) ?? addResults(run, state, refuseAll(turn, error.message))
+      )
+    }
   })
 }
 

@@ -68,7 +68,8 @@ describe("secrets of the configuration", () => {
     [Schema.Tuple([SecretText, SecretText, SecretText, SecretText])],
     ([secrets]) =>
       Effect.gen(function* () {
-        const all = secrets.map((chars, i) => `${i}${secretOf(chars)}`)
+        // in a configuration, "${" begins a variable
+        const all = secrets.map((chars, i) => `${i}${secretOf(chars)}`.replaceAll("${", "$ {"))
         const said = JSON.stringify(yield* saidOf(all))
         for (const secret of all) {
           for (const form of [secret, JSON.stringify(secret).slice(1, -1), encodeURIComponent(secret)]) {

@@ -146,6 +146,31 @@ describe("simulation", () => {
     })
   )
 
+  it.effect("a late undo waits for a commit that a child run leaves behind after its caller's run has closed", () =>
+    Effect.gen(function* () {
+      const one = (plan: unknown) => ({ toolscope: 1, plan })
+      const reads = { does: "fanout", plan: one({ call: "reads", params: { then: "answer" } }) }
+      const commits = one({ call: "t1", params: { then: "gate", does: { after: 10, then: "commit" } } })
+      const of = [
+        { id: "a", call: "steadfast", params: reads },
+        { id: "b", call: "steadfast", params: reads, timeout: 10 },
+        { id: "c", call: "agent", params: { does: "letsGo", plan: commits } }
+      ]
+      const contract = { effect: "destructive", failure: "nothing", commit: "marked", compensate: "atCommit" }
+      const { events, violations } = yield* Simulation.run({
+        tools: { reads: { contract: "readOnly" }, t1: { contract, drives: "promise" } },
+        plan: { ...one({ firstSuccess: [{ id: "a", quorum: 2, of }] }), drain: 0 },
+        interruption: { by: "stop", at: { step: 86 } },
+        questions: { when: "suspend", seed: 155_154 },
+        schedule: { order: "ranked", seed: 3, changes: 5 }
+      } as unknown as Arbitraries.Scenario)
+      assert.deepStrictEqual(violations.map(Laws.show), [])
+      const closed = events.flatMap(({ run, type }) => (type === "fanout.closed" ? [run] : []))
+      assert.deepStrictEqual(closed.slice(-2), ["session.1", "session.1/a/c@1"])
+      assert.isTrue(events.some(({ type }) => type === "effect.compensated"))
+    })
+  )
+
   it.effect("a call that is left behind reports the effects that may still happen inside it", () =>
     Effect.gen(function* () {
       const reads = {

@@ -297,6 +297,8 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
       yield* stored
       late.isDue = mustUndo && !isHalted(live)
       yield* Fiber.awaitAll(running)
+      // a child run that was still open may have left its own calls behind since then
+      yield* Fiber.awaitAll(live.leftInside(index).map(({ fiber }) => fiber!))
       leaveToEarlier()
       if (late.isDue) {
         const undo = new Undo(live, index, items ?? take(live, [call]))

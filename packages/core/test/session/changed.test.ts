@@ -50,14 +50,22 @@ describe("a stored program that has changed", () => {
 
 describe("after a parameter schema has changed, a program with a fallback for refused plans", () => {
   const [accepts, rejects] = [Schema.Number, Schema.Number.check(Schema.isLessThan(3))]
-  const trip = (done: Array<string>, nights: Schema.Codec<number>) => {
+  type Start = (plan: Plan.Plan<string>) => Effect.Effect<string, { readonly _tag: string }>
+  const trip = (
+    done: Array<string>,
+    nights: Schema.Codec<number>,
+    first: Start = Fanout.run,
+    second: Start = Fanout.run
+  ) => {
     const handler = () =>
       Effect.as(
         Effect.sync(() => done.push("hotel")),
         "hotel"
       )
     const book = Tool.make("book", { parameters: Schema.Struct({ nights }), contract: Contract.irreversible, handler })
-    return Effect.catchTag(Fanout.run(Plan.call(book, { nights: 5 })), "PlanError", () => Fanout.run(act(done, "tent")))
+    return Effect.catch(first(Plan.call(book, { nights: 5 })), (error) =>
+      error._tag === "PlanError" ? second(act(done, "tent")) : Effect.fail(error)
+    )
   }
 
   for (const [name, before, after, booked] of [
@@ -90,6 +98,25 @@ describe("after a parameter schema has changed, a program with a fallback for re
         assert.deepStrictEqual([yield* run(after), yield* run(before), done], ["Diverged", "yes", [booked]])
       })
     )
+
+  for (const first of ["fanout", "replan"] as const)
+    for (const second of ["fanout", "replan", "Fanout.run"] as const)
+      for (const [name, before, after, booked, changed] of [
+        ["starts no fallback for a plan that has run", accepts, rejects, "hotel", "Diverged"],
+        ["gets the stored refusal for a plan that is now valid", rejects, accepts, "tent", "tent"]
+      ] as const)
+        it.effect(`${name} (session.${first}, then ${second})`, () =>
+          Effect.gen(function* () {
+            const done: Array<string> = []
+            const log = Log.memory()
+            const program = (nights: Schema.Codec<number>) =>
+              inSession((session) =>
+                trip(done, nights, session[first], second === "Fanout.run" ? Fanout.run : session[second])
+              )
+            const ends = yield* Effect.forEach([before, after, before], (nights) => runOnce(program(nights), log))
+            assert.deepStrictEqual({ done, ends }, { done: [booked], ends: [booked, changed, booked] })
+          })
+        )
 })
 
 describe("a pause of a stored program", () => {

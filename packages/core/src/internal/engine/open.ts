@@ -95,12 +95,17 @@ export const prepare = (
   // a replay must refuse the same plans as the first run, or both a plan and the program's fallback could run
   const isStored = storage.past.of(place) !== undefined
   if (Exit.isFailure(opened)) {
-    const [fault] = (Cause.squash(opened.cause) as PlanError).faults
-    if (isStored) storage.diverged(place, `its plan now has a fault: ${fault!.message}`)
+    if (isStored) divergeFor(engine, place, opened.cause)
     else if (placement !== undefined) storage.turnsOf(undefined).takenWithoutRun(place)
   } else if (!isStored && placement !== undefined && storage.turnsOf(undefined).markOf(place) !== undefined)
     storage.diverged(place, "its plan was refused before")
   return opened
+}
+
+/** Ends the program because the plan of a stored run has become invalid. */
+export const divergeFor = ({ storage }: Engine, place: string, cause: Cause.Cause<PlanError>): void => {
+  const [fault] = (Cause.squash(cause) as PlanError).faults
+  storage!.diverged(place, `its plan now has a fault: ${fault!.message}`)
 }
 
 /** A child run starts nothing if its handler has ended or is stopping. */

@@ -284,8 +284,8 @@ export interface Opening extends Identity {
   readonly top: string
   /** The run's number in its session. We cannot count the stored runs instead, because a refused plan uses up a number. */
   readonly epoch: number
-  /** Only for runs that a session has begun. */
-  readonly session?: { readonly id: string; readonly epoch: number }
+  /** Only for runs that a session has begun. `request` also counts the plans that it refused; older logs lack it. */
+  readonly session?: { readonly id: string; readonly epoch: number; readonly request?: number }
   /** Only for a finite pause: its length in milliseconds. */
   readonly pause?: number
   readonly concurrency: number

@@ -62,10 +62,12 @@ export const receive = ({ caller, place: first, storage }: InputPlace): Effect.E
 /** The refusals that a replay would not find by itself: they depend on the moment, or on fan-outs that it skips. */
 const reasons = { Busy, Stopping, Superseded, NotDrained, BudgetExceeded, LoopDetected }
 
-const isStored = (error: unknown): error is PlanError | SessionError =>
-  error instanceof PlanError
-    ? error.faults[0]?._tag === "OverBudget"
-    : error instanceof SessionError && error.reason._tag in reasons
+/** A session also stores the refusal of an invalid plan, because a changed tool could accept that plan on replay. */
+export const isRefusal = (error: unknown): error is PlanError | SessionError =>
+  error instanceof PlanError || (error instanceof SessionError && error.reason._tag in reasons)
+
+const isOverBudget = (error: unknown): error is PlanError =>
+  error instanceof PlanError && error.faults[0]?._tag === "OverBudget"
 
 const jsonOf = (error: PlanError | SessionError): Schema.Json =>
   sanitizeWhole(error._tag === "PlanError" ? { _tag: error._tag, faults: error.faults } : error.reason)
@@ -82,6 +84,7 @@ const refusalIn = (json: Schema.Json): PlanError | SessionError => {
  */
 export const storingRefusal = <A, E>(
   { caller, place, storage }: InputPlace,
+  isStored: (error: unknown) => error is PlanError | SessionError,
   request: () => Effect.Effect<A, E>
 ): Effect.Effect<A, E> => {
   const refuse = (value: Schema.Json) =>
@@ -107,11 +110,11 @@ export const inHandler = (
   const place = `${placeOfAttempt(caller)}~s0~refused${caller.runs + 1}`
   // a refused plan takes a number too
   if (storage.past.inputs.has(place)) caller.runs++
-  return storingRefusal({ storage, caller, place }, () => {
+  return storingRefusal({ storage, caller, place }, isOverBudget, () => {
     const prepared = request()
     const turns = storage.turnsOf(caller)
     if (Exit.isFailure(prepared)) {
-      if (!isStored(Cause.squash(prepared.cause))) turns.takenWithoutRun(place)
+      if (!isOverBudget(Cause.squash(prepared.cause))) turns.takenWithoutRun(place)
     } else if (!startsNothingIn(caller) && turns.markOf(place) !== undefined)
       storage.diverged(prepared.value.run.id, "its plan was refused before")
     return prepared

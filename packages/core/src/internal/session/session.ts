@@ -4,8 +4,8 @@
  *
  * - **E1 Check before stopping.** A replan stops the running fan-out only after the new plan has passed `check`.
  * - **E2 Quarantine blocks.** No new fan-out starts while left-behind work may still act, unless `despite` names it.
- * - **E3 Refusals replay.** A stored session logs each refusal that depends on the moment, under the number of its
- *   request. A replay refuses the same requests, and none whose fan-out is stored.
+ * - **E3 Refusals replay.** A stored session logs each refusal under the number of its request. A replay refuses the
+ *   same requests. If the plan of a stored fan-out is now invalid, the program has diverged.
  * - **E4 One user.** Only the program's own code may use its session, because a replay may skip any other code. While a
  *   part runs, only that part may use the session, because a replay skips all fan-outs that ran during the part.
  */
@@ -25,7 +25,7 @@ import { Account } from "../admission/account.ts"
 import { suspension } from "../engine/attempt.ts"
 import { Hub } from "../engine/board.ts"
 import type { Engine, LiveRun, Placement, SessionContext } from "../engine/live.ts"
-import { execute, prepare, programOf, questionsInView, tracerOf } from "../engine/open.ts"
+import { divergeFor, execute, prepare, programOf, questionsInView, tracerOf } from "../engine/open.ts"
 import { CurrentProgram, Places } from "../engine/program.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import { insideOf } from "../report/recorder.ts"
@@ -33,7 +33,16 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import { type Around, enclosed, once, receive, stoppable, storingRefusal, type InputPlace } from "./receive.ts"
+import {
+  type Around,
+  enclosed,
+  isRefusal,
+  once,
+  receive,
+  stoppable,
+  storingRefusal,
+  type InputPlace
+} from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import type * as Tool from "../../Tool.ts"
@@ -175,8 +184,8 @@ export class State {
 
   private begun(plan: Plan.Any | undefined, tools: ReadonlyArray<Tool.Any> = []): Begun | undefined {
     const past = this.engine.storage?.past
-    const parts = past?.of(this.placement(this.epoch + 1).place)
-    const isRefused = past?.inputs.has(this.refusalAt(this.request(this.requests + 1))) === true
+    const parts = past?.of(this.placeOf(this.epoch + 1))
+    const isRefused = past?.inputs.has(this.refusalAt(this.requests + 1)) === true
     // the session refuses the plan again
     if (parts === undefined || (isRefused && plan !== undefined)) return undefined
     const begun = begunIn(parts, plan, [...tools, ...past!.tools.values()])
@@ -188,7 +197,7 @@ export class State {
 
   /** Whether the fan-out of this epoch is stored. */
   private isPast(epoch: number): boolean {
-    return this.engine.storage?.past.of(this.placement(epoch).place) !== undefined
+    return this.engine.storage?.past.of(this.placeOf(epoch)) !== undefined
   }
 
   private traced(launched: Launched): Launched {
@@ -202,14 +211,7 @@ export class State {
       Effect.withFiber((fiber) => {
         const refusal = this.refusalFor(fiber)
         if (refusal !== undefined) return refuse(refusal)
-        return this.launch(
-          this.request(++this.requests),
-          this.cohorts.refusal(this.runId),
-          plan,
-          options,
-          restore,
-          stopped
-        )
+        return this.launch(++this.requests, this.cohorts.refusal(this.runId), plan, options, restore, stopped)
       })
     )
   }
@@ -260,18 +262,18 @@ export class State {
     return refusal
   }
 
-  /** Finds the faults that are known before anything is stopped, and reserves nothing. Returns the request's place. */
-  private check(plan: Plan.Any, options: FanoutOptions): Effect.Effect<string, Failure> {
+  /** Finds the faults that are known before anything is stopped, and reserves nothing. Returns the request's number. */
+  private check(plan: Plan.Any, options: FanoutOptions): Effect.Effect<number, Failure> {
     return Effect.withFiber((fiber) => {
       const refusal = this.refusalFor(fiber)
       if (refusal !== undefined) return refuse(refusal)
-      const request = this.request(++this.requests)
-      const checked = Effect.flatMap(this.prepare(plan, options, { account: undefined }), (live) => {
+      const request = ++this.requests
+      const checked = Effect.flatMap(this.prepare(request, plan, options, { account: undefined }), (live) => {
         const reason = this.loopIn(live) ?? this.hindrance([])
         return reason === undefined ? Effect.void : refuse(reason)
       })
       return Effect.as(
-        this.storingRefusal(request + early, () => checked),
+        this.storingRefusal(this.placeOfRefusal(request) + early, () => checked),
         request
       )
     })
@@ -279,7 +281,7 @@ export class State {
 
   /** Takes the slot at once (P1), and returns the Effect that runs the plan. Only the run is interruptible. */
   private launch(
-    request: string,
+    request: number,
     slotRefusal: Refused.Reason | undefined,
     plan: Plan.Any,
     options: FanoutOptions,
@@ -292,7 +294,7 @@ export class State {
       const reason = slotRefusal ?? this.hindrance(mayAct.filter(({ id }) => !despite.includes(id)))
       if (reason !== undefined) return refuse(reason)
       return this.cohorts.take((cohort) =>
-        Effect.flatMap(this.prepare(plan, options), (live) => {
+        Effect.flatMap(this.prepare(request, plan, options), (live) => {
           if (stopped !== undefined) stop(cohort, stopped)
           const launched = Effect.suspend(() => this.run(cohort, live, interruptible, mayAct))
           const { mailbox } = this
@@ -318,16 +320,17 @@ export class State {
   }
 
   /** The place for the refusal of a request (E3). */
-  private request(number: number): string {
-    return `${this.place}.refused${number}`
+  private placeOfRefusal(request: number): string {
+    return `${this.place}.refused${request}`
   }
 
-  private refusalAt(request: string): string {
-    return this.engine.storage?.past.inputs.has(request + early) === true ? request + early : request
+  private refusalAt(request: number): string {
+    const place = this.placeOfRefusal(request)
+    return this.engine.storage?.past.inputs.has(place + early) === true ? place + early : place
   }
 
   private storingRefusal<A>(place: string, request: () => Effect.Effect<A, Failure>): Effect.Effect<A, Failure> {
-    return this.engine.storage === undefined ? request() : storingRefusal(this.at(place), request)
+    return this.engine.storage === undefined ? request() : storingRefusal(this.at(place), isRefusal, request)
   }
 
   private run(
@@ -356,24 +359,34 @@ export class State {
 
   /** Without an `account`, nothing is reserved. */
   private prepare(
+    request: number,
     plan: Plan.Any,
     options: FanoutOptions,
     { account }: Pick<SessionContext, "account"> = this.shared
   ): Effect.Effect<LiveRun, PlanError> {
-    const placement = { ...this.placement(this.epoch + 1), account }
-    return Effect.withFiber((fiber) =>
-      prepare(fiber, Plan.toNode(plan), options, false, { engine: this.engine, placement })
-    )
+    const { engine } = this
+    const placement = { ...this.placement(this.epoch + 1, request), account }
+    return Effect.withFiber((fiber) => {
+      const prepared = prepare(fiber, Plan.toNode(plan), options, false, { engine, placement })
+      if (Exit.isSuccess(prepared)) return prepared
+      const stored = engine.storage?.past.openingOf(placement.place)
+      if (stored?.opening.session?.request === request) divergeFor(engine, placement.place, prepared.cause)
+      return prepared
+    })
   }
 
-  private placement(epoch: number): Placement {
+  private placeOf(epoch: number): string {
+    return `${this.place}.${epoch}`
+  }
+
+  private placement(epoch: number, request: number): Placement {
     const runId = this.runId(epoch)
     const onSettled: Placement["onSettled"] = (run, call) => {
       this.loops.note(call)
       this.outcomes.tell(() => ({ runId, epoch, call: callReport(run, call) }))
     }
-    const session = { id: this.shared.id, epoch }
-    return { ...this.shared, epoch, runId, place: `${this.place}.${epoch}`, session, onSettled }
+    const session = { id: this.shared.id, epoch, request }
+    return { ...this.shared, epoch, runId, place: this.placeOf(epoch), session, onSettled }
   }
 
   private readonly runId = (epoch = this.epoch): string => `${this.shared.id}.${epoch}`

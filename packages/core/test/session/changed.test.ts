@@ -39,6 +39,20 @@ describe("a stored program that has changed", () => {
     })
   )
 
+  it.effect("continues if its session refuses an invalid plan, and the log lacks that refusal", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const program = (first: (session: Session.Session) => Effect.Effect<unknown>) =>
+        inSession((session) => Effect.andThen(first(session), Effect.as(works(1), "done")))
+      yield* runOnce(
+        program(() => Effect.void),
+        log
+      )
+      const refused = program((session) => Effect.exit(session.fanout(Plan.firstSuccess([]))))
+      assert.strictEqual(yield* runOnce(refused, log), "done")
+    })
+  )
+
   it.effect("fails if results wait for a plan that it no longer runs", () =>
     Effect.gen(function* () {
       const both = (branch: Effect.Effect<unknown, unknown>) =>

@@ -62,12 +62,10 @@ export const receive = ({ caller, place: first, storage }: InputPlace): Effect.E
 /** The refusals that a replay would not find by itself: they depend on the moment, or on fan-outs that it skips. */
 const reasons = { Busy, Stopping, Superseded, NotDrained, BudgetExceeded, LoopDetected }
 
-/** A session also stores the refusal of an invalid plan, because a changed tool could accept that plan on replay. */
-export const isRefusal = (error: unknown): error is PlanError | SessionError =>
-  error instanceof PlanError || (error instanceof SessionError && error.reason._tag in reasons)
-
-const isOverBudget = (error: unknown): error is PlanError =>
-  error instanceof PlanError && error.faults[0]?._tag === "OverBudget"
+const isStored = (error: unknown): error is PlanError | SessionError =>
+  error instanceof PlanError
+    ? error.faults[0]?._tag === "OverBudget"
+    : error instanceof SessionError && error.reason._tag in reasons
 
 const jsonOf = (error: PlanError | SessionError): Schema.Json =>
   sanitizeWhole(error._tag === "PlanError" ? { _tag: error._tag, faults: error.faults } : error.reason)
@@ -80,13 +78,17 @@ const refusalIn = (json: Schema.Json): PlanError | SessionError => {
 
 /**
  * Makes a request for a fan-out, and stores its refusal. A replay gets that refusal without making the request.
- * Otherwise it could run the refused plan as well as the one that was chosen instead.
+ * Otherwise it could run the refused plan as well as the one that was chosen instead. `storesInvalid` includes invalid
+ * plans, which a changed tool could accept on replay.
  */
 export const storingRefusal = <A, E>(
   { caller, place, storage }: InputPlace,
-  isStored: (error: unknown) => error is PlanError | SessionError,
-  request: () => Effect.Effect<A, E>
+  request: () => Effect.Effect<A, E>,
+  { storesInvalid = false } = {}
 ): Effect.Effect<A, E> => {
+  // older logs lack these refusals, and a new one would wait forever behind the stored runs
+  const isNewFault = (error: unknown): error is PlanError =>
+    storesInvalid && error instanceof PlanError && storage.turnsOf(caller).hasCaughtUp
   const refuse = (value: Schema.Json) =>
     Effect.andThen(
       Effect.exit(storage.keep(caller, { kind: "refusal", place, value })),
@@ -94,7 +96,9 @@ export const storingRefusal = <A, E>(
     )
   const stored = storage.past.inputs.get(place)
   if (stored !== undefined) return refuse(stored)
-  return Effect.catch(request(), (error) => (isStored(error) ? refuse(jsonOf(error)) : Effect.fail(error)))
+  return Effect.catch(request(), (error) =>
+    isStored(error) || isNewFault(error) ? refuse(jsonOf(error)) : Effect.fail(error)
+  )
 }
 
 /**
@@ -110,11 +114,11 @@ export const inHandler = (
   const place = `${placeOfAttempt(caller)}~s0~refused${caller.runs + 1}`
   // a refused plan takes a number too
   if (storage.past.inputs.has(place)) caller.runs++
-  return storingRefusal({ storage, caller, place }, isOverBudget, () => {
+  return storingRefusal({ storage, caller, place }, () => {
     const prepared = request()
     const turns = storage.turnsOf(caller)
     if (Exit.isFailure(prepared)) {
-      if (!isOverBudget(Cause.squash(prepared.cause))) turns.takenWithoutRun(place)
+      if (!isStored(Cause.squash(prepared.cause))) turns.takenWithoutRun(place)
     } else if (!startsNothingIn(caller) && turns.markOf(place) !== undefined)
       storage.diverged(prepared.value.run.id, "its plan was refused before")
     return prepared

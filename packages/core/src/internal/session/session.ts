@@ -33,16 +33,7 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import {
-  type Around,
-  enclosed,
-  isRefusal,
-  once,
-  receive,
-  stoppable,
-  storingRefusal,
-  type InputPlace
-} from "./receive.ts"
+import { type Around, enclosed, once, receive, stoppable, storingRefusal, type InputPlace } from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import type * as Tool from "../../Tool.ts"
@@ -330,7 +321,9 @@ export class State {
   }
 
   private storingRefusal<A>(place: string, request: () => Effect.Effect<A, Failure>): Effect.Effect<A, Failure> {
-    return this.engine.storage === undefined ? request() : storingRefusal(this.at(place), isRefusal, request)
+    return this.engine.storage === undefined
+      ? request()
+      : storingRefusal(this.at(place), request, { storesInvalid: true })
   }
 
   private run(

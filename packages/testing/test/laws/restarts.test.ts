@@ -25,9 +25,14 @@ const plan = Plan.all({
   )
 })
 
-/** Runs a program in one process after the other. Each leaves after its number of milliseconds, or dies at a fatal tick. */
+type Program = Effect.Effect<unknown, unknown>
+
+/**
+ * Runs a program in one process after the other, or one version of it in each. Each process leaves after its number of
+ * milliseconds, or dies at a fatal tick.
+ */
 const afterProcesses = (
-  program: Effect.Effect<unknown, unknown>,
+  versions: Program | ReadonlyArray<Program>,
   lives: ReadonlyArray<number>,
   isFatal = (_tick: string) => false
 ): Promise<Material> =>
@@ -43,7 +48,8 @@ const afterProcesses = (
         return { ...opened, append }
       })
     const log = { ...memory, open }
-    for (const millis of lives) {
+    for (const [i, millis] of lives.entries()) {
+      const program = Effect.isEffect(versions) ? versions : versions[i]!
       const running = yield* Effect.forkChild(Session.run(program, { id: "s", log, onInterrupt: "handOver", drain: 0 }))
       yield* TestClock.adjust(millis)
       running.interruptUnsafe()
@@ -136,6 +142,72 @@ describe("an effect that was inside the gate when its process ended", () => {
     journal[indexOf(journal, { type: "fanout.opened" })].contracts.gated.repeat = "never"
     assert.deepStrictEqual(broken(), ["G10"])
   })
+})
+
+describe("a call whose `commit` changes across a restart", () => {
+  const probe = () => Effect.succeed(false)
+  type Mode = Contract.Acting["commit"]
+  const version = (commit: Mode, pay: Effect.Effect<void>) =>
+    Fanout.run(call("pay", Contract.make({ ...acts, commit, probe }), commit === "marked" ? Commit.run(pay) : pay))
+  const deployed = (from: Mode, to: Mode) =>
+    afterProcesses([version(from, Effect.never), version(to, Effect.void)], [50, 1_000])
+  const messagesOf = ({ journal }: Material) => Laws.check(journal, { laws: ["L4"] }).map(({ message }) => message)
+
+  for (const [from, to, gated] of [
+    ["marked", "atStart", 1],
+    ["atStart", "marked", 2]
+  ] as const)
+    describe(`from ${from} to ${to}`, () => {
+      it("obeys all laws", async () => {
+        assert.deepStrictEqual(check(await deployed(from, to)), [])
+      })
+
+      it("breaks L4 if the attempt without a gate reaches the gate", async () => {
+        const material = await deployed(from, to)
+        alter({ type: "effect.intended" }, { attempt: 3 - gated })(material)
+        assert.include(messagesOf(material), "/ does not mark its commits, but reached the gate")
+      })
+
+      it("breaks L4 if the attempt with a gate has a result without reaching the gate", async () => {
+        const material = await deployed(from, to)
+        drop({ type: "effect.intended" })(material)
+        assert.match(messagesOf(material).join(), /has a result, but never reached the gate/)
+      })
+
+      it("breaks L4 if the effect has two results", async () => {
+        const material = await deployed(from, to)
+        duplicate({ type: "effect.committed" })(material)
+        assert.match(messagesOf(material).join(), /has more than one result/)
+      })
+
+      it("breaks L4 if the journal hides the change", async () => {
+        const material = await deployed(from, to)
+        alter({ type: "fanout.resumed" }, { contracts: undefined })(material)
+        assert.isNotEmpty(messagesOf(material))
+      })
+    })
+
+  it("breaks L4 if the state of a gated effect contradicts its probe", async () => {
+    const material = await deployed("marked", "atStart")
+    alter({ type: "effect.probed" }, { happened: "yes" })(material)
+    assert.match(messagesOf(material).join(), /the state of the effect does not follow from that/)
+  })
+
+  it.effect("obeys all laws in a journal that both processes write", () =>
+    Effect.gen(function* () {
+      const [journal, log] = [Journal.memory(), Log.memory()]
+      const ask = Question.ask({ prompt: "Go on?", schema: Schema.String })
+      const run = (contract: Contract.Contract, effect: Effect.Effect<void>) => {
+        const plan = Plan.atomic(Plan.all([Plan.effect(effect, contract), Plan.effect(ask, Contract.readOnly)]))
+        return Effect.provideService(Session.run(Fanout.run(plan), { id: "s", log }), Journal.Current, journal)
+      }
+      const undoable = { ...acts, compensate: () => Effect.void }
+      yield* Effect.flip(run(Contract.make({ ...undoable, commit: "marked" }), Commit.run(Effect.void)))
+      for (const { id } of yield* Session.questions(log, "s")) yield* Session.answer(log, "s", id, "yes")
+      yield* run(Contract.make(undoable), Effect.void)
+      assert.deepStrictEqual(Laws.check(journal.events), [])
+    })
+  )
 })
 
 describe("a child run that its handler continues after a restart", () => {

@@ -58,8 +58,8 @@ type Fields = {
     }
     readonly budget?: Usage
   }
-  /** A suspended run was resumed. */
-  readonly "fanout.resumed": Inside
+  /** A suspended run was resumed. `contracts` is present if a deployment has changed them. */
+  readonly "fanout.resumed": Inside & { readonly contracts?: { readonly [tool: string]: ContractData } }
   /** The owner has left: nobody gets the result, and every `atomic` is undone. */
   readonly "fanout.abandoned": { readonly reason: string }
   readonly "fanout.drained": { readonly drained: boolean; readonly millis: number }

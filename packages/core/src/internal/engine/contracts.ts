@@ -16,9 +16,9 @@ export const earlierContracts = (compiled: Compiled, past: ReadonlyArray<PastPar
   const ofCalls = new Map<number, Contract.Data>()
   const ofEffects = new Map<number, Contract.Data>()
   let { contracts } = decodeOpening(past[0]!.opened!)
-  for (const { events, starts } of past) {
-    const note = events[0] as unknown as Note | undefined
-    if (note?.type === "contractsChanged") contracts = note.contracts
+  for (const part of past) {
+    const { events, starts } = part
+    contracts = contractsIn(part) ?? contracts
     for (const { effect, node } of events as unknown as ReadonlyArray<{ effect?: EffectFact; node: number }>)
       if (effect !== undefined && ofCalls.has(node)) ofEffects.set(effect.order, ofCalls.get(node)!)
     for (const node of starts) {
@@ -27,14 +27,19 @@ export const earlierContracts = (compiled: Compiled, past: ReadonlyArray<PastPar
       else ofCalls.set(node, contracts[name]!)
     }
   }
-  return { ofCalls, ofEffects, haveChanged: !Equal.equals(contracts, current) }
+  return { ofCalls, ofEffects, changedTo: Equal.equals(contracts, current) ? undefined : current }
+}
+
+/** The contracts that this part stores as changed. */
+export const contractsIn = ({ events }: PastPart): EarlierContracts["changedTo"] => {
+  const note = events[0] as unknown as Note | undefined
+  return note?.type === "contractsChanged" ? note.contracts : undefined
 }
 
 /** Stores the current contracts if they have changed, before any attempt begins under them. */
-export const noteContracts = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
-  const { compiled } = live.run
-  live.earlier = earlierContracts(compiled, past)
-  if (live.earlier.haveChanged) live.note({ type: "contractsChanged", contracts: contractsOf(compiled) })
+export const noteContracts = (live: LiveRun): void => {
+  const contracts = live.earlier!.changedTo
+  if (contracts !== undefined) live.note({ type: "contractsChanged", contracts })
 }
 
 /**

@@ -51,8 +51,8 @@ export interface EarlierContracts {
   readonly ofCalls: ReadonlyMap<number, ContractData>
   /** By order: the contract under which an effect began. */
   readonly ofEffects: ReadonlyMap<number, ContractData>
-  /** Whether the last stored contracts differ from the current ones. */
-  readonly haveChanged: boolean
+  /** The current contracts, if they differ from the last stored ones. */
+  readonly changedTo: Readonly<Record<string, ContractData>> | undefined
 }
 
 /** The state that the runs of a session or a stored program share. */

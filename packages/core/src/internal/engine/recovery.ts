@@ -22,7 +22,7 @@ import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
-import { judgedBy, noteContracts, unsafeEffect } from "./contracts.ts"
+import { earlierContracts, judgedBy, noteContracts, unsafeEffect } from "./contracts.ts"
 import { askAgain, compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos, unfinishedInside } from "./inside.ts"
@@ -38,13 +38,14 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   engine.hasChanged(live)
   if (why !== undefined) return engine.storage!.diverged(run.id, why)
   restoreBudget(live, past)
+  live.earlier = earlierContracts(run.compiled, past)
   if (run.isClosed) return restoreClosed(live)
   if (recorder.isRead) run.trace = recorder
-  recorder.resumed()
+  recorder.resumed(live.earlier.changedTo)
   // we cannot wait for calls that an earlier owner left behind
   live.noteDrained()
   addApprovals(live)
-  noteContracts(live, past)
+  noteContracts(live)
   revive(live)
   if (live.inbox.length > 0 || Decision.canStartMore(run.core)) engine.hasNews(live)
 }

@@ -165,8 +165,9 @@ export class Recorder implements Trace, Builder {
     this.writeLazily(fields, "plan", () => plan ?? shownPlan(compiled))
   }
 
-  resumed(): void {
-    this.writeNow({ type: "fanout.resumed", ...insideOf(this.source.inside) })
+  /** Pass the `contracts` only if they have changed. */
+  resumed(contracts: ReturnType<typeof contractsOf> | undefined): void {
+    this.writeNow({ type: "fanout.resumed", ...defined({ contracts }), ...insideOf(this.source.inside) })
   }
 
   /** Writes which questions each open call waits for. */

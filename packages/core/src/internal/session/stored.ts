@@ -17,6 +17,7 @@ import { Account } from "../admission/account.ts"
 import { compile } from "../plan/compile.ts"
 import { readStored } from "../plan/document.ts"
 import { Board } from "../engine/board.ts"
+import { contractsIn } from "../engine/contracts.ts"
 import { undoFromJson } from "../engine/inside.ts"
 import { isPause } from "../engine/program.ts"
 import { replayPart } from "../engine/recovery.ts"
@@ -61,6 +62,8 @@ interface Replayed {
    * is being retried.
    */
   readonly attempts: Map<string, number>
+  /** The parts that store changed contracts. */
+  readonly changes: ReadonlyArray<PastPart>
   /** Built for the first child run. */
   byId?: ReadonlyMap<string, number>
   state: StoredRun["state"]
@@ -112,6 +115,7 @@ const replayAll = (
   /** The unfinished runs that the current process has not continued. */
   const cutOff = new Set<Replayed>()
   let now = 0
+  let owner = 0
   let before: Tick | undefined
 
   const announce = (id: string, more: object): void =>
@@ -160,7 +164,8 @@ const replayAll = (
       startedAt: now,
       plan,
       state: "unfinished",
-      attempts: new Map()
+      attempts: new Map(),
+      changes: past.of(place)!.filter(contractsIn)
     }
     if (recorder.isRead) run.trace = recorder
     runs.set(place, replayed)
@@ -182,6 +187,7 @@ const replayAll = (
     const unfinished = unfinishedRuns()
     for (const { unstored } of unfinished) unstored.endProcess(false)
     now = time
+    owner++
     epochs.clear()
     announce(session, { program: true })
     for (const replayed of unfinished) {
@@ -197,7 +203,8 @@ const replayAll = (
     const caller = callerIn(replayed.run.opening)
     if (caller !== undefined) resume(runs.get(caller.place)!)
     enterSession(replayed.run.opening)
-    replayed.recorder.resumed()
+    const change = replayed.changes.find((part) => part.owner === owner)
+    replayed.recorder.resumed(change && contractsIn(change))
   }
 
   const suspend = (replayed: Replayed): void => {

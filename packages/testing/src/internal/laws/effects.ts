@@ -8,6 +8,7 @@ import { atGate, type EffectEvent, stateAfter } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import {
   acts,
+  always,
   type AttemptTrace,
   began,
   type CallJson,
@@ -37,10 +38,10 @@ const probedOf = (call: CallTrace, attempt: AttemptTrace): "yes" | "no" | "unkno
 }
 
 /** Can an attempt have acted? Follows from the contract, from how the attempt ended, and from its effects. */
-const mayHaveActed = (call: CallTrace, attempt: AttemptTrace): "yes" | "no" | "either" => {
-  const { ended, leftBehind, number, refused, started } = attempt
-  if (!acts(call) || started.length === 0 || refused.length > 0) return "no"
-  if (marks(call)) {
+export const mayHaveActed = (call: CallTrace, attempt: AttemptTrace): "yes" | "no" | "either" => {
+  const { contract, ended, leftBehind, number, refused, started } = attempt
+  if (!acts(attempt) || started.length === 0 || refused.length > 0) return "no"
+  if (marks(attempt)) {
     const passages = call.effects.flatMap(({ passages }) => passages).filter(({ attempt }) => attempt === number)
     const isRefused = ({ fates }: (typeof passages)[number]) => fates[0]?.type === "effect.refused"
     return passages.every(isRefused) ? "no" : passages.some(({ fates }) => fates.length > 0) ? "yes" : "either"
@@ -49,11 +50,11 @@ const mayHaveActed = (call: CallTrace, attempt: AttemptTrace): "yes" | "no" | "e
   const [end] = ended
   // the answer may have been known while the cleanup hung
   if (leftBehind.length > 0 && call.report?.cleanup !== undefined)
-    return says(call.contract?.failure) === "maybe" ? "yes" : "either"
+    return says(contract?.failure) === "maybe" ? "yes" : "either"
   if (leftBehind.length > 0 || end === undefined) return "yes"
   if (end.result === "refused" || end.result === "notReached") return "no"
   if (end.result !== "failure") return "yes"
-  const meaning = says(call.contract?.failure)
+  const meaning = says(contract?.failure)
   return meaning === "either" ? "either" : meaning === "nothing" ? "no" : "yes"
 }
 
@@ -82,12 +83,12 @@ export const known = law(
       const own = { ...report, effects: report.effects.filter(({ key }) => !isInside(key)) }
       const { effects } = own
       const say = (message: string) => complain(`${call.id} ${message}`, evidence(run, call))
-      if (!acts(call)) {
+      if (always(call, (one) => !acts(one))) {
         if (effects.length > 0) say("only reads, but has effects")
         if (outcome === "Unknown" && report.effects.length === 0) say("only reads, but is Unknown")
-      } else if (!marks(call))
+      } else if (always(call, (one) => acts(one) && !marks(one)))
         checkAtStart(call, outcome === "Suspended" ? { ...own, outcome: outcomeSoFar(run, call) } : own, say)
-      if (acts(call) || inner.size + call.doubtful.size > 0) checkOutcome(call, report, say)
+      if (acts(call) || effects.length > 0 || inner.size + call.doubtful.size > 0) checkOutcome(call, report, say)
       if (outcome === "Skipped" && call.attempts.some(began)) say("is Skipped, but had started")
       if (outcome !== "Suspended") checkInside(run, call, report, complain)
       if (run.ledger !== undefined) checkWorld(run, call, own, complain)
@@ -233,12 +234,12 @@ export const honest = law(
       if (call.contract === undefined || run.ledger === undefined) continue
       checkProbes(run, call, commits, complain)
       if (commits.length === 0) continue
-      if (!acts(call)) {
+      if (always(call, (one) => !acts(one))) {
         complain(`${call.id} committed, but its contract says that it only reads`, call.settled, commits)
         continue
       }
       for (const attempt of call.attempts) {
-        if (marks(call)) {
+        if (marks(attempt)) {
           const outside = outsideOfTheGate(attempt.records)
           if (outside.length > 0)
             complain(`${call.id} marks its commits, but committed outside the gate`, attempt.started, outside)
@@ -278,14 +279,10 @@ export const repeats = law(
       for (let i = 1; i < started.length; i++) {
         const before = started[i - 1]!
         const after = started[i]!
-        const mayNot =
-          acts(call) &&
-          call.contract !== undefined &&
-          call.contract.effect !== "none" &&
-          call.contract.repeat === "never"
+        const mayNot = before.contract?.repeat === "never"
         const events = [...before.started, ...before.ended, ...before.leftBehind, ...after.started]
         // after a resume, an attempt receives the results of earlier effects and does not repeat them
-        if (mayNot && !(before.isSuspended && marks(call)) && mayHaveActed(call, before) === "yes")
+        if (mayNot && !(before.isSuspended && marks(before)) && mayHaveActed(call, before) === "yes")
           complain(
             `attempt ${after.number} of ${call.id} followed one that may have acted, but the contract forbids that`,
             events

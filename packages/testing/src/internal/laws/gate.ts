@@ -2,9 +2,20 @@
  * Laws about the gate: what may pass it, and that every effect that passed has one result.
  */
 import { endsCall } from "./above.ts"
-import { atGate, type EffectTrace, type Passage } from "./fates.ts"
+import { mayHaveActed } from "./effects.ts"
+import { atGate, type EffectTrace, type Passage, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
-import { type AttemptTrace, type CallTrace, type Event, marks, type Of, type Run, wasResumed } from "./run.ts"
+import {
+  attemptAt,
+  type AttemptTrace,
+  began,
+  type CallTrace,
+  type Event,
+  marks,
+  type Of,
+  type Run,
+  wasResumed
+} from "./run.ts"
 
 const isBefore = (run: Run, a: Event, b: Event): boolean => run.index.place(a) < run.index.place(b)
 
@@ -68,8 +79,12 @@ export const runsToItsEnd = law(
   (run, complain) => {
     for (const call of run.index.calls) {
       for (const effect of call.effects) {
-        checkFates(run, call, effect, complain)
-        if (!marks(call)) checkAtStart(call, effect, complain)
+        const isGated = marks(call) || call.attempts.some((attempt) => began(attempt) && marks(attempt))
+        const gated = isGated ? withoutUngated(call, effect) : effect
+        checkFates(run, call, gated, complain)
+        if (isGated) checkResults(gated, complain)
+        else checkAtStart(effect, complain)
+        checkIntents(call, effect, complain)
         checkProbes(call, effect, complain)
       }
       for (const attempt of call.attempts) checkEnds(call, attempt, complain)
@@ -104,10 +119,30 @@ const checkFates = (run: Run, call: CallTrace, { events, key, passages }: Effect
     ].find(({ length }) => length > 1)
     if (twice !== undefined) complain(`attempt ${number} of ${call.id} reached the gate twice under ${key}`, twice)
   }
-  if (!marks(call)) return
+}
+
+/**
+ * A deployment may have changed `commit` between two attempts. An attempt without a gate then adds one result at the end,
+ * unless a later attempt has passed the gate. Omits that result.
+ */
+const withoutUngated = (call: CallTrace, effect: EffectTrace): EffectTrace => {
+  const { events, passages } = effect
+  const result = events.findLast(isStated)
+  if (result === undefined || passages.some(({ fates }) => fates[0] === result)) return effect
+  const passed = passages.findLast(({ fates }) => fates[0] !== undefined && isStated(fates[0]))?.attempt ?? 0
+  const last = attemptAt(call, result)
+  const isUngated = call.attempts.some(
+    (attempt) =>
+      !marks(attempt) && attempt.number > passed && (attempt === last || mayHaveActed(call, attempt) !== "no")
+  )
+  return isUngated ? (tracesOf(events.filter((event) => event !== result))[0] ?? { ...effect, events: [] }) : effect
+}
+
+const isStated = ({ type }: Event): boolean => type === "effect.committed" || type === "effect.unknown"
+
+const checkResults = ({ events, key, passages }: EffectTrace, complain: Complain): void => {
   for (const event of events) {
-    const isFate =
-      event.type === "effect.committed" || event.type === "effect.unknown" || event.type === "effect.refused"
+    const isFate = isStated(event) || event.type === "effect.refused"
     if (!isFate || passages.some(({ fates }) => fates.includes(event))) continue
     // a violation of the contract is found before there is an intent
     if (event.type === "effect.refused" && event.reason === "contract") continue
@@ -119,15 +154,20 @@ const checkFates = (run: Run, call: CallTrace, { events, key, passages }: Effect
 const isRestated = (events: EffectTrace["events"], before: Event, event: Event): boolean => {
   if (before.type !== "effect.refused" || event.type === "effect.refused") return false
   const earlier = events.slice(0, events.indexOf(before))
-  const stated = earlier.findLast(({ type }) => type === "effect.committed" || type === "effect.unknown")
+  const stated = earlier.findLast(isStated)
   // there is no earlier result if the attempt was left behind during its effect
   return stated === undefined ? event.type === "effect.unknown" : stated.type === event.type
 }
 
-const checkAtStart = (call: CallTrace, { events, key }: EffectTrace, complain: Complain): void => {
-  const stated = events.filter(({ type }) => type === "effect.committed" || type === "effect.unknown")
+const checkAtStart = ({ events, key }: EffectTrace, complain: Complain): void => {
+  const stated = events.filter(isStated)
   if (stated.length > 1) complain(`${key} has more than one result`, stated)
-  const passed = events.filter((event) => event.type === "effect.intended")
+}
+
+const checkIntents = (call: CallTrace, { passages }: EffectTrace, complain: Complain): void => {
+  const passed = passages
+    .filter(({ attempt }) => !marks(call.attempts.find(({ number }) => number === attempt)!))
+    .map(({ intended }) => intended)
   if (passed.length > 0) complain(`${call.id} does not mark its commits, but reached the gate`, passed)
 }
 
@@ -144,7 +184,7 @@ const checkProbes = (call: CallTrace, { events, key }: EffectTrace, complain: Co
     if (event.type !== "effect.probed") return
     if (before?.type === "effect.probed" && !isOtherAttempt(call, before, event))
       complain(`${key} was probed twice`, [before, event])
-    if (!marks(call)) return
+    if (!marks(attemptAt(call, event) ?? call)) return
     const next = events[i + 1]
     const isFollowed =
       event.happened === "no" ? next?.type === "effect.refused" && next.reason === "probe" : isStatement(next, event)

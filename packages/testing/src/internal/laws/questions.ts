@@ -142,7 +142,8 @@ const checkAsked = (
   const isRunning = attempt?.started.some((event) => isBefore(run, event, asked)) === true
   if (!isRunning || (over !== undefined && isBefore(run, over, asked)))
     say(`was asked by attempt ${asked.attempt}, which was not running`, attempt?.started[0], over)
-  if (acts(call) && !marks(call)) say("was asked by a tool that may have acted by then", attempt?.started[0])
+  if (acts(attempt ?? call) && !marks(attempt ?? call))
+    say("was asked by a tool that may have acted by then", attempt?.started[0])
 }
 
 const askedBefore = (run: Run, events: ReadonlyArray<QuestionEvent>, at: Event): Of<"question.asked"> | undefined =>
@@ -249,7 +250,7 @@ const checkResumes = (run: Run, call: CallTrace, complain: Complain): void => {
       const isProbed =
         before[before.findLastIndex(({ type }) => type === "effect.committed") - 1]?.type === "effect.probed"
       const isOpen = state === "unknown" || (state === "committed" && isProbed)
-      const isDone = isOpen ? mustNotBeRepeated(call) : state === "committed"
+      const isDone = isOpen ? mustNotBeRepeated(next) : state === "committed"
       const again = intentOf(next, key)
       if (isDone && again !== undefined)
         complain(`${key} was ${state} before the resume, but reached the gate again`, [...before, resumed, again])
@@ -257,7 +258,7 @@ const checkResumes = (run: Run, call: CallTrace, complain: Complain): void => {
   }
 }
 
-const mustNotBeRepeated = ({ contract }: CallTrace): boolean =>
+const mustNotBeRepeated = ({ contract }: AttemptTrace): boolean =>
   contract !== undefined && contract.effect !== "none" && contract.repeat === "never"
 
 const intentOf = ({ asked }: AttemptTrace, key: string): Event | undefined =>

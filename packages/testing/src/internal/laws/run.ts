@@ -29,6 +29,8 @@ export interface AttemptTrace {
   readonly isSuspended: boolean
   /** The next `fanout.resumed`, if this attempt had not ended by then. The laws treat that event as the end of such an **orphan**. */
   readonly orphaned: Of<"fanout.resumed"> | undefined
+  /** The contract under which it began. */
+  readonly contract: Contract.Data | undefined
 }
 
 export interface CallTrace {
@@ -48,8 +50,10 @@ export interface CallTrace {
   readonly inside: ReadonlyArray<Event>
   /** Late ends of undos that had been left behind. */
   readonly lateUndos: ReadonlyArray<Of<"response.late">>
-  /** From the report. Without a report, from `fanout.opened`. */
+  /** The contract of its last attempt that began. */
   readonly contract: Contract.Data | undefined
+  /** The contract of its first attempt, followed by each one that a deployment has brought before the call settled. */
+  readonly contracts: ReadonlyArray<Contract.Data | undefined>
   readonly report: CallJson | undefined
 }
 
@@ -109,7 +113,8 @@ const emptyAttempt = (number: number): Open<AttemptTrace> => ({
   stops: [],
   records: [],
   isSuspended: false,
-  orphaned: undefined
+  orphaned: undefined,
+  contract: undefined
 })
 
 interface Draft {
@@ -246,11 +251,23 @@ export const makeIndex = (
   })
   for (const record of ledger) attemptOf(draftOf(record.call), record.attempt).records.push(record)
   const reports = new Map(report?.calls.map((call) => [call.id, call]))
+  const changes = resumes.filter(({ contracts }) => contracts !== undefined)
   const calls = nodes
     .filter(({ policy }) => policy === "call")
     .map((node): CallTrace => {
       const { attempts, ...draft } = draftOf(node.path)
       const inReport = reports.get(node.path)
+      const contractAt = (event: Event | undefined) => {
+        const change = changes.findLast(({ seq }) => seq <= (event?.seq ?? Infinity))
+        const contracts = change?.contracts ?? opened!.contracts
+        return (changes.length === 0 ? inReport?.contract : undefined) ?? contracts[node.path] ?? contracts[node.tool]
+      }
+      const sorted = [...attempts.values()].sort((a, b) => a.number - b.number)
+      for (const attempt of sorted) attempt.contract = contractAt(attempt.started[0])
+      const begun = sorted.filter((attempt) => began(attempt) && !wasPutOff(attempt)).map(({ started }) => started[0]!)
+      const later = changes.filter(
+        ({ seq }) => seq > (begun[0]?.seq ?? Infinity) && seq < (draft.settled[0]?.seq ?? Infinity)
+      )
       const { all: inside, certain } = insideOf(node.path)
       const keys = keysOf(certain)
       const doubtful = new Set([...keysOf(inside)].filter((key) => !keys.has(key)))
@@ -261,12 +278,13 @@ export const makeIndex = (
         node,
         id: node.path,
         ...draft,
-        attempts: [...attempts.values()].sort((a, b) => a.number - b.number),
+        attempts: sorted,
         effects,
         inner,
         doubtful,
         inside,
-        contract: inReport?.contract ?? opened!.contracts[node.path] ?? opened!.contracts[node.tool],
+        contract: contractAt(begun.at(-1)),
+        contracts: [begun[0], ...later].map(contractAt),
         report: inReport
       }
     })
@@ -364,12 +382,26 @@ export const isAgain = ({ attempts }: CallTrace, attempt: number): boolean =>
 /** Did its handler begin? */
 export const began = ({ refused, started }: AttemptTrace): boolean => started.length > 0 && refused.length === 0
 
+/** Did a handover or a suspension come before the attempt reached its tool? */
+export const wasPutOff = ({ ended, isSuspended }: AttemptTrace): boolean =>
+  isSuspended && ended[0]?.result === "notReached"
+
+type Contracted = Pick<CallTrace, "contract">
+
+/** Did every contract that the call has run under have this property? */
+export const always = ({ contracts }: CallTrace, has: (of: Contracted) => boolean): boolean =>
+  contracts.every((contract) => has({ contract }))
+
+/** The last attempt that began before this event. */
+export const attemptAt = ({ attempts }: CallTrace, { seq }: Event): AttemptTrace | undefined =>
+  attempts.findLast((attempt) => began(attempt) && !wasPutOff(attempt) && attempt.started[0]!.seq < seq)
+
 /** Does the tool change the world only at the gate, according to its contract? */
-export const marks = ({ contract }: CallTrace): boolean =>
+export const marks = ({ contract }: Contracted): boolean =>
   contract !== undefined && contract.effect !== "none" && contract.commit === "marked"
 
 /** Can the tool's effects be undone, according to its contract? */
-export const canUndo = ({ contract }: CallTrace): boolean =>
+export const canUndo = ({ contract }: Contracted): boolean =>
   contract !== undefined && contract.effect !== "none" && contract.compensate !== undefined
 
 /** Was an attempt of the call, or a part of its child runs, left behind? */
@@ -381,4 +413,4 @@ export const leftInside = ({ inside }: CallTrace): boolean =>
   inside.some(({ type }) => type === "attempt.leftBehind" || type === "effect.compensationFailed")
 
 /** Does the tool change the world, according to its contract? */
-export const acts = ({ contract }: CallTrace): boolean => contract !== undefined && contract.effect !== "none"
+export const acts = ({ contract }: Contracted): boolean => contract !== undefined && contract.effect !== "none"

@@ -5,6 +5,7 @@ import * as Arr from "effect/Array"
 import { type EffectTrace, stateAfter, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import {
+  always,
   type AttemptTrace,
   began,
   beganBefore,
@@ -144,7 +145,7 @@ const checkLost = (
     // an undo that was ready before the restart does not wait for recovery
     const longest = ready.map(({ readyBy }) => event.time - Math.max(readyBy!.time, beganBefore(run, event).time))
     const isGivenUp = longest.some((millis) => millis >= (shortenedLimit(run, event) ?? limit) - run.tolerance)
-    const isAtCommit = call.inner.some((effect) => effect.key === key) || hasUndoAtCommit(call)
+    const isAtCommit = call.inner.some((effect) => effect.key === key) || mayLoseUndo(call)
     // only a handler in an earlier process knew how to undo it
     const isForgotten = isAtCommit && events[0] !== undefined && wasResumed(run, events[0], event)
     if (compensating.length === 0 && event.type === "effect.compensationFailed" && !isGivenUp && !isForgotten)
@@ -152,8 +153,11 @@ const checkLost = (
   }
 }
 
-/** If the contract declares no undo, only the handler can pass one to a commit. */
-const hasUndoAtCommit = (call: CallTrace): boolean => marks(call) && call.contract?.compensate !== "custom"
+/** Only an undo that the contract declares survives a restart, and only if no deployment removes it. */
+const mayLoseUndo = (call: CallTrace): boolean =>
+  (marks(call) || call.contracts.length > 1) && !always(call, declaresUndo)
+
+const declaresUndo = ({ contract }: Pick<CallTrace, "contract">): boolean => contract?.compensate === "custom"
 
 /**
  * If a call cannot continue after a suspension or a crash, recovery may undo its effects although no scope was discarded. This happens if
@@ -349,7 +353,7 @@ const checkFinished = (run: Run, call: CallTrace, complain: Complain): void => {
     if (last.type !== "effect.compensating" || !isBefore(run, last, settled)) continue
     // an undo that was passed to `Commit.run` is lost with its process, so nobody can finish it
     const author = run.whole.runOf(events[0]!)!.index.call(events[0]!.call)!
-    if (!hasUndoAtCommit(author) || !wasResumed(run, last, settled))
+    if (!mayLoseUndo(author) || !wasResumed(run, last, settled))
       complain(`${call.id} settled before the undo of ${key} had ended`, [last, settled])
   }
 }
@@ -359,7 +363,7 @@ const checkOrphan = (run: Run, call: CallTrace, complain: Complain): void => {
   const { attempts, contract, effects, settled } = call
   const orphaned = attempts.at(-1)?.orphaned
   if (orphaned === undefined || settled.length === 0 || contract === undefined || contract.effect === "none") return
-  if (contract.repeat !== "never" || contract.compensate !== "custom") return
+  if (contract.repeat !== "never" || !always(call, declaresUndo)) return
   for (const { events, key } of effects) {
     const last = events.at(-1)!
     if (last.type === "effect.unknown" && isBefore(run, orphaned, last))
@@ -377,7 +381,7 @@ export const neverSilent = law(
       checkOrphan(run, call, complain)
     }
     for (const { call, effect } of effectsOf(run)) {
-      if (!canUndo(call) || run.index.closed === undefined) continue
+      if (!always(call, canUndo) || run.index.closed === undefined) continue
       const lost = scopesOf(run, call.node).find(({ lostBy }) => lostBy !== undefined)
       const state = stateAfter(effect.events)
       if (lost === undefined || (state !== "committed" && state !== "unknown")) continue

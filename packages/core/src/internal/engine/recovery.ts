@@ -53,8 +53,9 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
 /** Applies a stricter rule for approvals to the calls that have not started. A laxer rule removes no approval. */
 const addApprovals = (live: LiveRun): void => {
   const { context, run } = live
-  const prompts = run.calls.values().flatMap(({ attempts, settledAt, spec }) => {
-    const mayStart = attempts === 0 && settledAt === undefined && run.promptOf(spec.index) === undefined
+  const prompts = run.calls.values().flatMap(({ attempts, history, settledAt, spec }) => {
+    const mayStart =
+      attempts === history.notBegun.size && settledAt === undefined && run.promptOf(spec.index) === undefined
     const prompt = mayStart ? approvalOf(spec, context.approval) : undefined
     return prompt === undefined ? [] : [[spec.index, prompt] as const]
   })

@@ -71,6 +71,8 @@ class History {
   repeats: number | undefined
   /** For recovery: the last handler never began, or the call is being undone and must not run again. */
   orphan: "notBegun" | "undoing" | undefined
+  /** The attempts that a handover or a suspension kept from reaching their tool. */
+  readonly notBegun = new Set<number>()
   /** Whether the `totalTimeout` of its last timed-out attempt elapsed, and not the `timeout`. */
   hasReachedTotal = false
 }
@@ -259,6 +261,7 @@ export class CallFacts {
         return
       case "notBegun":
         this.writable.orphan = "notBegun"
+        this.writable.notBegun.add(this.attempts)
     }
   }
 

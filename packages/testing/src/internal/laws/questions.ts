@@ -15,7 +15,8 @@ import {
   type Of,
   overOf,
   type Run,
-  wasCutOff
+  wasCutOff,
+  wasPutOff
 } from "./run.ts"
 import type { Whole } from "./whole.ts"
 
@@ -133,7 +134,7 @@ const checkAsked = (
   if ((asked.attempt === 0) !== (asked.kind === "approval"))
     say(`is of kind ${asked.kind}, but belongs to attempt ${asked.attempt}`)
   if (asked.kind === "approval") {
-    const started = call.attempts.flatMap(({ started }) => started).find((event) => isBefore(run, event, asked))
+    const started = startsOf(call).find((event) => isBefore(run, event, asked))
     if (started !== undefined) say("asks for approval of a call that has already started", started)
     return
   }
@@ -190,6 +191,9 @@ const checkAsker = (run: Run, question: QuestionTrace, asked: Of<"question.asked
   }
 }
 
+/** An attempt that a handover has put off needs no approval, and does not rule out a later one. */
+const startsOf = ({ attempts }: CallTrace) => attempts.flatMap((attempt) => (wasPutOff(attempt) ? [] : attempt.started))
+
 const approvalOf = (run: Run, call: CallTrace): QuestionTrace | undefined =>
   questionsOf(run.whole)
     .get(run.id)
@@ -200,7 +204,7 @@ const approvalOf = (run: Run, call: CallTrace): QuestionTrace | undefined =>
 const checkApproval = (run: Run, call: CallTrace, complain: Complain): void => {
   const approval = approvalOf(run, call)
   if (approval === undefined) return
-  for (const started of call.attempts.flatMap(({ started }) => started)) {
+  for (const started of startsOf(call)) {
     const state = stateAt(run, approval, started)
     if (state !== "answered")
       complain(`${call.id} started, but its approval was ${state}`, [...approval.events, started])

@@ -37,3 +37,28 @@ describe("a call that a handover kept from starting", () => {
     assert.deepStrictEqual([entries.slice(3), outcomes], [["deny bob"], ["Succeeded", "Denied"]])
   })
 })
+
+describe("an undo that the deployment has added", () => {
+  const gated: Version = { commit: "marked", repeat: "never" }
+
+  for (const [shape, from, undo, limit, state] of [
+    ["fallback", plain, "custom", undefined, "unknown"],
+    ["fallback", gated, "custom", undefined, "committed"],
+    ["fallback", gated, "atCommit", undefined, "committed"],
+    ["childInAtomic", plain, "custom", undefined, "unknown"],
+    // the failing call gets the only permit, so the handler never gets back to its child run
+    ["childInAtomic", plain, "custom", "concurrency", "unknown"]
+  ] as const)
+    it(`does not claim the payment of an old handler (${shape}, ${from.commit}, ${undo}, ${limit})`, async () => {
+      const deployments = [{ version: from, end: { crashAt: 35 } }, { version: { ...from, undo } }]
+      const { entries, states } = await after({ shape, limit, deployments })
+      assert.strictEqual(states[0], state)
+      if (shape === "fallback") assert.notInclude(entries, "paid bob")
+    })
+})
+
+it("reports an undo as failed if the deployment has removed it", async () => {
+  const deployments = [{ version: { ...plain, undo: "custom" }, end: { crashAt: 35 } }, { version: plain }] as const
+  const { outcomes, states } = await after({ shape: "fallback", deployments })
+  assert.deepStrictEqual([outcomes[1], states], ["Skipped", ["compensationFailed"]])
+})

@@ -59,6 +59,10 @@ export const judgedBy = (current: Contract.Contract, earlier: Contract.Data | un
   })
 }
 
+/** Whether the contract under which an effect began declared an undo. If not, a new undo may be unable to find the effect. */
+export const hadUndo = (current: Contract.Contract, earlier: Contract.Data | undefined): boolean =>
+  earlier === undefined || earlier.effect === "none" ? Contract.canUndo(current) : earlier.compensate !== undefined
+
 /**
  * Finds an effect of an old handler that the next attempt would repeat, or pass to an undo that only the new contract
  * has. Pass `isReplay` if that attempt repeats an orphan, because the gate then returns the stored results of its commits.

@@ -25,6 +25,7 @@ import type { CommitFailure, EffectFact, EffectRefusal, Note, ProbeAnswer } from
 import { hasActed } from "../run/facts.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
 import { type Attempt, suspension } from "./attempt.ts"
+import { hadUndo } from "./contracts.ts"
 import { compensateOf } from "./ends.ts"
 import { type BoundUndo, type Caller, type LiveRun, placeOfAttempt } from "./live.ts"
 import { IsAtGate } from "./questions.ts"
@@ -88,7 +89,9 @@ const pass = (
     // after a stop, this may be a finalizer's commit that merely shares the stored commit's number
     if (attempt.signal.reason !== undefined) return Effect.interrupt
     // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
-    if (undo !== undefined) live.undos.set(known.order, undo(context))
+    const isNewUndo =
+      Contract.canUndo(spec.contract) && !hadUndo(spec.contract, live.earlier?.ofEffects.get(known.order))
+    if (undo !== undefined && !isNewUndo) live.undos.set(known.order, undo(context))
     const failure = failures.get(known.order)
     // the handler must take the same path as before
     if (failure !== undefined) return failure.isDefect ? Effect.die(failure.error) : Effect.fail(failure.error)

@@ -13,7 +13,7 @@ import { keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact } from "../run/event.ts"
 import { asSeen, type CallFacts, hasActed } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
-import { earlierContracts, judgedBy } from "./contracts.ts"
+import { earlierContracts, hadUndo, judgedBy } from "./contracts.ts"
 import { compensateOf, undoByContract } from "./ends.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
 import type { Past } from "./storage.ts"
@@ -21,6 +21,8 @@ import { forCaller, lostUndo } from "./undo.ts"
 
 /** Stands in for an undo that this process lacks, so that a discarded scope reports the effect as `compensationFailed`. */
 const lost: BoundUndo = () => Effect.fail(lostUndo)
+const removed: BoundUndo = () =>
+  Effect.fail("the contract of its tool no longer has a compensate function: undo it by hand")
 
 /** Restores the undos that contracts declare. An undo that was passed to a commit dies with its process. */
 export const restoreUndos = (
@@ -28,15 +30,18 @@ export const restoreUndos = (
   { history, spec }: CallFacts,
   effects: ReadonlyArray<EffectFact> = history.own
 ): void => {
-  for (const effect of effects) {
-    const undo = undoByContract(spec, effect.key) ?? (Contract.canUndo(spec.contract) ? lost : undefined)
-    if (undo !== undefined && hasActed(effect)) live.undos.set(effect.order, undo)
+  const { ofCalls, ofEffects } = live.earlier!
+  for (const { key, order } of effects.filter(hasActed)) {
+    // recovery has only just numbered the effect of an orphan that commits at start
+    const earlier = order < live.engine.firstOrder ? ofEffects.get(order) : ofCalls.get(spec.index)
+    if (!hadUndo(spec.contract, earlier)) continue
+    live.undos.set(order, undoByContract(spec, key) ?? (earlier?.compensate === "custom" ? removed : lost))
   }
   const { past } = live.engine.storage!
   const inside = history.adopted.filter(hasActed)
   if (inside.length === 0) return
   const runs = past.inside(live.run.opening, spec)
-  const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
+  const undos = new Map(runs.flatMap((run) => undosOf(run, past)))
   // a child run reports to its caller first, and only then undoes the calls that it left behind
   const newest = history.leftBehind ? runs.flatMap(({ calls }) => calls.values().flatMap((call) => call.effects)) : []
   const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
@@ -50,15 +55,18 @@ export const restoreUndos = (
 }
 
 /** How to undo the effects of a run whose handler does not run again, by their keys. */
-const undosOf = ({ calls, opening }: Run, tools: Past["tools"]): ReadonlyArray<readonly [string, BoundUndo]> =>
-  [...calls.values()].flatMap(({ history, spec }) => {
-    const keys = [keyOf(opening, spec, 0), ...history.own.map(({ key }) => key)]
-    const tool = tools.get(spec.tool.name)
-    return keys.flatMap((key) => {
-      const undo = undoFromJson(tool, key, spec.paramsJson) ?? (Contract.canUndo(spec.contract) ? lost : undefined)
-      return undo === undefined ? [] : [[key, undo] as const]
-    })
+const undosOf = ({ calls, compiled, opening }: Run, past: Past): ReadonlyArray<readonly [string, BoundUndo]> => {
+  const { ofCalls, ofEffects } = earlierContracts(compiled, past.of(opening.place)!)
+  return calls.values().flatMap(({ history, spec }) => {
+    const contracts = new Map([[keyOf(opening, spec, 0), ofCalls.get(spec.index)]])
+    for (const effect of history.own)
+      if (hasActed(effect) || !contracts.has(effect.key)) contracts.set(effect.key, ofEffects.get(effect.order))
+    const tool = past.tools.get(spec.tool.name)
+    return [...contracts].flatMap(([key, earlier]) =>
+      hadUndo(spec.contract, earlier) ? [[key, undoFromJson(tool, key, spec.paramsJson) ?? lost] as const] : []
+    )
   })
+}
 
 /**
  * Binds a tool's undo to a stored call. Returns `undefined` if the tool is missing, has no undo, or no longer accepts
@@ -106,7 +114,7 @@ export const unfinishedInside = ({ engine, run: { opening } }: LiveRun, call: Ca
 export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   const { past } = live.engine.storage!
   const runs = past.inside(live.run.opening, call.spec)
-  const undos = new Map(runs.flatMap((run) => undosOf(run, past.tools)))
+  const undos = new Map(runs.flatMap((run) => undosOf(run, past)))
   const effects: Array<EffectFact> = []
   const callers = new Map([[placeInside(live.run.opening, call.spec), { running: call.tries, mustGo: false }]])
   for (const run of runs) {
@@ -162,7 +170,7 @@ const doneBy = (
   const seen = forCaller(run, call).map(asSeen)
   if (!mayHaveActed || seen.some((effect) => effect.key === key)) return seen
   const order = engine.nextOrder()
-  const undo = run === own ? undoByContract(spec, key) : undefined
+  const undo = run === own && hadUndo(spec.contract, earlier) ? undoByContract(spec, key) : undefined
   if (undo !== undefined) undos.set(order, undo)
   return [{ ordinal: 0, key, order, state: "unknown", hasValue: false }, ...seen]
 }

@@ -62,3 +62,19 @@ it("reports an undo as failed if the deployment has removed it", async () => {
   const { outcomes, states } = await after({ shape: "fallback", deployments })
   assert.deepStrictEqual([outcomes[1], states], ["Skipped", ["compensationFailed"]])
 })
+
+it("runs the waiting calls one after the other if the deployment has given them a resource", async () => {
+  const version = { ...plain, approval: "always" } as const
+  const deployments = [
+    { version, replies: { ada: "answer", bob: "answer" } },
+    { version: { ...version, locks: true } }
+  ] as const
+  const { entries } = await after({ shape: "both", deployments })
+  assert.deepStrictEqual(entries.slice(2), ["began ada", "paid ada", "ended ada", "began bob", "paid bob", "ended bob"])
+})
+
+it("continues a call if one deployment has added a resource, and the next one has removed it", async () => {
+  const version = { ...plain, approval: "always" } as const
+  const deployments = [{ version }, { version: { ...version, locks: true } }, { version }]
+  assert.deepStrictEqual((await after({ shape: "both", deployments })).outcomes, ["Succeeded", "Succeeded"])
+})

@@ -39,7 +39,9 @@ export const contractsIn = ({ events }: PastPart): EarlierContracts["changedTo"]
 /** Stores the current contracts if they have changed, before any attempt begins under them. */
 export const noteContracts = (live: LiveRun): void => {
   const contracts = live.earlier!.changedTo
-  if (contracts !== undefined) live.note({ type: "contractsChanged", contracts })
+  if (contracts === undefined) return
+  const isShared = live.context.isLimited && Object.values(contracts).some(({ resource }) => resource !== undefined)
+  live.note({ type: "contractsChanged", contracts, ...(isShared && { isShared }) })
 }
 
 /**

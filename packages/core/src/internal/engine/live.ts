@@ -347,7 +347,9 @@ export class LiveRun {
     this.undos = caller?.live.undos ?? new Map()
     this.number = engine.nextOrder()
     this.attempts = new Array(run.compiled.nodes.length).fill(undefined)
-    this.member = context.isLimited || run.opening.isShared ? new Member(context, this) : undefined
+    // a stored run may need grants because of limits that a deployment has since removed
+    const isStored = engine.storage?.past.of(run.opening.place) !== undefined
+    this.member = context.isLimited || isStored ? new Member(context, this) : undefined
     this.bounds = { drain: context.limits.drain, undo: context.limits.undo }
   }
 

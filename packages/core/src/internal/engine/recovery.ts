@@ -164,13 +164,13 @@ const restoreStart = (live: LiveRun, { approval, spec, tries }: CallFacts): void
       if (phase === "running") live.push({ type: "asks", node })
       return restoreQuestion(live, node, approval, () => decideApproval(live, spec))
     case "answered":
-      if (phase === "running" && !run.opening.isShared) live.push({ type: "asks", node })
-      if (phase === "waiting" || !run.opening.isShared) return live.push({ type: "answered", node })
+      if (phase === "running" && !run.isShared) live.push({ type: "asks", node })
+      if (phase === "waiting" || !run.isShared) return live.push({ type: "answered", node })
       break
     default:
       return decideApproval(live, spec)
   }
-  if (phase === "running" && run.opening.isShared) live.member?.request(spec, tries === 0)
+  if (phase === "running" && run.isShared) live.member?.request(spec, tries === 0)
 }
 
 const notes = new Set<string>([

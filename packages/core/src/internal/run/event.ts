@@ -199,7 +199,11 @@ export type RunNote =
   | { readonly type: "received" }
   /** After a restart, these calls have not started, and now need an approval. */
   | { readonly type: "approvalsAdded"; readonly prompts: ReadonlyArray<readonly [node: number, prompt: string]> }
-  /** The contracts changed across a restart. These replace the stored ones. */
-  | { readonly type: "contractsChanged"; readonly contracts: Readonly<Record<string, Contract.Data>> }
+  /** The contracts changed across a restart. These replace the stored ones. `isShared`: the calls now need permits. */
+  | {
+      readonly type: "contractsChanged"
+      readonly contracts: Readonly<Record<string, Contract.Data>>
+      readonly isShared?: true
+    }
 
 export type EffectRefusal = "stop" | "journal" | "contract" | "failure" | "probe"

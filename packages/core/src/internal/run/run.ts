@@ -49,6 +49,8 @@ export class Run {
   isDrained = true
   /** Whether the value was taken from the handle before the run closed. */
   isReceived = false
+  /** Whether attempts need a grant of the session. A deployment that adds a resource turns this on. */
+  isShared: boolean
   private readonly reasons = new Map<number, StopReason>()
   /** Calls that are over and whose effects may still be undone. */
   private readonly provisional = new Set<number>()
@@ -60,6 +62,7 @@ export class Run {
 
   constructor(compiled: Compiled, opening: Opening) {
     this.opening = opening
+    this.isShared = opening.isShared
     this.compiled = compiled
     this.core = Decision.make({ nodes: compiled.nodes, concurrency: opening.concurrency, agrees: this.agrees })
     this.calls = new Calls(compiled)
@@ -119,6 +122,7 @@ export class Run {
     if (note.type === "drained") this.isDrained = true
     if (note.type === "received") this.isReceived = true
     if (note.type === "approvalsAdded") for (const [node, prompt] of note.prompts) this.addedApprovals.set(node, prompt)
+    if (note.type === "contractsChanged") this.isShared ||= note.isShared === true
     if (!("node" in note)) return []
     const call = this.calls.get(note.node)!
     switch (note.type) {
@@ -201,11 +205,11 @@ export class Run {
     start: (index) => {
       if (this.promptOf(index) !== undefined && this.calls.get(index)!.approval?.state !== "answered")
         this.commands.approvals.push(index)
-      else if (this.opening.isShared) this.commands.requests.push(index)
+      else if (this.isShared) this.commands.requests.push(index)
       else this.begin(index, undefined)
     },
     resume: (index) => {
-      if (this.opening.isShared) this.commands.requests.push(index)
+      if (this.isShared) this.commands.requests.push(index)
       else if (this.calls.get(index)!.isRunning) this.commands.resumes.push(index)
       else this.begin(index, undefined)
     },

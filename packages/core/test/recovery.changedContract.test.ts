@@ -162,6 +162,43 @@ describe("after a crash, a call whose contract has changed", () => {
     })
   )
 
+  it.effect("is not retried after a rollback, although the contract in between allowed the retry", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const bank: Bank = []
+      const deployed = (repeat: "never" | "keyed", then: Effect.Effect<void, string>, until = log) => {
+        const pay = Commit.run(Effect.sync(() => bank.push(undefined)))
+        const contract = Contract.make({ effect: "additive", commit: "marked", repeat })
+        return reportOf(until, Plan.effect(Effect.andThen(pay, then), contract, { retry: 1 }))
+      }
+      yield* deployed("never", Effect.never)
+      // the process dies when it has stored the failure, before the retry starts
+      yield* deployed("keyed", Effect.fail("no receipt"), dyingLog(log, 4).log)
+      const { attempts } = (yield* deployed("never", Effect.void))!.calls[0]!
+      assert.deepStrictEqual([bank.length, attempts], [1, 3])
+    })
+  )
+
+  it.effect("does not pay again after recovery has undone its payment", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const bank: Array<string> = []
+      const compensate = () => Effect.sync(() => bank.push("refund"))
+      const deployed = (repeat: "never" | "keyed", then: Effect.Effect<void>) => {
+        const pay = Effect.andThen(
+          Effect.sync(() => bank.push("payment")),
+          then
+        )
+        const handler = Effect.ensuring(Commit.run(pay, { compensate }), then)
+        return reportOf(log, Plan.effect(handler, Contract.compensable({ compensate: "atCommit", repeat })))
+      }
+      yield* deployed("never", Effect.never)
+      yield* deployed("never", Effect.never)
+      const { effects } = (yield* deployed("keyed", Effect.void))!.calls[0]!
+      assert.deepStrictEqual([bank, effects[0]!.state], [["payment", "refund"], "compensated"])
+    })
+  )
+
   it.effect("continues after a failed commit that its handler has caught", () =>
     Effect.gen(function* () {
       const log = Log.memory()

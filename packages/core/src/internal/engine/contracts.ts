@@ -76,7 +76,10 @@ export const unsafeEffect = (
 ): EffectFact | undefined =>
   history.own.find((effect) => {
     const judged = judgedBy(contract, earlier?.ofEffects.get(effect.order))
-    if (judged === contract || !hasActed(effect) || Contract.mayRepeat(judged, true)) return false
+    // after a rollback, a retry may follow that only the contract in between allowed
+    if ((judged === contract && isReplay) || Contract.mayRepeat(judged, true)) return false
+    // a call that recovery has undone changes nothing more
+    if (!hasActed(effect) && effect.isUndoing !== true) return false
     if (!isReplay || !hasGate(judged) || !hasGate(contract)) return true
     if (history.failures.has(effect.order) || (effect.state === "committed" && effect.isProbed !== true)) return false
     return Contract.mayRepeat(contract, true) || (Contract.canUndo(contract) && !Contract.canUndo(judged))

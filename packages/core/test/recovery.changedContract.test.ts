@@ -241,6 +241,17 @@ describe("a handler that does not get back to its child run after a crash", () =
     })
   )
 
+  it.effect("reports a payment, even if a probe has ruled out an earlier attempt", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const contract = Contract.make({ effect: "additive", repeat: "keyed", probe: () => Effect.succeed(false) })
+      let attempts = 0
+      const pay = Effect.suspend(() => (attempts++ === 0 ? Effect.fail("timeout") : Effect.never))
+      yield* inHandler(log, Fanout.run(Plan.effect(pay, contract, { retry: 1 })))
+      assert.deepStrictEqual([attempts, yield* statesIn(log)], [2, ["unknown"]])
+    })
+  )
+
   it.effect("reports nothing if the call had not reached the gate of its changed contract", () =>
     Effect.gen(function* () {
       assert.deepStrictEqual(yield* statesAfter(irreversible, gated, "before"), [])

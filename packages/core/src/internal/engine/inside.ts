@@ -168,7 +168,7 @@ const doneBy = (
   const mayHaveActed =
     isRunning && history.orphan !== "notBegun" && Contract.actsAtStart(judgedBy(spec.contract, earlier))
   const seen = forCaller(run, call).map(asSeen)
-  if (!mayHaveActed || seen.some((effect) => effect.key === key)) return seen
+  if (!mayHaveActed || seen.some((effect) => effect.key === key && effect.state !== "absent")) return seen
   const order = engine.nextOrder()
   const undo = run === own && hadUndo(spec.contract, earlier) ? undoByContract(spec, key) : undefined
   if (undo !== undefined) undos.set(order, undo)

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Laws } from "@toolscope/testing"
+import { faultsOf, scenarioOf } from "./deploymentFaults.ts"
 import { type Deployment, play, type Scenario, type Version } from "./deployments.ts"
 
 const plain: Version = { commit: "atStart", repeat: "never" }
@@ -77,4 +78,20 @@ it("continues a call if one deployment has added a resource, and the next one ha
   const version = { ...plain, approval: "always" } as const
   const deployments = [{ version }, { version: { ...version, locks: true } }, { version }]
   assert.deepStrictEqual((await after({ shape: "both", deployments })).outcomes, ["Succeeded", "Succeeded"])
+})
+
+describe("random deployments keep every promise of a contract, and obey the laws", () => {
+  const range = (from: number) => Array.from({ length: 100 }, (_, i) => from + i)
+  // these rare seeds have found faults
+  const rare = [2282, 3406, 4101, 4323, 6854, 14_026, 20_683]
+
+  for (const seeds of [range(0), range(100), range(200), rare])
+    it(`seeds ${seeds[0]} to ${seeds.at(-1)}`, async () => {
+      for (const seed of seeds) {
+        const scenario = scenarioOf(seed)
+        const played = await play(scenario)
+        const faults = [...faultsOf(scenario, played), ...Laws.check(played.journal).map(Laws.show)]
+        assert.deepStrictEqual(faults, [], `seed ${seed}: ${JSON.stringify(scenario)}`)
+      }
+    })
 })

@@ -2,7 +2,7 @@
  * Runs one stored program in several processes, each with another version of its tool. A bank records what the tool
  * really did. Each version keeps the promises of its own contract, and no others.
  */
-import { Attempt, Commit, Contract, Fanout, Log, Plan, type Report, Session, Tool } from "@toolscope/core"
+import { Attempt, Commit, Contract, Fanout, Log, Plan, Question, type Report, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { dyingLog, runProcess } from "./process.ts"
@@ -26,7 +26,11 @@ export interface Deployment {
 
 export interface Scenario {
   readonly shape: keyof typeof shapes
-  readonly limit?: "concurrency" | "permits" | undefined
+  readonly limit?: keyof typeof limits | undefined
+  /** Whether the handler asks a question before it pays. A version without a gate cannot ask. */
+  readonly asks?: boolean
+  /** Whether every attempt for Ada fails after its payment, and the call may be retried. */
+  readonly retries?: boolean
   /** The last version stays deployed, and gets every approval that it asks for. */
   readonly deployments: ReadonlyArray<Deployment>
 }
@@ -47,7 +51,9 @@ class Bank {
   payments: Array<{ readonly to: Payee; key: string | undefined }> = []
 }
 
-const toolOf = (version: Version, bank: Bank, by: number, isAlive: () => boolean) => {
+const confirm = Question.ask({ prompt: "Pay?", schema: Schema.Boolean })
+
+const toolOf = (version: Version, asks: boolean, bank: Bank, by: number, isAlive: () => boolean) => {
   const { approval, commit, locks, probe, reads, repeat, undo } = version
   const act = <A>(f: () => A) => Effect.suspend(() => (isAlive() ? Effect.sync(f) : Effect.never))
   const write = (what: Entry["what"], to: Payee) => void bank.entries.push({ what, to, by })
@@ -85,6 +91,7 @@ const toolOf = (version: Version, bank: Bank, by: number, isAlive: () => boolean
     handler: ({ fails, to }) =>
       act(() => write("began", to)).pipe(
         Effect.andThen(Effect.sleep(10)),
+        Effect.andThen(asks && (reads || commit === "marked") ? Effect.orDie(confirm) : Effect.void),
         Effect.andThen(reads ? Effect.sleep(20) : request(to)),
         Effect.andThen(Effect.sleep(10)),
         Effect.andThen(fails ? Effect.fail("no receipt") : Effect.void),
@@ -111,20 +118,28 @@ export const shapes = {
   fallbackInChild: (pay: Pay) => inHandler(fallback(pay))
 }
 
-export const play = async ({ deployments, limit, shape }: Scenario) => {
+const limits = {
+  concurrency: { concurrency: 1 },
+  permits: { limits: { concurrency: 1 } },
+  budget: { budget: { attempts: 100 } }
+}
+
+export const play = async ({ asks = false, deployments, limit, retries = false, shape }: Scenario) => {
   const memory = Log.memory()
   const bank = new Bank()
-  const options = limit && (limit === "permits" ? { limits: { concurrency: 1 } } : { concurrency: 1 })
+  const options = limit && limits[limit]
   let result: Report.Report | undefined
   let status = "open"
   const last = { version: deployments.at(-1)!.version, replies: { ada: "answer", bob: "answer" } } as const
-  const processes: ReadonlyArray<Deployment> = [...deployments, last, last, last]
+  const processes: ReadonlyArray<Deployment> = [...deployments, ...Array.from({ length: 6 }, () => last)]
   for (const [by, { end, replies, version }] of processes.entries()) {
     const dying = dyingLog(memory, end && "ticks" in end ? end.ticks : Infinity)
     let hasCrashed = false
     const isAlive = () => dying.isAlive() && !hasCrashed
-    const tool = toolOf(version, bank, by, isAlive)
-    const plan: Plan.Plan<unknown, unknown> = shapes[shape]((to, fails = false) => Plan.call(tool, { to, fails }))
+    const tool = toolOf(version, asks, bank, by, isAlive)
+    const plan: Plan.Plan<unknown, unknown> = shapes[shape]((to, fails = retries && to === "ada") =>
+      Plan.call(tool, { to, fails }, retries ? { retry: 1 } : {})
+    )
     const program = Effect.gen(function* () {
       result = yield* (yield* Fanout.start(plan, options)).report
     })
@@ -149,10 +164,13 @@ export const play = async ({ deployments, limit, shape }: Scenario) => {
     )
     status = exit?._tag === "Success" && isAlive() ? exit.value : "cut off"
     if (status === "ended") break
-    for (const { call, id, state } of await Effect.runPromise(Session.questions(memory, "s"))) {
+    for (const { call, id, kind, state } of await Effect.runPromise(Session.questions(memory, "s"))) {
       const to = payees.find((to) => call.endsWith(to))!
       const what = replies?.[to]
-      if (state !== "open" || what === undefined || bank.entries.some((one) => isReply(one) && one.to === to)) continue
+      if (state !== "open" || what === undefined) continue
+      // the log accepts one reply, even if no process has read it yet
+      if (kind === "question") await Effect.runPromise(Effect.ignore(Session.answer(memory, "s", id, true)))
+      if (kind === "question" || bank.entries.some((one) => isReply(one) && one.to === to)) continue
       await Effect.runPromise(what === "deny" ? Session.deny(memory, "s", id) : Session.answer(memory, "s", id, true))
       bank.entries.push({ what, to, by })
     }

@@ -6,6 +6,7 @@ import { mayHaveActed } from "./effects.ts"
 import { atGate, type EffectTrace, type Passage, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import {
+  acts,
   attemptAt,
   type AttemptTrace,
   began,
@@ -131,14 +132,16 @@ const withoutUngated = (call: CallTrace, effect: EffectTrace): EffectTrace => {
   if (result === undefined || passages.some(({ fates }) => fates[0] === result)) return effect
   const passed = passages.findLast(({ fates }) => fates[0] !== undefined && isStated(fates[0]))?.attempt ?? 0
   const last = attemptAt(call, result)
-  const isUngated = call.attempts.some(
-    (attempt) =>
-      !marks(attempt) && attempt.number > passed && (attempt === last || mayHaveActed(call, attempt) !== "no")
-  )
+  const isUngated = call.attempts.some((attempt) => {
+    // recovery judges a read-only orphan by a later contract
+    const isInDoubt = acts(attempt) ? mayHaveActed(call, attempt) !== "no" : attempt.isSuspended
+    return !marks(attempt) && attempt.number > passed && (attempt === last || isInDoubt)
+  })
   return isUngated ? (tracesOf(events.filter((event) => event !== result))[0] ?? { ...effect, events: [] }) : effect
 }
 
-const isStated = ({ type }: Event): boolean => type === "effect.committed" || type === "effect.unknown"
+const isStated = (event: Event): event is Of<"effect.committed" | "effect.unknown"> =>
+  event.type === "effect.committed" || event.type === "effect.unknown"
 
 const checkResults = ({ events, key, passages }: EffectTrace, complain: Complain): void => {
   for (const event of events) {

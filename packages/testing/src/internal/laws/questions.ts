@@ -16,7 +16,8 @@ import {
   overOf,
   type Run,
   wasCutOff,
-  wasPutOff
+  wasPutOff,
+  wasResumed
 } from "./run.ts"
 import type { Whole } from "./whole.ts"
 
@@ -253,7 +254,10 @@ const checkResumes = (run: Run, call: CallTrace, complain: Complain): void => {
       // a probe confirms an effect, but only a repetition supplies its value
       const isProbed =
         before[before.findLastIndex(({ type }) => type === "effect.committed") - 1]?.type === "effect.probed"
-      const isOpen = state === "unknown" || (state === "committed" && isProbed)
+      // without a probe, recovery restates the earlier result of a repetition that was cut off
+      const [intent, result] = before.slice(-2)
+      const isRestated = intent?.type === "effect.intended" && result !== undefined && wasResumed(run, intent, result)
+      const isOpen = state === "unknown" || (state === "committed" && (isProbed || isRestated))
       const isDone = isOpen ? mustNotBeRepeated(next) : state === "committed"
       const again = intentOf(next, key)
       if (isDone && again !== undefined)

@@ -5,6 +5,7 @@ import * as Arr from "effect/Array"
 import { type EffectTrace, stateAfter, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import {
+  acts,
   always,
   type AttemptTrace,
   began,
@@ -196,6 +197,8 @@ const shortenedLimit = ({ id, whole }: Run, event: Event): number | undefined =>
 
 /** The positions between which an effect passed the gate, or at which the attempt that may have acted ended. */
 const spanOf = (run: Run, { call, effect }: Effect): readonly [number, number] | undefined => {
+  // if a deployment has changed `commit`, the journal does not say which attempt made the effect
+  if (!always(call, (one) => acts(one) && marks(one) === marks(call))) return undefined
   const passages = effect.passages.filter(({ fates }) => fates[0] !== undefined)
   if (marks(call)) {
     const passage = passages.findLast(

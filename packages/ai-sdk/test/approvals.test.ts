@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { toolscope, type Claim } from "@toolscope/ai-sdk"
+import { all, atomic } from "@toolscope/promise"
 import { tool, type ModelMessage } from "ai"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -48,6 +49,16 @@ const replied = (
     return approved === undefined ? [] : [{ type: "tool-approval-response" as const, approvalId, approved }]
   })
   return [{ role: "user", content: "go" }, ...messages, { role: "tool", content }]
+}
+
+/** Claims approvals as a database would, but throws the second time it is asked. */
+const failingOnce = (): Claim => {
+  const claimed = new Set<string>()
+  let asked = 0
+  return (id) => {
+    if (++asked === 2) throw new Error("connection reset")
+    return Promise.resolve(claimed.size !== claimed.add(id).size)
+  }
 }
 
 for (const [name, run] of both) {
@@ -134,6 +145,39 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(sent, [])
       assert.include(Object.fromEntries(toldIn(shown[0]!))[1], "an approval could not be checked")
       assert.notInclude(JSON.stringify(shown), "hunter2")
+    })
+
+    it("runs the other approved calls if claim fails for one, and that one when its approval is sent again", async () => {
+      const { sent, tools } = world()
+      await using ts = await toolscope(tools, { contracts, claim: failingOnce() })
+      const asked = await run({ model: modelOf(asks).model, tools: ts.tools })
+      const messages = replied(asked.messages, { 1: true, 2: true, 3: true })
+      const { model, shown } = modelOf("done")
+      await run({ model, tools: ts.tools, messages })
+      assert.deepStrictEqual(sent, ["Ada", "Eve"])
+      assert.include(Object.fromEntries(toldIn(shown[0]!))[2], "not started: an approval could not be checked")
+      await run({ model: modelOf("done").model, tools: ts.tools, messages })
+      assert.deepStrictEqual(sent, ["Ada", "Eve", "Bob"])
+    })
+
+    it("runs no part of a plan if claim fails for one call, and all of it once when the approvals are sent again", async () => {
+      const { sent, tools } = world()
+      const claim = failingOnce()
+      await using first = await toolscope(tools, { contracts })
+      const asked = await run({ model: modelOf(asks).model, tools: first.tools })
+      const messages = replied(asked.messages, { 1: true, 2: true, 3: true })
+      const reply = async () => {
+        await using ts = await toolscope(tools, {
+          contracts: { send: { effect: "additive", compensate: () => {} } },
+          claim,
+          plan: (calls) => atomic(all(calls.map(({ plan }) => plan)))
+        })
+        await run({ model: modelOf("done").model, tools: ts.tools, messages })
+      }
+      await reply()
+      assert.deepStrictEqual(sent, [])
+      await Promise.all([reply(), reply()])
+      assert.sameMembers(sent, ["Ada", "Bob", "Eve"])
     })
 
     it("ends an aborted request even if claim never answers", async () => {

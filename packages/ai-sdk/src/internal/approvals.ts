@@ -53,6 +53,15 @@ export const giveBack = (approval: string): void => {
   results.delete(approval)
 }
 
+/** The approvals that this process claimed for a plan that could not start. The application's `claim` would not grant them again. */
+const held = new Set<string>()
+
+export const hold = (approval: string): void => {
+  held.add(approval)
+}
+
+export const takeHeld = (approval: string): boolean => held.delete(approval)
+
 export const remember = (approval: string, result: Promise<Result>): void => {
   results.set(approval, result)
   const [oldest] = results.keys()

@@ -23,12 +23,12 @@ import {
   type Session,
   type Tool
 } from "@toolscope/promise"
-import { type Approval, approvalsIn, claimHere, giveBack, remember, remembered } from "./approvals.ts"
+import { type Approval, approvalsIn, claimHere, giveBack, hold, remember, remembered, takeHeld } from "./approvals.ts"
 import type { Arrival, Inside } from "./arrival.ts"
 import type { Gathered } from "./gather.ts"
 import { pathsOf } from "./paths.ts"
 import { whenAborted, wholeOf } from "./signals.ts"
-import type { Call, CallSettings, Claim, Options, Turn } from "./types.ts"
+import type { Call, CallSettings, Options, Turn } from "./types.ts"
 
 /** The turn whose fan-out the session is running. */
 interface Running {
@@ -179,6 +179,7 @@ export class Turns {
     stopped: Promise<false>
   ): Promise<ReadonlyArray<Arrival>> {
     const { claim = claimHere } = this.options
+    let failure: Error | undefined
     const claimed = await Promise.all(
       arrivals.map(async (arrival) => {
         const approval = approvals.get(arrival.id)
@@ -188,10 +189,17 @@ export class Turns {
           arrival.refuse("the approval is for an earlier call with the same id; this call needs an approval of its own")
           return []
         }
-        if (await claimQuietly(claim, id, stopped)) {
-          mine.add(arrival)
-          remember(id, arrival.result)
-          return [arrival]
+        try {
+          if (takeHeld(id) || (await Promise.race([claim(id), stopped]))) {
+            mine.add(arrival)
+            remember(id, arrival.result)
+            return [arrival]
+          }
+        } catch (cause) {
+          // The model reads this message, and a database error may contain credentials.
+          failure = new Error("an approval could not be checked: try again later", { cause })
+          arrival.refuse(failure.message, failure)
+          return []
         }
         const before = remembered(id)
         if (before === undefined)
@@ -209,7 +217,10 @@ export class Turns {
         return []
       })
     )
-    return claimed.flat()
+    if (failure === undefined || this.options.plan === undefined) return claimed.flat()
+    // the application's plan may tie the other calls to the unchecked one, as `atomic` does
+    for (const { id } of mine) hold(approvals.get(id)!.id)
+    throw failure
   }
 
   /** Runs the turn in the session, which allows one at a time. */
@@ -362,15 +373,6 @@ const wordingOf = (error: Error): string => {
       return "the conversation is closed"
     default:
       return error.message
-  }
-}
-
-/** Hides the error from `claim`: the model sees refusal messages, and a database error may contain credentials. */
-const claimQuietly = async (claim: Claim, id: string, stopped: Promise<false>): Promise<boolean> => {
-  try {
-    return await Promise.race([claim(id), stopped])
-  } catch (cause) {
-    throw new Error("an approval could not be checked: try again later", { cause })
   }
 }
 

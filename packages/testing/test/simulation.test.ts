@@ -171,6 +171,27 @@ describe("simulation", () => {
     })
   )
 
+  it.effect("the laws accept that a child run's undo fails after its caller has given up on it", () =>
+    Effect.gen(function* () {
+      const one = (plan: unknown) => ({ toolscope: 1, plan })
+      const books = one({ call: "t0", params: { then: "gate", undo: { then: "fail" } } })
+      const all = [
+        { id: "a", call: "agent", params: { does: "session", plan: books } },
+        { id: "b", call: "reads", params: { then: "fail" } }
+      ]
+      const plan = { ...one({ atomic: { all } }), undo: 0, concurrency: 1 }
+      const contract = { effect: "mutating", commit: "marked", compensate: "atCommit" }
+      const { events, violations } = yield* Simulation.runSession({
+        tools: { reads: { contract: "readOnly" }, t0: { contract, drives: "promise" } },
+        session: {},
+        planner: [{ when: { millis: 0 }, does: "fanout", plan }],
+        schedule: { order: "plain", seed: 0 }
+      } as unknown as Arbitraries.SessionScenario)
+      assert.deepStrictEqual(violations.map(Laws.show), [])
+      assert.isTrue(events.some((event) => event.type === "response.late" && event.undo === true))
+    })
+  )
+
   it.effect("a call that is left behind reports the effects that may still happen inside it", () =>
     Effect.gen(function* () {
       const reads = {

@@ -78,17 +78,12 @@ const refusalIn = (json: Schema.Json): PlanError | SessionError => {
 
 /**
  * Makes a request for a fan-out, and stores its refusal. A replay gets that refusal without making the request.
- * Otherwise it could run the refused plan as well as the one that was chosen instead. `storesInvalid` includes invalid
- * plans, which a changed tool could accept on replay.
+ * Otherwise it could run the refused plan as well as the one that was chosen instead.
  */
 export const storingRefusal = <A, E>(
   { caller, place, storage }: InputPlace,
-  request: () => Effect.Effect<A, E>,
-  { storesInvalid = false } = {}
+  request: () => Effect.Effect<A, E>
 ): Effect.Effect<A, E> => {
-  // older logs lack these refusals, and a new one would wait forever behind the stored runs
-  const isNewFault = (error: unknown): error is PlanError =>
-    storesInvalid && error instanceof PlanError && storage.turnsOf(caller).hasCaughtUp
   const refuse = (value: Schema.Json) =>
     Effect.andThen(
       Effect.exit(storage.keep(caller, { kind: "refusal", place, value })),
@@ -96,9 +91,7 @@ export const storingRefusal = <A, E>(
     )
   const stored = storage.past.inputs.get(place)
   if (stored !== undefined) return refuse(stored)
-  return Effect.catch(request(), (error) =>
-    isStored(error) || isNewFault(error) ? refuse(jsonOf(error)) : Effect.fail(error)
-  )
+  return Effect.catch(request(), (error) => (isStored(error) ? refuse(jsonOf(error)) : Effect.fail(error)))
 }
 
 /**

@@ -138,11 +138,14 @@ export const everyFailureKept = law(
   }
 )
 
-/** The caller undid an effect of this child run, and reports the failure. */
-const isToldAbove = ({ whole }: Run, { error, key }: Record): boolean =>
-  whole.events.some(
-    (event) => event.type === "effect.compensationFailed" && event.key === key && event.error.includes(error!)
-  )
+/** The caller undid an effect of this child run. Its report has the error, unless it had already given up on the undo. */
+const isToldAbove = ({ whole: { events } }: Run, { error, key }: Record): boolean =>
+  events.some((failed) => {
+    if (failed.type !== "effect.compensationFailed" || failed.key !== key) return false
+    const isLateUndo = (event: (typeof events)[number]) =>
+      event.type === "response.late" && event.undo === true && event.run === failed.run && event.call === failed.call
+    return failed.error.includes(error!) || events.some(isLateUndo)
+  })
 
 /** The undo failed after its time limit. By then it had been given up, so the failure is only late. */
 const wasGivenUp = (run: Run, { effects, node }: CallTrace, { at, key, what }: Record): boolean => {

@@ -11,7 +11,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
-import { bank, chatIn, contentOf, mortal, said, suspendedBy, textOf } from "./chats.ts"
+import { bank, chatIn, contentOf, mortal, payer, said, suspendedBy, textOf } from "./chats.ts"
 import { calls, resultsOf } from "./support.ts"
 
 describe("an answer that another version of the tools began", () => {
@@ -374,6 +374,35 @@ describe("an answer that another version of the tools began", () => {
         assert.deepStrictEqual(payments, paid)
       }
       assert.deepStrictEqual([...outcomes].sort(), ["Refused", "Succeeded", "Unknown"])
+    })
+  )
+})
+
+describe("a chat whose plan was invalid", () => {
+  it.effect("continues once the model's settings are corrected", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const model = ScriptedModel.make(() => "Hello.")
+      const post = (timeout: `${number} minutes`) => chatIn(log, { tools: [], model: { timeout } }, model).post("Hi")
+      yield* post("2 minutes")
+      assert.strictEqual((yield* Effect.flip(post("2 mins" as never)))._tag, "PlanError")
+      assert.strictEqual(textOf(yield* post("2 minutes")), "Hello.")
+    })
+  )
+
+  it.effect("continues after a crash at any tick, if the refused tool has been removed", () =>
+    Effect.gen(function* () {
+      for (let at = 0, hasCrashed = true; hasCrashed; at++) {
+        const memory = Log.memory()
+        const { log, process } = mortal(memory, at)
+        // the bank cannot undo a payment, so the session refuses this plan
+        const plan: Agent.Options<[]>["plan"] = (calls) => Plan.atomic(Plan.all(calls.map((call) => call.plan)))
+        yield* Effect.forkDetach(chatIn(log, { tools: bank().tools, plan }).post("the rent"))
+        yield* TestClock.adjust("1 second")
+        hasCrashed = process.hasEnded
+        const next = Session.run(Agent.run({ chat: true, tools: [], plan }), { id: "chat-1", log: memory })
+        assert.strictEqual(textOf(yield* Effect.provide(next, payer().layer)), "Paid.", `tick ${at}`)
+      }
     })
   )
 })

@@ -115,9 +115,9 @@ describe("after a parameter schema has changed, a program with a fallback for re
 
   for (const first of ["fanout", "replan"] as const)
     for (const second of ["fanout", "replan", "Fanout.run"] as const)
-      for (const [name, before, after, booked, changed] of [
-        ["starts no fallback for a plan that has run", accepts, rejects, "hotel", "Diverged"],
-        ["gets the stored refusal for a plan that is now valid", rejects, accepts, "tent", "tent"]
+      for (const [name, before, after, booked] of [
+        ["starts no fallback for a plan that has run", accepts, rejects, "hotel"],
+        ["starts no plan whose fallback has run", rejects, accepts, "tent"]
       ] as const)
         it.effect(`${name} (session.${first}, then ${second})`, () =>
           Effect.gen(function* () {
@@ -128,9 +128,20 @@ describe("after a parameter schema has changed, a program with a fallback for re
                 trip(done, nights, session[first], second === "Fanout.run" ? Fanout.run : session[second])
               )
             const ends = yield* Effect.forEach([before, after, before], (nights) => runOnce(program(nights), log))
-            assert.deepStrictEqual({ done, ends }, { done: [booked], ends: [booked, changed, booked] })
+            assert.deepStrictEqual({ done, ends }, { done: [booked], ends: [booked, "Diverged", booked] })
           })
         )
+
+  it.effect("runs a corrected plan if its session did nothing after the refusal", () =>
+    Effect.gen(function* () {
+      const done: Array<string> = []
+      const log = Log.memory()
+      const program = (nights: Schema.Codec<number>) =>
+        inSession((session) => trip(done, nights, session.fanout, () => Effect.succeed("nothing")))
+      const ends = yield* Effect.forEach([rejects, accepts, accepts], (nights) => runOnce(program(nights), log))
+      assert.deepStrictEqual({ done, ends }, { done: ["hotel"], ends: ["nothing", "hotel", "hotel"] })
+    })
+  )
 })
 
 describe("a pause of a stored program", () => {

@@ -157,7 +157,7 @@ export interface Host {
 
 /**
  * The name of a turn is a place with an optional suffix: `!` for an interruption, `=NUMBER` for an early value or the
- * end of a wait, and `+AGE` for a place that was taken without a run.
+ * end of a wait, `+AGE` for a place that was taken without a run, and `-` for a session's invalid plan.
  */
 const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "")
 
@@ -196,6 +196,8 @@ export class Turns {
   /** The age of the session when each stored run began. */
   private readonly ages: Array<number> = []
   private readonly storedRequests = new Set<string>()
+  /** The requests of sessions whose plans an earlier process found invalid. */
+  private readonly invalid = new Set<string>()
   /** The index of the first stored run that has neither begun again nor been left out. */
   private begun = 0
   /** The runs after that index that have begun or been left out. */
@@ -219,10 +221,12 @@ export class Turns {
   constructor(past: ReadonlyArray<PastTurn>, host: Host) {
     this.host = host
     for (const { after, age, run } of past) {
-      for (const turn of after) {
-        this.next.push({ turn, begun: this.past.length, age })
-        this.stored.set(turn, this.duration)
-      }
+      for (const turn of after)
+        if (turn.endsWith("-")) this.invalid.add(turn.slice(0, -1))
+        else {
+          this.next.push({ turn, begun: this.past.length, age })
+          this.stored.set(turn, this.duration)
+        }
       if (run === undefined) continue
       this.past.push(run)
       this.ages.push(age)
@@ -325,6 +329,16 @@ export class Turns {
     if (turn === undefined) this.came.push(`${place}+${age}`)
     else this.skip(turn)
     return turn === undefined ? age : ageIn(turn)
+  }
+
+  /** Stores, with the next turn, that the plan of this request was invalid. A replay need not repeat the request. */
+  noteInvalid(request: string): void {
+    if (!this.invalid.has(request)) this.came.push(`${request}-`)
+  }
+
+  /** Whether the plan of this request was invalid before, and a stored run that follows could be its fallback. */
+  mayHaveFallback(request: string): boolean {
+    return this.invalid.has(request) && this.missing !== undefined
   }
 
   /** Finds the stored turn that marks this place as taken without a run. Ignores turns that the replay has passed. */

@@ -284,7 +284,7 @@ export interface Opening extends Identity {
   readonly top: string
   /** The run's number in its session. We cannot count the stored runs instead, because a refused plan uses up a number. */
   readonly epoch: number
-  /** Only for runs that a session has begun. `request` also counts the plans that it refused; older logs lack it. */
+  /** Only for runs that a session has begun. `request` counts refused plans too. Older logs omit it. */
   readonly session?: { readonly id: string; readonly epoch: number; readonly request?: number }
   /** Only for a finite pause: its length in milliseconds. */
   readonly pause?: number

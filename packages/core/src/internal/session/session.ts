@@ -4,8 +4,9 @@
  *
  * - **E1 Check before stopping.** A replan stops the running fan-out only after the new plan has passed `check`.
  * - **E2 Quarantine blocks.** No new fan-out starts while left-behind work may still act, unless `despite` names it.
- * - **E3 Refusals replay.** A stored session logs each refusal under the number of its request. A replay refuses the
- *   same requests. If the plan of a stored fan-out is now invalid, the program has diverged.
+ * - **E3 Refusals replay.** A stored session logs each refusal that depends on the moment, under the number of its
+ *   request. A replay refuses the same requests. If a changed tool would make both a plan and its fallback run, the
+ *   program has diverged.
  * - **E4 One user.** Only the program's own code may use its session, because a replay may skip any other code. While a
  *   part runs, only that part may use the session, because a replay skips all fan-outs that ran during the part.
  */
@@ -321,9 +322,7 @@ export class State {
   }
 
   private storingRefusal<A>(place: string, request: () => Effect.Effect<A, Failure>): Effect.Effect<A, Failure> {
-    return this.engine.storage === undefined
-      ? request()
-      : storingRefusal(this.at(place), request, { storesInvalid: true })
+    return this.engine.storage === undefined ? request() : storingRefusal(this.at(place), request)
   }
 
   private run(
@@ -361,11 +360,22 @@ export class State {
     const placement = { ...this.placement(this.epoch + 1, request), account }
     return Effect.withFiber((fiber) => {
       const prepared = prepare(fiber, Plan.toNode(plan), options, false, { engine, placement })
-      if (Exit.isSuccess(prepared)) return prepared
-      const stored = engine.storage?.past.openingOf(placement.place)
-      if (stored?.opening.session?.request === request) divergeFor(engine, placement.place, prepared.cause)
+      if (engine.storage !== undefined) this.compareWithLog(request, placement.place, prepared)
       return prepared
     })
+  }
+
+  /** Ends the program if a deployment has made a stored plan invalid, or a refused plan valid (E3). */
+  private compareWithLog(request: number, place: string, prepared: Exit.Exit<LiveRun, PlanError>): void {
+    const storage = this.engine.storage!
+    const turns = storage.turnsOf(this.shared.caller)
+    const stored = storage.past.openingOf(place)?.opening
+    const refusal = this.placeOfRefusal(request)
+    if (Exit.isFailure(prepared)) {
+      if (stored?.session?.request === request) divergeFor(this.engine, place, prepared.cause)
+      else turns.noteInvalid(refusal)
+    } else if (stored === undefined && turns.mayHaveFallback(refusal))
+      storage.diverged(place, "its plan was refused before")
   }
 
   private placeOf(epoch: number): string {

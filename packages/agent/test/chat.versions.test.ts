@@ -390,7 +390,7 @@ describe("a chat whose plan was invalid", () => {
     })
   )
 
-  it.effect("continues after a crash at any tick, if the refused tool has been removed", () =>
+  it.effect("continues after a crash at any tick, once the tool that made the plan invalid is removed", () =>
     Effect.gen(function* () {
       for (let at = 0, hasCrashed = true; hasCrashed; at++) {
         const memory = Log.memory()

@@ -147,7 +147,7 @@ for (const [name, run] of both) {
       assert.notInclude(JSON.stringify(shown), "hunter2")
     })
 
-    it("runs the other approved calls if claim fails for one, and that one when its approval is sent again", async () => {
+    it("skips only the call whose claim failed, and runs that call when its approval is resent", async () => {
       const { sent, tools } = world()
       await using ts = await toolscope(tools, { contracts, claim: failingOnce() })
       const asked = await run({ model: modelOf(asks).model, tools: ts.tools })
@@ -160,7 +160,7 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(sent, ["Ada", "Eve", "Bob"])
     })
 
-    it("runs no part of a plan if claim fails for one call, and all of it once when the approvals are sent again", async () => {
+    it("starts no call of a plan if one claim fails, then runs each call once when the approvals are resent", async () => {
       const { sent, tools } = world()
       const claim = failingOnce()
       await using first = await toolscope(tools, { contracts })

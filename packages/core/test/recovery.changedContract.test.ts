@@ -162,7 +162,7 @@ describe("after a crash, a call whose contract has changed", () => {
     })
   )
 
-  it.effect("is not retried after a rollback, although the contract in between allowed the retry", () =>
+  it.effect("does not pay again if the deployment that allowed its retry is reverted", () =>
     Effect.gen(function* () {
       const log = Log.memory()
       const bank: Bank = []

@@ -50,7 +50,7 @@ describe("an undo that the deployment has added", () => {
     // the failing call gets the only permit, so the handler never gets back to its child run
     ["childInAtomic", plain, "custom", "concurrency", "unknown"]
   ] as const)
-    it(`does not claim the payment of an old handler (${shape}, ${from.commit}, ${undo}, ${limit})`, async () => {
+    it(`does not report an old handler's payment as undone (${shape}, ${from.commit}, ${undo}, ${limit})`, async () => {
       const deployments = [{ version: from, end: { crashAt: 35 } }, { version: { ...from, undo } }]
       const { entries, states } = await after({ shape, limit, deployments })
       assert.strictEqual(states[0], state)

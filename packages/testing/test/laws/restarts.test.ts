@@ -28,8 +28,8 @@ const plan = Plan.all({
 type Program = Effect.Effect<unknown, unknown>
 
 /**
- * Runs a program in one process after the other, or one version of it in each. Each process leaves after its number of
- * milliseconds, or dies at a fatal tick.
+ * Runs a program in successive processes. If `versions` is an array, process `i` runs `versions[i]`. Each process hands
+ * over after `lives[i]` milliseconds, or dies at a fatal tick.
  */
 const afterProcesses = (
   versions: Program | ReadonlyArray<Program>,

@@ -61,7 +61,10 @@ export const judgedBy = (current: Contract.Contract, earlier: Contract.Data | un
   })
 }
 
-/** Whether the contract under which an effect began declared an undo. If not, a new undo may be unable to find the effect. */
+/**
+ * Whether the effect began under a contract with an undo. An undo that was added later may be unable to find the
+ * effect. If the earlier contract was read-only, the current one decides, as in `judgedBy`.
+ */
 export const hadUndo = (current: Contract.Contract, earlier: Contract.Data | undefined): boolean =>
   earlier === undefined || earlier.effect === "none" ? Contract.canUndo(current) : earlier.compensate !== undefined
 
@@ -76,9 +79,9 @@ export const unsafeEffect = (
 ): EffectFact | undefined =>
   history.own.find((effect) => {
     const judged = judgedBy(contract, earlier?.ofEffects.get(effect.order))
-    // after a rollback, a retry may follow that only the contract in between allowed
+    // check retries even if the contract is the same: a deployment that was later reverted may have scheduled this one
     if ((judged === contract && isReplay) || Contract.mayRepeat(judged, true)) return false
-    // a call that recovery has undone changes nothing more
+    // an effect that recovery has undone still counts, because its call must not act again
     if (!hasActed(effect) && effect.isUndoing !== true) return false
     if (!isReplay || !hasGate(judged) || !hasGate(contract)) return true
     if (history.failures.has(effect.order) || (effect.state === "committed" && effect.isProbed !== true)) return false

@@ -22,7 +22,7 @@ import { forCaller, lostUndo } from "./undo.ts"
 /** Stands in for an undo that this process lacks, so that a discarded scope reports the effect as `compensationFailed`. */
 const lost: BoundUndo = () => Effect.fail(lostUndo)
 const removed: BoundUndo = () =>
-  Effect.fail("the contract of its tool no longer has a compensate function: undo it by hand")
+  Effect.fail("the tool's contract no longer has a compensate function: undo the change by hand")
 
 /** Restores the undos that contracts declare. An undo that was passed to a commit dies with its process. */
 export const restoreUndos = (
@@ -32,7 +32,7 @@ export const restoreUndos = (
 ): void => {
   const { ofCalls, ofEffects } = live.earlier!
   for (const { key, order } of effects.filter(hasActed)) {
-    // recovery has only just numbered the effect of an orphan that commits at start
+    // if an orphan commits at start, recovery has just created its effect, so `ofEffects` lacks it
     const earlier = order < live.engine.firstOrder ? ofEffects.get(order) : ofCalls.get(spec.index)
     if (!hadUndo(spec.contract, earlier)) continue
     live.undos.set(order, undoByContract(spec, key) ?? (earlier?.compensate === "custom" ? removed : lost))

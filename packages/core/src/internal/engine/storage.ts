@@ -331,7 +331,7 @@ export class Turns {
     return turn === undefined ? age : ageIn(turn)
   }
 
-  /** Stores, with the next turn, that the plan of this request was invalid. A replay need not repeat the request. */
+  /** Marks this request's plan as invalid. The log stores the mark with the next turns. A replay does not wait for it. */
   noteInvalid(request: string): void {
     if (!this.invalid.has(request)) this.came.push(`${request}-`)
   }

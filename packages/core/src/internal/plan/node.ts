@@ -284,7 +284,10 @@ export interface Opening extends Identity {
   readonly top: string
   /** The run's number in its session. We cannot count the stored runs instead, because a refused plan uses up a number. */
   readonly epoch: number
-  /** Only for runs that a session has begun. `request` counts refused plans too. Older logs omit it. */
+  /**
+   * Only for runs that a session has begun. `request` numbers the session's requests, including refused ones. Older
+   * logs omit `request`.
+   */
   readonly session?: { readonly id: string; readonly epoch: number; readonly request?: number }
   /** Only for a finite pause: its length in milliseconds. */
   readonly pause?: number

@@ -49,7 +49,7 @@ export class Run {
   isDrained = true
   /** Whether the value was taken from the handle before the run closed. */
   isReceived = false
-  /** Whether attempts need a grant of the session. A deployment that adds a resource turns this on. */
+  /** Whether each attempt must ask the session for a permit and budget. Becomes true if a deployment adds a `resource`. */
   isShared: boolean
   private readonly reasons = new Map<number, StopReason>()
   /** Calls that are over and whose effects may still be undone. */

@@ -138,7 +138,10 @@ export const everyFailureKept = law(
   }
 )
 
-/** The caller undid an effect of this child run. Its report has the error, unless it had already given up on the undo. */
+/**
+ * The caller undid an effect of this child run. The caller reports the undo's error, unless it had already stopped
+ * waiting for the undo.
+ */
 const isToldAbove = ({ whole: { events } }: Run, { error, key }: Record): boolean =>
   events.some((failed) => {
     if (failed.type !== "effect.compensationFailed" || failed.key !== key) return false

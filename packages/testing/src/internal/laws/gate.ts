@@ -123,8 +123,8 @@ const checkFates = (run: Run, call: CallTrace, { events, key, passages }: Effect
 }
 
 /**
- * A deployment may have changed `commit` between two attempts. An attempt without a gate then adds one result at the end,
- * unless a later attempt has passed the gate. Omits that result.
+ * A deployment may have changed `commit` between two attempts. An attempt without a gate may then add a final result
+ * that has no `effect.intended`, unless a later attempt passed the gate. Returns the effect without that result.
  */
 const withoutUngated = (call: CallTrace, effect: EffectTrace): EffectTrace => {
   const { events, passages } = effect

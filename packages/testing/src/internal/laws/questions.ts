@@ -192,7 +192,10 @@ const checkAsker = (run: Run, question: QuestionTrace, asked: Of<"question.asked
   }
 }
 
-/** An attempt that a handover has put off needs no approval, and does not rule out a later one. */
+/**
+ * Omits attempts that a handover or a suspension stopped before they reached the tool. They need no approval, and the
+ * call may still ask for one afterwards.
+ */
 const startsOf = ({ attempts }: CallTrace) => attempts.flatMap((attempt) => (wasPutOff(attempt) ? [] : attempt.started))
 
 const approvalOf = (run: Run, call: CallTrace): QuestionTrace | undefined =>

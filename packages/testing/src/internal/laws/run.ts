@@ -52,7 +52,7 @@ export interface CallTrace {
   readonly lateUndos: ReadonlyArray<Of<"response.late">>
   /** The contract of its last attempt that began. */
   readonly contract: Contract.Data | undefined
-  /** The contract of its first attempt, followed by each one that a deployment has brought before the call settled. */
+  /** The contract of the first attempt that began, then each contract that was deployed before the call settled. */
   readonly contracts: ReadonlyArray<Contract.Data | undefined>
   readonly report: CallJson | undefined
 }
@@ -388,7 +388,7 @@ export const wasPutOff = ({ ended, isSuspended }: AttemptTrace): boolean =>
 
 type Contracted = Pick<CallTrace, "contract">
 
-/** Did every contract that the call has run under have this property? */
+/** Whether `has` is true for all of the call's `contracts`, including those under which no attempt ran. */
 export const always = ({ contracts }: CallTrace, has: (of: Contracted) => boolean): boolean =>
   contracts.every((contract) => has({ contract }))
 

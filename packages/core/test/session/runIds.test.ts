@@ -4,7 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import { ask, finish, read, runOnce } from "./replays.ts"
+import { act, ask, finish, read, runOnce } from "./replays.ts"
 
 it.effect("two runs with one run id give their child runs different question ids", () =>
   Effect.gen(function* () {
@@ -60,6 +60,17 @@ it.effect("a run id may end in ~pause", () =>
     assert.strictEqual(yield* finish(Fanout.run(ask("go"), { runId: "lunch~pause" })), "go")
   })
 )
+
+for (const runId of ["V1StGXR8-", "order~invalid"])
+  it.effect(`parallel branches replay in their stored order if a run id is ${runId}`, () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const branch = (runId: string, millis: number) =>
+        Effect.andThen(Fanout.run(read(Effect.sleep(millis)), { runId }), Fanout.run(act([], runId)))
+      const program = Effect.all([branch("slow", 2_000), branch(runId, 1_000)], { concurrency: 2 })
+      for (const _ of [1, 2]) assert.deepStrictEqual(yield* runOnce(program, log), ["slow", runId])
+    })
+  )
 
 it.effect("a run id that ends in ~message3 hides no message", () =>
   Effect.gen(function* () {

@@ -157,9 +157,12 @@ export interface Host {
 
 /**
  * The name of a turn is a place with an optional suffix: `!` for an interruption, `=NUMBER` for an early value or the
- * end of a wait, `+AGE` for a place that was taken without a run, and `-` for a session's invalid plan.
+ * end of a wait, and `+AGE` for a place that was taken without a run.
  */
 const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "")
+
+/** Marks the request of a session's invalid plan. No run id can end in this, because places escape its `~` (N3). */
+const invalidMark = "~invalid"
 
 const ageIn = (turn: string): number => Number(/\+([\d.e-]+)$/.exec(turn)?.[1])
 
@@ -196,7 +199,7 @@ export class Turns {
   /** The age of the session when each stored run began. */
   private readonly ages: Array<number> = []
   private readonly storedRequests = new Set<string>()
-  /** The requests of sessions whose plans an earlier process found invalid. */
+  /** The marks of the requests whose plans an earlier process found invalid. */
   private readonly invalid = new Set<string>()
   /** The index of the first stored run that has neither begun again nor been left out. */
   private begun = 0
@@ -222,7 +225,7 @@ export class Turns {
     this.host = host
     for (const { after, age, run } of past) {
       for (const turn of after)
-        if (turn.endsWith("-")) this.invalid.add(turn.slice(0, -1))
+        if (turn.endsWith(invalidMark)) this.invalid.add(turn)
         else {
           this.next.push({ turn, begun: this.past.length, age })
           this.stored.set(turn, this.duration)
@@ -333,12 +336,12 @@ export class Turns {
 
   /** Marks this request's plan as invalid. The log stores the mark with the next turns. A replay does not wait for it. */
   noteInvalid(request: string): void {
-    if (!this.invalid.has(request)) this.came.push(`${request}-`)
+    if (!this.invalid.has(request + invalidMark)) this.came.push(request + invalidMark)
   }
 
   /** Whether the plan of this request was invalid before, and a stored run that follows could be its fallback. */
   mayHaveFallback(request: string): boolean {
-    return this.invalid.has(request) && this.missing !== undefined
+    return this.invalid.has(request + invalidMark) && this.missing !== undefined
   }
 
   /** Finds the stored turn that marks this place as taken without a run. Ignores turns that the replay has passed. */

@@ -89,6 +89,16 @@ describe("a program that runs again is refused the same plans", () => {
         assert.include(message, "OverBudget")
       })
     )
+
+  it.effect("for which its budget was too small, if the session runs no plan after that replan", () =>
+    Effect.gen(function* () {
+      const program = Effect.gen(function* () {
+        const session = yield* Session.make({ budget: { calls: 1 } })
+        return [(yield* Effect.flip(session.replan(Plan.all([act, act]))))._tag]
+      }).pipe(Effect.scoped)
+      assert.deepStrictEqual(yield* twice(program, Effect.void), ["PlanError"])
+    })
+  )
 })
 
 it.effect("a call that an earlier run of the session left behind in this process holds back its next plan", () =>

@@ -62,7 +62,7 @@ export const receive = ({ caller, place: first, storage }: InputPlace): Effect.E
 /** The refusals that a replay would not find by itself: they depend on the moment, or on fan-outs that it skips. */
 const reasons = { Busy, Stopping, Superseded, NotDrained, BudgetExceeded, LoopDetected }
 
-const isStored = (error: unknown): error is PlanError | SessionError =>
+export const isStored = (error: unknown): error is PlanError | SessionError =>
   error instanceof PlanError
     ? error.faults[0]?._tag === "OverBudget"
     : error instanceof SessionError && error.reason._tag in reasons

@@ -10,6 +10,7 @@
  * - **E4 One user.** Only the program's own code may use its session, because a replay may skip any other code. While a
  *   part runs, only that part may use the session, because a replay skips all fan-outs that ran during the part.
  */
+import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -34,7 +35,16 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
 import { type Cohort, Cohorts, stop } from "./cohorts.ts"
 import { Loops } from "./planners.ts"
-import { type Around, enclosed, once, receive, stoppable, storingRefusal, type InputPlace } from "./receive.ts"
+import {
+  type Around,
+  enclosed,
+  isStored,
+  once,
+  receive,
+  stoppable,
+  storingRefusal,
+  type InputPlace
+} from "./receive.ts"
 import type { Checked } from "./settings.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
 import type * as Tool from "../../Tool.ts"
@@ -373,7 +383,8 @@ export class State {
     const refusal = this.placeOfRefusal(request)
     if (Exit.isFailure(prepared)) {
       if (stored?.session?.request === request) divergeFor(this.engine, place, prepared.cause)
-      else turns.noteInvalid(refusal)
+      // a replay repeats a stored refusal, although `check` accepts its plan
+      else if (!isStored(Cause.squash(prepared.cause))) turns.noteInvalid(refusal)
     } else if (stored === undefined && turns.mayHaveFallback(refusal))
       storage.diverged(place, "its plan was refused before")
   }

@@ -58,6 +58,20 @@ describe("an undo that the deployment has added", () => {
     })
 })
 
+describe("a retry that dies with NotRepeated, because the deployment has changed `repeat`", () => {
+  const failed: Deployment = { version: { ...plain, repeat: "natural" }, end: { crashAt: 55 } }
+  const keyed: Version = { ...plain, repeat: "keyed" }
+
+  for (const version of [keyed, { ...keyed, undo: "custom" }, { ...keyed, undo: "custom", probe: true }] as const)
+    it(`leaves the old payment as it is, after whichever tick its process dies (${Object.keys(version).join()})`, async () => {
+      for (const ticks of [1, 2, 3, 4, Infinity]) {
+        const deployments = [failed, { version, end: { ticks } }, { version }]
+        const { entries, states } = await after({ shape: "fallback", retries: true, deployments })
+        assert.deepStrictEqual([entries, states], [["began ada", "paid ada", "ended ada"], ["unknown"]], `${ticks}`)
+      }
+    })
+})
+
 it("reports an undo as failed if the deployment has removed it", async () => {
   const deployments = [{ version: { ...plain, undo: "custom" }, end: { crashAt: 35 } }, { version: plain }] as const
   const { outcomes, states } = await after({ shape: "fallback", deployments })
@@ -83,7 +97,7 @@ it("continues a call if one deployment has added a resource, and the next one ha
 describe("random deployments keep every promise of a contract, and obey the laws", () => {
   const range = (from: number) => Array.from({ length: 100 }, (_, i) => from + i)
   // these rare seeds have found faults
-  const rare = [2282, 3406, 4101, 4323, 6854, 14_026, 20_683]
+  const rare = [2282, 3406, 4101, 4323, 6854, 14_026, 20_683, 702_393]
 
   for (const seeds of [range(0), range(100), range(200), rare])
     it(`seeds ${seeds[0]} to ${seeds.at(-1)}`, async () => {

@@ -22,12 +22,12 @@ import { defined, describeCause } from "../data/json.ts"
 import { mustBe, wrongAmounts } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
 import { attemptEnded } from "../report/recorder.ts"
-import { type AttemptEnd, mayHaveActed, ofExit } from "../run/ending.ts"
+import { type AttemptEnd, ofExit } from "../run/ending.ts"
 import type { EffectRefusal, Event } from "../run/event.ts"
 import type { Handle } from "../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { unsafeEffect } from "./contracts.ts"
-import { charge, endsOf, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
+import { charge, endsOf, hasImplicitEffect, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks, commit, notRepeated } from "./gate.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { ask } from "./questions.ts"
@@ -152,11 +152,12 @@ const closeScope = ({ live, own: attempt, scope }: InHandler, answer: Answer): E
 }
 
 /** Asks the probe of a tool that commits at start, if the end of the attempt leaves its effect in doubt. */
-const probeOf = (live: LiveRun, { spec }: Attempt, answer: Answer): Effect.Effect<void> | undefined => {
+const probeOf = (live: LiveRun, attempt: Attempt, answer: Answer): Effect.Effect<void> | undefined => {
+  const { spec } = attempt
   const { contract, params, tool } = spec
   if (contract.effect === "none" || contract.probe === undefined || !Contract.actsAtStart(contract)) return undefined
   const end = ofExit(tool, answer.exit)
-  if (end._tag === "success" || !mayHaveActed(contract, end)) return undefined
+  if (end._tag === "success" || !hasImplicitEffect(attempt, end)) return undefined
   const done = { key: keyOf(live.run.opening, spec, 0), params, value: Option.none() }
   return Effect.map(asks(contract.probe, done), (probed) => {
     answer.probed = probed

@@ -88,4 +88,16 @@ export const unsafeEffect = (
     return Contract.mayRepeat(contract, true) || (Contract.canUndo(contract) && !Contract.canUndo(judged))
   })
 
+/**
+ * Whether an orphan without a gate was due to die with `NotRepeated`, so that its handler never ran. The call's effect
+ * then still belongs to an older contract.
+ */
+export const wasWithheld = ({ earlier }: LiveRun, { history, spec }: CallFacts): boolean => {
+  const { commit, repeat } = (earlier!.ofCalls.get(spec.index) ?? spec.contract) as Partial<Contract.Acting>
+  return history.own.some((effect) => {
+    const before = earlier!.ofEffects.get(effect.order) ?? spec.contract
+    return hasActed(effect) && before.effect !== "none" && (before.commit !== commit || before.repeat !== repeat)
+  })
+}
+
 const hasGate = (contract: Contract.Contract): boolean => contract.effect !== "none" && contract.commit === "marked"

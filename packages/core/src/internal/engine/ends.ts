@@ -128,6 +128,11 @@ export const withdraw = (live: LiveRun, node: number, question: string, reason: 
 
 // ---- effects of tools that commit at start
 
+/** An attempt that dies with `NotRepeated` before its handler runs must not claim the effect of an older handler. */
+export const hasImplicitEffect = ({ hasReached, spec }: Attempt, end: AttemptEnd): boolean =>
+  mayHaveActed(spec.contract, end) &&
+  (hasReached || end._tag !== "noAnswer" || end.error?.reason._tag !== "NotRepeated")
+
 /** The one effect of an attempt, as its end shows it. */
 const implicitEffect = (
   live: LiveRun,
@@ -136,7 +141,7 @@ const implicitEffect = (
   probed: ProbeAnswer | undefined
 ): EffectFact | undefined => {
   const { spec } = attempt
-  if (!mayHaveActed(spec.contract, end)) return undefined
+  if (!hasImplicitEffect(attempt, end)) return undefined
   const known = live.callOf(attempt).history.own.find(({ ordinal }) => ordinal === 0)
   const isCommitted = end._tag === "success" || probed === "yes"
   const state = isCommitted ? "committed" : probed === "no" ? "absent" : "unknown"

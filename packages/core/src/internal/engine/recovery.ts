@@ -22,7 +22,7 @@ import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
-import { earlierContracts, judgedBy, noteContracts, unsafeEffect } from "./contracts.ts"
+import { earlierContracts, judgedBy, noteContracts, unsafeEffect, wasWithheld } from "./contracts.ts"
 import { askAgain, compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos, unfinishedInside } from "./inside.ts"
@@ -258,6 +258,7 @@ const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
   if (call.history.orphan === "notBegun") return end(live, call, isStillWanted(live, call) ? "retry" : "failure")
   const doubtful = call.history.own.filter(({ state }) => state === "running")
   const actsAtStart = Contract.actsAtStart(contract)
+  if (actsAtStart && wasWithheld(live, call)) return end(live, call, "failure")
   const keys = actsAtStart ? [keyOf(live.run.opening, call.spec, 0)] : doubtful.map(({ key }) => key)
   const probe = contract.effect === "none" ? undefined : contract.probe
   if (probe === undefined || keys.length === 0)

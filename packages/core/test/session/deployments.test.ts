@@ -70,6 +70,20 @@ describe("a retry that dies with NotRepeated, because the deployment has changed
         assert.deepStrictEqual([entries, states], [["began ada", "paid ada", "ended ada"], ["unknown"]], `${ticks}`)
       }
     })
+
+  it("does not move the old payment in the order of undos", async () => {
+    const version = { ...keyed, undo: "custom" } as const
+    const { entries } = await after({
+      shape: "atomic",
+      limit: "permits",
+      deployments: [
+        { version, end: { crashAt: 25 } },
+        { version, end: { ticks: 5 } },
+        { version: { ...version, repeat: "natural" } }
+      ]
+    })
+    assert.deepStrictEqual(entries.slice(-2), ["refunded bob", "refunded ada"])
+  })
 })
 
 it("reports an undo as failed if the deployment has removed it", async () => {

@@ -19,6 +19,7 @@ import {
   overOf,
   type Run,
   wasLeftBehind,
+  wasPutOff,
   wasResumed
 } from "./run.ts"
 import { type Scope, scopesOf } from "./scopes.ts"
@@ -195,10 +196,14 @@ const shortenedLimit = ({ id, whole }: Run, event: Event): number | undefined =>
   return isStopped ? Math.max(Number(millis), leastLimits(whole, id).undo) - 0.5 : undefined
 }
 
+/** Whether `repeat` changed between two attempts. The later one may then have died with `NotRepeated` before its handler ran. */
+const mayBeWithheld = ({ attempts, contract }: CallTrace): boolean =>
+  attempts.some((attempt) => began(attempt) && !wasPutOff(attempt) && attempt.contract?.repeat !== contract?.repeat)
+
 /** The positions between which an effect passed the gate, or at which the attempt that may have acted ended. */
 const spanOf = (run: Run, { call, effect }: Effect): readonly [number, number] | undefined => {
-  // if a deployment has changed `commit`, the journal does not say which attempt made the effect
-  if (!always(call, (one) => acts(one) && marks(one) === marks(call))) return undefined
+  // if a deployment has changed `commit` or `repeat`, the journal does not say which attempt made the effect
+  if (mayBeWithheld(call) || !always(call, (one) => acts(one) && marks(one) === marks(call))) return undefined
   const passages = effect.passages.filter(({ fates }) => fates[0] !== undefined)
   if (marks(call)) {
     const passage = passages.findLast(
@@ -366,7 +371,7 @@ const checkOrphan = (run: Run, call: CallTrace, complain: Complain): void => {
   const { attempts, contract, effects, settled } = call
   const orphaned = attempts.at(-1)?.orphaned
   if (orphaned === undefined || settled.length === 0 || contract === undefined || contract.effect === "none") return
-  if (contract.repeat !== "never" || !always(call, declaresUndo)) return
+  if (contract.repeat !== "never" || !always(call, declaresUndo) || mayBeWithheld(call)) return
   for (const { events, key } of effects) {
     const last = events.at(-1)!
     if (last.type === "effect.unknown" && isBefore(run, orphaned, last))

@@ -86,6 +86,22 @@ describe("a retry that dies with NotRepeated, because the deployment has changed
   })
 })
 
+it("does not pay again after a rollback, if the contract in between has begun to undo the call", async () => {
+  const version = { commit: "marked", repeat: "keyed", undo: "atCommit" } as const
+  for (let ticks = 1; ticks < 12; ticks++) {
+    const strict = { version: { ...version, repeat: "never" }, end: { ticks } } as const
+    const { entries } = await after({
+      shape: "both",
+      deployments: [{ version, end: { crashAt: 25 } }, strict, { version }]
+    })
+    assert.lengthOf(
+      entries.filter((entry) => entry === "paid ada"),
+      1,
+      `${ticks}`
+    )
+  }
+})
+
 it("reports an undo as failed if the deployment has removed it", async () => {
   const deployments = [{ version: { ...plain, undo: "custom" }, end: { crashAt: 35 } }, { version: plain }] as const
   const { outcomes, states } = await after({ shape: "fallback", deployments })

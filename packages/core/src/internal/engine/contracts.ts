@@ -79,9 +79,10 @@ export const unsafeEffect = (
 ): EffectFact | undefined =>
   history.own.find((effect) => {
     const judged = judgedBy(contract, earlier?.ofEffects.get(effect.order))
+    // a call that recovery has undone must not act again, even if its current contract allows a repeat
+    if (effect.isUndoing === true && Contract.mayRepeat(contract, true)) return true
     // check retries even if the contract is the same: a deployment that was later reverted may have scheduled this one
     if ((judged === contract && isReplay) || Contract.mayRepeat(judged, true)) return false
-    // an effect that recovery has undone still counts, because its call must not act again
     if (!hasActed(effect) && effect.isUndoing !== true) return false
     if (!isReplay || !hasGate(judged) || !hasGate(contract)) return true
     if (history.failures.has(effect.order) || (effect.state === "committed" && effect.isProbed !== true)) return false

@@ -129,3 +129,34 @@ for (const depth of [1, 2])
     const [, exit] = Effect.runSync((await runProcess(owners)).exit!)
     assert.deepStrictEqual([exit._tag, booked.size], ["Failure", 0])
   })
+
+it("a handler is not retried if a replaced process may repeat an undo under a contract that a deployment has brought", async () => {
+  const log = Log.memory()
+  const booked = new Set<string>()
+  let payments = 0
+  const own = (commit: "atStart" | "marked", bookMillis: number, undoMillis: number) => {
+    const add = (key: string) => Effect.sync(() => void booked.add(key))
+    const book = Plan.effect(
+      Effect.flatMap(Effect.delay(Attempt.current, bookMillis), ({ idempotencyKey }) =>
+        commit === "marked" ? Commit.run(add) : add(idempotencyKey)
+      ),
+      Contract.make({
+        effect: "additive",
+        commit,
+        repeat: "keyed",
+        compensate: ({ key }) => Effect.map(Effect.sleep(undoMillis), () => booked.delete(key))
+      })
+    )
+    const failsOnce = Effect.suspend(() => (bookMillis === 20 && payments++ === 0 ? Effect.fail("busy") : Effect.void))
+    const pay = Plan.effect(Effect.delay(failsOnce, bookMillis + 5), Contract.readOnly)
+    const plan = inHandler(Fanout.run(Plan.atomic(Plan.all({ book, pay }))), 1)
+    return Effect.exit(Session.run(Fanout.run(plan), { id: "s", log }))
+  }
+  // the first owner never reaches its gate; the third has undone the booking when the second one's request ends
+  const owners = Effect.all(
+    [own("marked", 3_000, 5), Effect.delay(own("atStart", 50, 1_000), 5), Effect.delay(own("atStart", 20, 5), 10)],
+    { concurrency: 3 }
+  )
+  const [, , exit] = Effect.runSync((await runProcess(owners)).exit!)
+  assert.deepStrictEqual([exit._tag, booked.size], ["Failure", 0])
+})

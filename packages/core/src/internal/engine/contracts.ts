@@ -6,9 +6,10 @@
 import * as Equal from "effect/Equal"
 import * as Contract from "../../Contract.ts"
 import { decodeOpening, type PastPart } from "../log/encode.ts"
-import { type Compiled, contractNameOf, contractsOf } from "../plan/node.ts"
+import { type CallSpec, type Compiled, contractNameOf, contractsOf } from "../plan/node.ts"
 import type { EffectFact, Note } from "../run/event.ts"
 import { type CallFacts, hasActed } from "../run/facts.ts"
+import type { Run } from "../run/run.ts"
 import type { EarlierContracts, LiveRun } from "./live.ts"
 
 export const earlierContracts = (compiled: Compiled, past: ReadonlyArray<PastPart>): EarlierContracts => {
@@ -35,6 +36,12 @@ export const contractsIn = ({ events }: PastPart): EarlierContracts["changedTo"]
   const note = events[0] as unknown as Note | undefined
   return note?.type === "contractsChanged" ? note.contracts : undefined
 }
+
+/** Every contract that a call of a stored run has had. The run's stub tools have only the first. */
+export const allContracts = ({ laterContracts }: Run, spec: CallSpec): ReadonlyArray<Contract.Data> => [
+  Contract.toData(spec.contract),
+  ...laterContracts.map((contracts) => contracts[contractNameOf(spec)]!)
+]
 
 /** Stores the current contracts if they have changed, before any attempt begins under them. */
 export const noteContracts = (live: LiveRun): void => {

@@ -22,6 +22,7 @@ import { keyOf } from "../plan/node.ts"
 import { asUndoneLate, type CallFacts, hasActed, type KnownEffect } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { Attempt } from "./attempt.ts"
+import { allContracts } from "./contracts.ts"
 import type { BoundUndo, LiveRun, Undoing } from "./live.ts"
 import type { Late } from "./storage.ts"
 
@@ -334,8 +335,9 @@ const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<Kn
   const runs = live.engine.storage!.past.inside(live.run.opening, call.spec)
   const inside = runs.flatMap(({ calls }) => calls.values())
   // only a commit can pass an undo that the contract does not declare
-  const withoutUndo = inside.filter(
-    ({ spec: { contract } }) => Contract.actsAtStart(contract) && !Contract.canUndo(contract)
+  const hasNoUndo = ({ commit, compensate }: Contract.Data) => commit === "atStart" && compensate === undefined
+  const withoutUndo = runs.flatMap((run) =>
+    run.calls.values().filter(({ spec }) => allContracts(run, spec).every(hasNoUndo))
   )
   const orders = new Set(effects.map(({ order }) => order))
   for (const { history } of withoutUndo) for (const { order } of history.own) orders.delete(order)
@@ -349,31 +351,38 @@ const isUndoneInLog = (live: LiveRun, call: CallFacts, effects: ReadonlyArray<Kn
 }
 
 /** Whether an undo of this run has been decided, and has not ended. Ignores late undos, which `undoLate` tracks. */
-export const isUndoing = ({ calls, core, withLeftovers }: Run): boolean =>
-  Decision.undoing(core).length > 0 ||
-  withLeftovers.length > 0 ||
-  calls.values().some((call) => {
+export const isUndoing = (run: Run): boolean =>
+  Decision.undoing(run.core).length > 0 ||
+  run.withLeftovers.length > 0 ||
+  run.calls.values().some((call) => {
     const { effects, history, isRunning, leftovers } = call
     if (history.leftBehind) return false
     const hasBegun = effects.some(({ isUndoing, state }) => isUndoing === true && state === "unknown")
-    return hasBegun || (isRunning && (history.orphan === "undoing" || (leftovers.length > 0 && mayNotRunAgain(call))))
+    return (
+      hasBegun || (isRunning && (history.orphan === "undoing" || (leftovers.length > 0 && mayNotRunAgain(run, call))))
+    )
   })
 
 /** Whether recovery might end this orphan instead of repeating it. In that case, recovery undoes its leftovers. */
-const mayNotRunAgain = ({ history, spec: { contract }, stop }: CallFacts): boolean => {
+const mayNotRunAgain = (run: Run, { history, spec, stop }: CallFacts): boolean => {
   const isInDoubt = history.own.some(
     ({ isProbed, state }) => isProbed === true || state === "running" || state === "unknown"
   )
-  return stop !== undefined || ((isInDoubt || Contract.actsAtStart(contract)) && !Contract.mayRepeat(contract, true))
+  const contracts = allContracts(run, spec)
+  const { commit, repeat } = contracts[0]!
+  const mayRepeat = repeat !== "never" && contracts.every((one) => one.commit === commit && one.repeat === repeat)
+  return stop !== undefined || ((isInDoubt || contracts.some(actsAtStart)) && !mayRepeat)
 }
 
+const actsAtStart = ({ commit }: Contract.Data): boolean => commit === "atStart"
+
 /** The keys of the effects that this run is making. If another owner undoes one, this owner repeats the undo (O1). */
-export const keysInFlight = ({ calls, core, opening }: Run): ReadonlyArray<string> =>
-  calls.values().flatMap(({ history, isRunning, spec }) => {
+export const keysInFlight = (run: Run): ReadonlyArray<string> =>
+  run.calls.values().flatMap(({ history, isRunning, spec }) => {
     if (!isRunning || history.orphan === "notBegun") return []
-    if (!Contract.actsAtStart(spec.contract))
-      return history.own.flatMap(({ key, state }) => (state === "running" ? [key] : []))
-    return Decision.phase(core, spec.index) === "waiting" ? [] : [keyOf(opening, spec, 0)]
+    const keys = history.own.flatMap(({ key, state }) => (state === "running" ? [key] : []))
+    const mayAct = allContracts(run, spec).some(actsAtStart) && Decision.phase(run.core, spec.index) !== "waiting"
+    return mayAct ? [...keys, keyOf(run.opening, spec, 0)] : keys
   })
 
 /** Whether a child run of this call may still undo a change, in this process or for an earlier owner. */

@@ -12,6 +12,7 @@
  */
 import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
+import type * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type { StopReason } from "../../Format.ts"
 import type { Encoded } from "../data/codec.ts"
@@ -51,6 +52,8 @@ export class Run {
   isReceived = false
   /** Whether each attempt must ask the session for a permit and budget. Becomes true if a deployment adds a `resource`. */
   isShared: boolean
+  /** The contracts that each deployment has brought, by name. */
+  readonly laterContracts: Array<Readonly<Record<string, Contract.Data>>> = []
   private readonly reasons = new Map<number, StopReason>()
   /** Calls that are over and whose effects may still be undone. */
   private readonly provisional = new Set<number>()
@@ -122,7 +125,10 @@ export class Run {
     if (note.type === "drained") this.isDrained = true
     if (note.type === "received") this.isReceived = true
     if (note.type === "approvalsAdded") for (const [node, prompt] of note.prompts) this.addedApprovals.set(node, prompt)
-    if (note.type === "contractsChanged") this.isShared ||= note.isShared === true
+    if (note.type === "contractsChanged") {
+      this.isShared ||= note.isShared === true
+      this.laterContracts.push(note.contracts)
+    }
     if (!("node" in note)) return []
     const call = this.calls.get(note.node)!
     switch (note.type) {

@@ -124,6 +124,16 @@ it("continues a call if one deployment has added a resource, and the next one ha
   assert.deepStrictEqual((await after({ shape: "both", deployments })).outcomes, ["Succeeded", "Succeeded"])
 })
 
+it("undoes the confirmed payment of an orphan that a new contract does not let run again", async () => {
+  const version = { commit: "atStart", repeat: "keyed", probe: true, undo: "custom" } as const
+  const deployments = [
+    { version, end: { crashAt: 25 } },
+    { version, end: { crashAt: 15 } },
+    { version: { ...version, commit: "marked", probe: false } }
+  ] as const
+  assert.deepStrictEqual((await after({ shape: "both", deployments })).states, ["compensated", "compensated"])
+})
+
 describe("random deployments keep every promise of a contract, and obey the laws", () => {
   const range = (from: number) => Array.from({ length: 100 }, (_, i) => from + i)
   // these rare seeds have found faults

@@ -4,6 +4,7 @@
  */
 import { Attempt, Commit, Contract, Fanout, Log, Plan, Question, type Report, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { dyingLog, runProcess } from "./process.ts"
 
@@ -150,7 +151,7 @@ export const play = async ({ asks = false, deployments, limit, retries = false, 
       tools: [tool],
       onInterrupt: "handOver",
       drain
-    }).pipe(Effect.match({ onSuccess: () => "ended", onFailure: ({ _tag }) => _tag }))
+    }).pipe(Effect.match({ onSuccess: () => "ended", onFailure: ({ _tag }) => _tag }), Random.withSeed(by))
     const crash = Effect.delay(
       Effect.sync(() => (hasCrashed = true)),
       end && "crashAt" in end ? end.crashAt : 60_000

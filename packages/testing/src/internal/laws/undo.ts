@@ -163,13 +163,19 @@ const declaresUndo = ({ contract }: Pick<CallTrace, "contract">): boolean => con
 
 /**
  * If a call cannot continue after a suspension or a crash, recovery may undo its effects although no scope was discarded. This happens if
- * the call has an `unknown` effect, or if this effect belongs to a child run that can no longer undo it.
+ * the call has an `unknown` effect, or if this effect belongs to a child run that can no longer undo it. A deployment that
+ * changes `commit` or `repeat` can also end an orphan whose effect an earlier attempt has confirmed.
  */
-const isRecovered = (run: Run, { attempts, effects, inner }: CallTrace, key: string, begun: Event): boolean => {
+const isRecovered = (run: Run, call: CallTrace, key: string, begun: Event): boolean => {
+  const { attempts, effects, inner } = call
   const isCutOff = attempts.some(({ isSuspended, started: [start] }) => isSuspended && isBefore(run, start!, begun))
   const isInDoubt = ({ events }: EffectTrace) =>
     events.some((event) => event.type === "effect.unknown" && isBefore(run, event, begun))
-  return isCutOff && (effects.some(isInDoubt) || inner.some((effect) => effect.key === key))
+  const hasChanged = !always(
+    call,
+    (one) => marks(one) === marks(call) && one.contract?.repeat === call.contract?.repeat
+  )
+  return isCutOff && (effects.some(isInDoubt) || inner.some((effect) => effect.key === key) || hasChanged)
 }
 
 /** The least time that a run gets to drain and to undo. A child run shares the `drain` of its caller between the two, less a margin. */

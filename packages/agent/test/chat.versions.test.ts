@@ -7,6 +7,7 @@ import { Contract, Log, Plan, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
@@ -405,4 +406,40 @@ describe("a chat whose plan was invalid", () => {
       }
     })
   )
+
+  /** The session refuses the first turn as invalid, and the third as a loop. The fourth waits for an approval. */
+  const refusedTwice = (isChanged: boolean) =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const { payments, tools } = bank({ approval: "always" })
+      const handler = () => Effect.fail("no")
+      const Fail = Tool.make("fail", { failure: Schema.String, contract: Contract.readOnly, handler })
+      const model = ScriptedModel.make([
+        calls(["a", "pay", { to: "the rent" }], ["b", "pay", { to: "the gardener" }]),
+        calls(["c", "fail"]),
+        calls(["d", "fail"]),
+        calls(["e", "pay", { to: "the rent" }]),
+        "Paid."
+      ])
+      const chat = (isAtomic: boolean) => {
+        const plan: Agent.Options<[]>["plan"] = (calls) => {
+          const all = Plan.all(calls.map((call) => call.plan))
+          return isAtomic && calls.length > 1 ? Plan.atomic(all) : all
+        }
+        return chatIn(log, { tools: [Fail, ...tools], plan, session: { loop: 1 } }, model)
+      }
+      const [rent] = suspendedBy(yield* Effect.flip(chat(true).post("Pay")))
+      yield* Session.answer(log, "chat-1", rent!.id, true)
+      const running = yield* Effect.forkChild(chat(!isChanged).run)
+      yield* TestClock.adjust("1 minute")
+      return { end: yield* Fiber.join(running), paid: payments.map(([, to]) => to) }
+    })
+
+  for (const isChanged of [false, true])
+    it.effect(`continues after a later refusal and an approval${isChanged ? ", if that plan is now valid" : ""}`, () =>
+      Effect.gen(function* () {
+        const { end, paid } = yield* refusedTwice(isChanged)
+        assert.deepStrictEqual([textOf(end), paid], ["Paid.", ["the rent"]])
+      })
+    )
 })

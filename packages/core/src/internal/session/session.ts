@@ -348,6 +348,8 @@ export class State {
       return refuse(loop)
     }
     this.epoch++
+    // a replay may have omitted an invalid plan after `begun`, and must still find later refusals by their numbers (E3)
+    this.requests = Math.max(this.requests, live.run.opening.session?.request ?? 0)
     cohort.live = live
     if (overridden.length > 0) this.write({ type: "session.overridden", leftBehind: overridden.map(({ id }) => id) })
     if (cohort.stop !== undefined) live.requestStop(cohort.stop)

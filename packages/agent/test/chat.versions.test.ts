@@ -442,4 +442,11 @@ describe("a chat whose plan was invalid", () => {
         assert.deepStrictEqual([textOf(end), paid], ["Paid.", ["the rent"]])
       })
     )
+
+  it.effect("still tells the model why, after a restart", () =>
+    Effect.gen(function* () {
+      const { end } = yield* refusedTwice(false)
+      assert.include(resultsOf(end)["a"]!.result.message, "cannot be undone")
+    })
+  )
 })

@@ -392,16 +392,19 @@ const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json): Run 
 
 /**
  * Rebuilds the plan of a stored fan-out with stub tools, which take their undos from `tools`. Returns `undefined` if
- * `plan` matches the stored plan, and its schemas accept the stored results.
+ * `plan` matches the stored plan, and its schemas accept the stored results. Also returns `undefined` if `plan` is
+ * invalid and the fan-out belongs to a later request, because the session then refuses `plan` again.
  */
 export const begunIn = (
   parts: ReadonlyArray<PastPart>,
+  request: number,
   plan: Plan.Any | undefined,
   tools: ReadonlyArray<Tool.Any>
 ): { readonly node: Node; readonly shown: Schema.Json } | undefined => {
-  const { contracts, names, plan: before, shown } = decodeOpening(parts[0]!.opened!)
+  const { contracts, names, opening, plan: before, shown } = decodeOpening(parts[0]!.opened!)
   const compiledOf = (node: Node | undefined) => node && compile(node, new Faults())
   const next = compiledOf(plan && Plan.toNode(plan))
+  if (plan !== undefined && next === undefined && request < (opening.session?.request ?? 0)) return undefined
   if (next !== undefined && isSamePlan(next, before) && rejectedIn(next, parts) === undefined) return undefined
   const node = readStored(before, "", toolsOf(contracts, names, tools))
   const compiled = compiledOf(node)

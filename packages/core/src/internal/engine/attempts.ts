@@ -26,7 +26,7 @@ import { type AttemptEnd, ofExit } from "../run/ending.ts"
 import type { EffectRefusal, Event } from "../run/event.ts"
 import type { Handle } from "../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
-import { unsafeEffect } from "./contracts.ts"
+import { unsafeEffect, unsafeInside } from "./contracts.ts"
 import { charge, endsOf, hasImplicitEffect, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks, commit, notRepeated } from "./gate.ts"
 import type { Caller, LiveRun } from "./live.ts"
@@ -86,7 +86,8 @@ const begin = Effect.withFiber((fiber) => {
   if (live.engine.storage !== undefined) newTimeSlice(fiber)
   const handler = attempt.spec.tool.handler as Effect.Effect<Handler>
   const facts = live.earlier && live.callOf(attempt)
-  const unsafe = facts && unsafeEffect(live, facts, facts.history.repeats === attempt.number)
+  const unsafe =
+    facts && (unsafeEffect(live, facts, facts.history.repeats === attempt.number) ?? unsafeInside(live, facts))
   const handled = unsafe ? notRepeated(unsafe.key) : Effect.flatMapEager(handler, (handler) => call(attempt, handler))
   return Effect.onExitPrimitive(handled, (exit) => answered(caller, exit))
 })

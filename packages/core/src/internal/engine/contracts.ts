@@ -6,7 +6,7 @@
 import * as Equal from "effect/Equal"
 import * as Contract from "../../Contract.ts"
 import { decodeOpening, type PastPart } from "../log/encode.ts"
-import { type CallSpec, type Compiled, contractNameOf, contractsOf } from "../plan/node.ts"
+import { type CallSpec, type Compiled, contractNameOf, contractsOf, placeInside } from "../plan/node.ts"
 import type { EffectFact, Note } from "../run/event.ts"
 import { type CallFacts, hasActed } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
@@ -16,19 +16,41 @@ export const earlierContracts = (compiled: Compiled, past: ReadonlyArray<PastPar
   const current = contractsOf(compiled)
   const ofCalls = new Map<number, Contract.Data>()
   const ofEffects = new Map<number, Contract.Data>()
+  const unsafeKeys = new Set<string>()
   let { contracts } = decodeOpening(past[0]!.opened!)
   for (const part of past) {
     const { events, starts } = part
     contracts = contractsIn(part) ?? contracts
-    for (const { effect, node } of events as unknown as ReadonlyArray<{ effect?: EffectFact; node: number }>)
-      if (effect !== undefined && ofCalls.has(node)) ofEffects.set(effect.order, ofCalls.get(node)!)
+    for (const { effect, effects, inside, node } of events as unknown as ReadonlyArray<WithEffects>) {
+      if (!ofCalls.has(node)) continue
+      if (effect !== undefined) ofEffects.set(effect.order, ofCalls.get(node)!)
+      addUnsafeKeys({ ofCalls, unsafeKeys }, compiled.callAt(node)!, effects ?? inside ?? [])
+    }
     for (const node of starts) {
       const name = contractNameOf(compiled.callAt(node)!)
       if (Equal.equals(contracts[name], current[name])) ofCalls.delete(node)
       else ofCalls.set(node, contracts[name]!)
     }
   }
-  return { ofCalls, ofEffects, changedTo: Equal.equals(contracts, current) ? undefined : current }
+  return { ofCalls, ofEffects, unsafeKeys, changedTo: Equal.equals(contracts, current) ? undefined : current }
+}
+
+/** A stored event. `effects` and `inside` come from child runs. */
+interface WithEffects {
+  readonly node: number
+  readonly effect?: EffectFact
+  readonly effects?: ReadonlyArray<EffectFact>
+  readonly inside?: ReadonlyArray<EffectFact>
+}
+
+/** Records the effects that child runs have made for the last stored attempt of this call. */
+export const addUnsafeKeys = (
+  { ofCalls, unsafeKeys }: Pick<EarlierContracts, "ofCalls" | "unsafeKeys">,
+  { contract, index }: CallSpec,
+  effects: ReadonlyArray<EffectFact>
+): void => {
+  if (effects.length === 0 || Contract.mayRepeat(judgedBy(contract, ofCalls.get(index)), true)) return
+  for (const effect of effects) if (hasActed(effect)) unsafeKeys.add(effect.key)
 }
 
 /** The contracts that this part stores as changed. */
@@ -95,6 +117,21 @@ export const unsafeEffect = (
     if (history.failures.has(effect.order) || (effect.state === "committed" && effect.isProbed !== true)) return false
     return Contract.mayRepeat(contract, true) || (Contract.canUndo(contract) && !Contract.canUndo(judged))
   })
+
+/** Finds an effect of a child run that this attempt would repeat, although a deployment has made that unsafe. */
+export const unsafeInside = (
+  { earlier, engine, run }: LiveRun,
+  { history, spec, tries }: CallFacts
+): EffectFact | undefined => {
+  if (run.laterContracts.length === 0) return undefined
+  const mayRepeat = Contract.mayRepeat(spec.contract, true)
+  const unsafe = history.adopted.find((one) => hasActed(one) && (!mayRepeat || earlier!.unsafeKeys.has(one.key)))
+  if (unsafe === undefined) return undefined
+  // an attempt that has stored child runs continues them, and each of those judges its own orphans
+  const { length } = placeInside(run.opening, spec)
+  const places = engine.storage!.past.placesInside(run.opening, spec)
+  return places.some((place) => Number.parseInt(place.slice(length)) === tries) ? undefined : unsafe
+}
 
 /**
  * Whether an orphan without a gate was due to die with `NotRepeated`, so that its handler never ran. The call's effect

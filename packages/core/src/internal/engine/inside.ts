@@ -13,7 +13,7 @@ import { keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact } from "../run/event.ts"
 import { asSeen, type CallFacts, hasActed } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
-import { earlierContracts, hadUndo, judgedBy } from "./contracts.ts"
+import { addUnsafeKeys, earlierContracts, hadUndo, judgedBy } from "./contracts.ts"
 import { compensateOf, undoByContract } from "./ends.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
 import type { Past } from "./storage.ts"
@@ -136,6 +136,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
     }
   }
   if (effects.length === 0) return
+  addUnsafeKeys(live.earlier!, call.spec, effects)
   live.note({ type: "childClosed", node: call.spec.index, effects, hasLeftBehind: false })
   restoreUndos(live, call)
 }

@@ -31,7 +31,7 @@ const twice = (program: Effect.Effect<ReadonlyArray<string>, unknown>, between: 
     })
     for (const _ of [1, 2]) {
       const fiber = yield* Effect.forkChild(Effect.exit(Session.run(whole, { id: "s", log })))
-      yield* TestClock.adjust("20 seconds")
+      yield* TestClock.adjust("40 seconds")
       const exit = yield* Fiber.join(fiber)
       for (const { id, state } of yield* Session.questions(log, "s"))
         if (state === "open") yield* Session.answer(log, "s", id, true)
@@ -97,6 +97,17 @@ describe("a program that runs again is refused the same plans", () => {
         return [(yield* Effect.flip(session.replan(Plan.all([act, act]))))._tag]
       }).pipe(Effect.scoped)
       assert.deepStrictEqual(yield* twice(program, Effect.void), ["PlanError"])
+    })
+  )
+
+  it.effect("and no others, if a parallel branch runs a plan while a replan is being refused", () =>
+    Effect.gen(function* () {
+      const program = Effect.gen(function* () {
+        const session = yield* Session.make({ budget: { calls: 1 } })
+        const refused = Effect.map(Effect.flip(session.replan(Plan.all([act, act]))), ({ _tag }) => _tag)
+        return yield* Effect.all([refused, reasonOf(session.fanout(act))], { concurrency: 2 })
+      }).pipe(Effect.scoped)
+      assert.deepStrictEqual(yield* twice(program, Effect.void), ["PlanError", "acted"])
     })
   )
 })

@@ -233,6 +233,8 @@ export class State {
         }
         const drained = cohort === undefined ? Effect.void : restore(Deferred.await(cohort.over))
         const launched = Effect.withFiber((fiber) => {
+          // end the reservation now: a replay of a stored refusal never takes the slot, and waits for its turn (E3)
+          turn.giveUp()
           // the session may have closed meanwhile, or a part may have begun (E4)
           const refusal = this.refusalFor(fiber)
           return refusal === undefined ? this.launch(request, turn.refusal(), plan, options, restore) : refuse(refusal)

@@ -9,6 +9,7 @@ import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Inspectable from "effect/Inspectable"
 import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 import type * as Scope from "effect/Scope"
@@ -28,7 +29,7 @@ export class RunnerError extends Data.TaggedError("RunnerError")<{ readonly caus
       return "the runner cannot start: another process runs the sessions of this file"
     let deepest = this.cause
     while (deepest instanceof Error && deepest.cause instanceof Error) deepest = deepest.cause
-    return `the runner cannot start: ${deepest instanceof Error ? deepest.message : String(deepest)}`
+    return `the runner cannot start: ${deepest instanceof Error ? deepest.message : Inspectable.toStringUnknown(deepest)}`
   }
 }
 

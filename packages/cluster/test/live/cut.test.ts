@@ -17,17 +17,19 @@ import { SqlClient } from "effect/sql/SqlClient"
 import { TestClock } from "effect/testing"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { Program, Runner } from "../../src/index.ts"
-import { startProxy } from "../chaos/proxy.ts"
+import { freePort, startProxy } from "../chaos/proxy.ts"
 
 const Trip = Program.make("Trip", { input: Schema.Literals(["endless", "short"]) })
 
 /** Starts a runner. `takes` is done when it runs the endless session. */
-const start = (url: string, port: number, takes: Deferred.Deferred<void>) => {
+const start = (url: string, takes: Deferred.Deferred<void>) => {
   const live = Trip.layer((input) =>
     input === "short" ? Effect.void : Effect.andThen(Deferred.succeed(takes, undefined), Effect.never)
   )
-  const runner = Runner.postgres(url, { address: { host: "127.0.0.1", port }, lease: "3 seconds", drain: 0 })
-  return Layer.build(Layer.fresh(Layer.provideMerge(live, runner)))
+  return Effect.flatMap(Effect.promise(freePort), (port) => {
+    const runner = Runner.postgres(url, { address: { host: "127.0.0.1", port }, lease: "3 seconds", drain: 0 })
+    return Layer.build(Layer.fresh(Layer.provideMerge(live, runner)))
+  })
 }
 
 /** A database, and a second way to it that can be cut. */
@@ -88,14 +90,14 @@ it.live("the locks of a transaction do not outlive the lease of a runner that wa
   Effect.gen(function* () {
     const { database, proxied, proxy } = yield* network
     const [started, moved] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]
-    const first = yield* start(proxied, 34_471, started)
+    const first = yield* start(proxied, started)
     yield* Effect.provideContext(Trip.start("trip-1", "endless"), first)
     yield* Deferred.await(started)
 
     // this statement locks the request that the runner is about to answer
     void proxy.cutAfter('SELECT 1 FROM "cluster_messages"')
     yield* Effect.forkChild(Effect.provideContext(Trip.run("trip-2", "short"), first))
-    yield* start(database.href, 34_472, moved)
+    yield* start(database.href, moved)
     // a runner cannot leave without its database
     yield* Effect.addFinalizer(() => Effect.sync(proxy.heal))
     const [takeover] = yield* Effect.timed(Effect.timeout(Deferred.await(moved), "20 seconds"))
@@ -104,13 +106,13 @@ it.live("the locks of a transaction do not outlive the lease of a runner that wa
 )
 
 /** Starts a runner, and lets its database do this before it stores a request. */
-const startWith = (port: number, before: string) =>
+const startWith = (before: string) =>
   Effect.gen(function* () {
     const server = yield* Effect.acquireRelease(Effect.promise(startPostgres), (server) =>
       Effect.promise(() => server[Symbol.asyncDispose]())
     )
     const database = server.newDatabase()
-    const runner = yield* start(database, port, Deferred.makeUnsafe<void>())
+    const runner = yield* start(database, Deferred.makeUnsafe<void>())
     const change = Effect.gen(function* () {
       const sql = yield* SqlClient
       yield* sql`CREATE SEQUENCE requests`
@@ -125,14 +127,14 @@ const startWith = (port: number, before: string) =>
 
 it.live("a request runs soon although a runner that has lost its session has read it", () =>
   Effect.gen(function* () {
-    const runner = yield* startWith(34_473, "NEW.last_read = NOW();")
+    const runner = yield* startWith("NEW.last_read = NOW();")
     yield* Effect.provideContext(Effect.timeout(Trip.run("trip", "short"), "15 seconds"), runner)
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None"))
 )
 
 it.live("a program has its result although the first request was lost", () =>
   Effect.gen(function* () {
-    const runner = yield* startWith(34_474, "IF nextval('requests') = 1 THEN RETURN NULL; END IF;")
+    const runner = yield* startWith("IF nextval('requests') = 1 THEN RETURN NULL; END IF;")
     yield* Effect.provideContext(Effect.timeout(Trip.run("trip", "short"), "15 seconds"), runner)
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None"))
 )

@@ -441,3 +441,22 @@ describe("a handler that behaves differently after a restart", () => {
     })
   )
 })
+
+describe("a handler that gets its answer and then hangs", () => {
+  const atOnce = Questions.answering(({ id }, { answer }) => answer(id, 7))
+
+  for (const [when, before] of [
+    ["in its first step", Effect.void],
+    ["just as its timeout elapses", Effect.sleep(100)]
+  ] as const)
+    it.effect(`times out, even if it asked ${when} and had to wait long for its permit`, () =>
+      Effect.gen(function* () {
+        const hangs = reads(Effect.andThen(before, Effect.andThen(room, Effect.never)), { timeout: 100 })
+        const plan = Plan.all([Plan.settled(hangs), after(500)])
+        const report = Effect.flatMap(Fanout.start(plan, { concurrency: 1 }), (handle) => handle.report)
+        const ended = yield* within(1_000, Effect.provide(Effect.scoped(report), atOnce))
+        assert(ended?._tag === "Success", "the fan-out hangs")
+        assert.deepStrictEqual(outcomes(ended.value), ["Failed", "Succeeded"])
+      })
+    )
+})

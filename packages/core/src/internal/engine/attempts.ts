@@ -54,7 +54,7 @@ export const start = (live: LiveRun, index: number): void => {
 }
 
 const observe = (live: LiveRun, attempt: Attempt, fiber: Fiber.Fiber<unknown, unknown>): void => {
-  startTimeouts(live, attempt, live.waits.get(attempt.spec.index)?.state === "waiting")
+  startTimeouts(live, attempt, isWaiting(live, attempt.spec.index))
   fiber.addObserver((exit) => {
     ended(live, attempt, exit)
   })

@@ -116,7 +116,7 @@ export const watchBudget = (live: LiveRun, account: Account): void => {
   engine.after(account.timeLeft(engine.age()), elapsed)
 }
 
-/** `isPaused`: the handler waits for people already. */
+/** `isPaused`: the handler is already waiting for people, or for its permits after an answer. */
 export const startTimeouts = (live: LiveRun, attempt: Attempt, isPaused: boolean): void => {
   const { spec } = attempt
   const now = live.engine.running()

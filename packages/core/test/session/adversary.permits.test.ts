@@ -86,6 +86,18 @@ describe("the permit queue", () => {
     })
   )
 
+  it.effect("keeps the error of the last attempt if it has no room for a retry", () =>
+    Effect.gen(function* () {
+      const session = yield* Session.make({ limits: { concurrency: 1, waiting: 0 } })
+      const fails = Plan.effect(Effect.fail("sold out"), Contract.readOnly, { retry: 1 })
+      // the second call takes the only permit while the first one waits for its retry
+      const plan = Plan.firstSuccess([fails, answers("other", 5_000)], { stagger: 10 })
+      yield* joined(session.fanout(plan))
+      const { attempts, outcome } = session.reports()[0]!.calls[0]!
+      assert.deepInclude({ ...outcome, attempts }, { _tag: "Failed", error: "sold out", attempts: 1 })
+    })
+  )
+
   it.effect("drops calls that are stopped, so that later ones do not wait behind them", () =>
     Effect.gen(function* () {
       const session = yield* Session.make({ limits: { concurrency: 1, waiting: 3 } })

@@ -171,12 +171,11 @@ export class CallFacts {
     this.isRunning = false
     this.end = end
     if (shortage !== undefined) this.writable.shortage = shortage
-    if (refusal === "budget") {
-      // if the budget refuses a retry, the call ends as its last attempt did
-      const { last } = this.history
-      if (last === undefined) this.stop = { reason: { source: "budget", reason: describeShortage(shortage!) } }
-      else [this.end, this.stop] = [last.end, last.stop]
-    }
+    // if the budget or a full queue refuses a retry, the call ends as its last attempt did
+    const { last, repeats } = this.history
+    if (last !== undefined && (refusal === "budget" || (refusal === "overloaded" && repeats !== attempt)))
+      [this.end, this.stop] = [last.end, last.stop]
+    else if (refusal === "budget") this.stop = { reason: { source: "budget", reason: describeShortage(shortage!) } }
     if (effect !== undefined) this.writable.own = withImplicit(this.history.own, effect)
     if (cleanup !== undefined) this.addCleanup(cleanup)
     if (event.type !== "leftBehind") return

@@ -2,7 +2,7 @@
  * Carries out a behaviour, and records every step. Both kinds of tools share one interpreter: a promise tool runs in a detached fiber that only
  * its signal can interrupt, so it uses virtual time too.
  */
-import { type Attempt, CallError, Commit, type Contract, Question, type Tool } from "@toolscope/core"
+import { type Attempt, CallError, Commit, Contract, Question, type Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -218,7 +218,9 @@ const stoppable = (on: Scene): Effect.Effect<Schema.Json, Errors> => {
       // the error of a parallel part, or of the gate
       if (on.ended || Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return
       on.ended = true
-      const error = Cause.squash(exit.cause)
+      // of several errors, the report keeps one that may have left a change behind
+      const errors = exit.cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
+      const error = errors.find((one) => Contract.mayHaveActed(on.contract, one)) ?? Cause.squash(exit.cause)
       // a denial is not an error of the handler
       if (error instanceof CallError.CallError && error.reason._tag === "Denied") return on.write("ended")
       on.write("ended", { error: error instanceof Error ? error.message : String(error) })

@@ -62,7 +62,7 @@ export const receive = ({ caller, place: first, storage }: InputPlace): Effect.E
 /** The refusals that a replay would not find by itself: they depend on the moment, or on fan-outs that it skips. */
 const reasons = { Busy, Stopping, Superseded, NotDrained, BudgetExceeded, LoopDetected }
 
-export const isStored = (error: unknown): error is PlanError | SessionError =>
+export const isStoredRefusal = (error: unknown): error is PlanError | SessionError =>
   error instanceof PlanError
     ? error.faults[0]?._tag === "OverBudget"
     : error instanceof SessionError && error.reason._tag in reasons
@@ -91,7 +91,7 @@ export const storingRefusal = <A, E>(
     )
   const stored = storage.past.inputs.get(place)
   if (stored !== undefined) return refuse(stored)
-  return Effect.catch(request(), (error) => (isStored(error) ? refuse(jsonOf(error)) : Effect.fail(error)))
+  return Effect.catch(request(), (error) => (isStoredRefusal(error) ? refuse(jsonOf(error)) : Effect.fail(error)))
 }
 
 /**
@@ -111,7 +111,7 @@ export const inHandler = (
     const prepared = request()
     const turns = storage.turnsOf(caller)
     if (Exit.isFailure(prepared)) {
-      if (!isStored(Cause.squash(prepared.cause))) turns.takenWithoutRun(place)
+      if (!isStoredRefusal(Cause.squash(prepared.cause))) turns.takenWithoutRun(place)
     } else if (!startsNothingIn(caller) && turns.markOf(place) !== undefined)
       storage.diverged(prepared.value.run.id, "its plan was refused before")
     return prepared

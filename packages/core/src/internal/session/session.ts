@@ -38,7 +38,7 @@ import { Loops } from "./planners.ts"
 import {
   type Around,
   enclosed,
-  isStored,
+  isStoredRefusal,
   once,
   receive,
   stoppable,
@@ -388,7 +388,7 @@ export class State {
     if (Exit.isFailure(prepared)) {
       if (stored?.session?.request === request) divergeFor(this.engine, place, prepared.cause)
       // a replay repeats a stored refusal, although `check` accepts its plan
-      else if (!isStored(Cause.squash(prepared.cause))) turns.noteInvalid(refusal)
+      else if (!isStoredRefusal(Cause.squash(prepared.cause))) turns.noteInvalid(refusal)
     } else if (stored === undefined && turns.mayHaveFallback(refusal))
       storage.diverged(place, "its plan was refused before")
   }

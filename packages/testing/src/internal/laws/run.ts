@@ -264,7 +264,7 @@ export const makeIndex = (
       }
       const sorted = [...attempts.values()].sort((a, b) => a.number - b.number)
       for (const attempt of sorted) attempt.contract = contractAt(attempt.started[0])
-      const begun = sorted.filter((attempt) => began(attempt) && !wasPutOff(attempt)).map(({ started }) => started[0]!)
+      const begun = sorted.filter(mayHaveReachedTool).map(({ started }) => started[0]!)
       const later = changes.filter(
         ({ seq }) => seq > (begun[0]?.seq ?? Infinity) && seq < (draft.settled[0]?.seq ?? Infinity)
       )
@@ -386,6 +386,8 @@ export const began = ({ refused, started }: AttemptTrace): boolean => started.le
 export const wasPutOff = ({ ended, isSuspended }: AttemptTrace): boolean =>
   isSuspended && ended[0]?.result === "notReached"
 
+export const mayHaveReachedTool = (attempt: AttemptTrace): boolean => began(attempt) && !wasPutOff(attempt)
+
 type Contracted = Pick<CallTrace, "contract">
 
 /** Whether `has` is true for all of the call's `contracts`, including those under which no attempt ran. */
@@ -394,7 +396,7 @@ export const always = ({ contracts }: CallTrace, has: (of: Contracted) => boolea
 
 /** The last attempt that began before this event. */
 export const attemptAt = ({ attempts }: CallTrace, { seq }: Event): AttemptTrace | undefined =>
-  attempts.findLast((attempt) => began(attempt) && !wasPutOff(attempt) && attempt.started[0]!.seq < seq)
+  attempts.findLast((attempt) => mayHaveReachedTool(attempt) && attempt.started[0]!.seq < seq)
 
 /** Does the tool change the world only at the gate, according to its contract? */
 export const marks = ({ contract }: Contracted): boolean =>

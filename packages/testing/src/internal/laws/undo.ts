@@ -16,10 +16,10 @@ import {
   isOfRecovery,
   limitsSince,
   marks,
+  mayHaveReachedTool,
   overOf,
   type Run,
   wasLeftBehind,
-  wasPutOff,
   wasResumed
 } from "./run.ts"
 import { type Scope, scopesOf } from "./scopes.ts"
@@ -204,7 +204,7 @@ const shortenedLimit = ({ id, whole }: Run, event: Event): number | undefined =>
 
 /** Whether `repeat` changed between two attempts. The later one may then have died with `NotRepeated` before its handler ran. */
 const mayBeWithheld = ({ attempts, contract }: CallTrace): boolean =>
-  attempts.some((attempt) => began(attempt) && !wasPutOff(attempt) && attempt.contract?.repeat !== contract?.repeat)
+  attempts.some((attempt) => mayHaveReachedTool(attempt) && attempt.contract?.repeat !== contract?.repeat)
 
 /** The positions between which an effect passed the gate, or at which the attempt that may have acted ended. */
 const spanOf = (run: Run, { call, effect }: Effect): readonly [number, number] | undefined => {

@@ -26,7 +26,7 @@ spec:
       containers:
         - name: runner
           image: registry.example.org/toolscope:1
-          args: ["serve", "--tools", "tools.ts", "--host", "0.0.0.0", "--runner", "$(POD_IP):34431"]
+          args: ["serve", "--tools", "tools.ts", "--host", "0.0.0.0", "--runner", "$(POD_IP):24431"]
           env:
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
@@ -34,7 +34,7 @@ spec:
             - secretRef: { name: toolscope }
           ports:
             - { name: http, containerPort: 4321 }
-            - { name: runner, containerPort: 34431 }
+            - { name: runner, containerPort: 24431 }
           readinessProbe:
             httpGet: { path: /health/ready, port: http }
             periodSeconds: 5

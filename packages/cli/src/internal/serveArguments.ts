@@ -47,7 +47,8 @@ export const serveCommand = (
           "Where the other runners of a database reach this one. Protect this port: it needs no token"
         ),
         Flag.withMetavar("HOST:PORT"),
-        Flag.withDefault("127.0.0.1:34431")
+        // Linux gives ports from 32768 up to outgoing connections, so one of those may already be taken
+        Flag.withDefault("127.0.0.1:24431")
       ),
       lease: Flag.String("lease").pipe(
         Flag.withDescription("How long a runner may be silent before others take its sessions over"),

@@ -46,7 +46,7 @@ describe("the compose file", () => {
 
   it("agrees with the command", async () => {
     const { database, proxy, runner } = compose().services
-    const invocation = await parse([...runner.command, "--runner", "runner-1:34431"], "")
+    const invocation = await parse([...runner.command, "--runner", "runner-1:24431"], "")
     assert.strictEqual(invocation.command, "serve", JSON.stringify(invocation))
     assert.isAtLeast(Number.parseInt(runner.stop_grace_period), patience)
     assert.include(runner.healthcheck.test.join(" "), `:${defaults.port}/health/ready`)

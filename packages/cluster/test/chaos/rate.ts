@@ -11,6 +11,7 @@ import { once } from "node:events"
 import { fileURLToPath } from "node:url"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { Program, Runner } from "../../src/index.ts"
+import { freePort } from "./proxy.ts"
 
 const total = 600
 /** How many sessions each runner is asked for at the same time. */
@@ -44,7 +45,7 @@ const measure = async (count: number): Promise<number> => {
   const database = server.newDatabase()
   const runners: Array<ChildProcess> = []
   for (let i = 0; i < count; i++) {
-    const runner = fork(fileURLToPath(import.meta.url), [database, String(34_500 + i)], {
+    const runner = fork(fileURLToPath(import.meta.url), [database, String(await freePort())], {
       execArgv: ["--conditions=@toolscope/source"]
     })
     await once(runner, "message")

@@ -160,14 +160,19 @@ const whole = law(
     if (opened.length === 1 && run.index.nodes.length === 0)
       complain("the plan in fanout.opened cannot be read", opened)
   },
-  ({ cohorts, events, opened }, complain) => {
-    const openings = events.filter(({ type }) => type === "session.opened")
+  ({ cohorts, events, opened, whole }, complain) => {
+    const openings = events.filter((event) => event.type === "session.opened")
     const runs = cohorts.map(({ index }) => index.opened)
     if (opened === undefined)
       complain("session.opened is missing, so the session cannot be checked", [events[0] ?? runs[0]])
     const isOpen = openings.some((opening, i) => {
-      const since = events.slice(events.indexOf(openings[i - 1] ?? opening), events.indexOf(opening))
-      return i > 0 && !since.some(({ type }) => type === "session.closed")
+      const previous = openings[i - 1]
+      if (previous === undefined) return false
+      // a handler that was left behind may close its session after the next attempt has opened it again
+      const left = whole.leftBehind(previous.inside)
+      if (left !== undefined && whole.place(left) < whole.place(opening)) return false
+      const since = events.slice(events.indexOf(previous), events.indexOf(opening))
+      return !since.some(({ type }) => type === "session.closed")
     })
     if (isOpen && opened?.fromLog !== true)
       complain("the session was opened while it was open: two sessions have the same id", openings)

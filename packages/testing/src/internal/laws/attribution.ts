@@ -161,16 +161,18 @@ const wasGivenUp = (run: Run, { effects, node }: CallTrace, { at, key, what }: R
 
 /** The stop that the report must name: the first one, except for the timeout of an attempt that another attempt followed. */
 const firstReason = ({ attempts, events }: CallTrace): Of<"stop.requested"> | undefined => {
-  // if the budget refuses another attempt, the call ends like its last one
-  const isUnpaid = (number: number) =>
-    attempts.some((attempt) => attempt.number === number && attempt.refused.some(({ reason }) => reason === "budget"))
+  // if the budget or a full queue refuses a retry, the call ends as its last attempt did
+  const isRefused = (number: number) =>
+    attempts
+      .find((attempt) => attempt.number === number)
+      ?.refused.some(({ reason }) => reason === "budget" || reason === "overloaded") ?? false
   let first: Of<"stop.requested"> | undefined
   let isOver = false
   for (const event of events) {
     if (event.type === "stop.requested") {
       if (first === undefined || (first.source === "timeout" && isOver)) first = event
     } else if (event.type === "attempt.ended" || event.type === "attempt.leftBehind") isOver = true
-    else if (event.type === "call.queued" && !isUnpaid(event.attempt)) {
+    else if (event.type === "call.queued" && !isRefused(event.attempt)) {
       first = undefined
       isOver = false
     }

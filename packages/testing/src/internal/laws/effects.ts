@@ -189,7 +189,8 @@ const checkWorld = (run: Run, call: CallTrace, { effects, outcome }: CallJson, c
   for (const { key, state } of effects) {
     if (state === "compensated" && holds.has(key))
       complain(`${call.id} is reported as undone (${key}), but was not`, evidence(run, call), of(key))
-    if (state === "committed" && marks(call) && records.length > 0 && !commits.some((record) => record.key === key))
+    if (state !== "committed" || !marks(call) || records.length === 0) continue
+    if (!commits.some((record) => record.key === key) && !isFromAnotherRun(run, key, call.settled[0]))
       complain(`${call.id} is reported as committed (${key}), but did not commit`, evidence(run, call), records)
   }
   if (isExcused(call)) return
@@ -204,6 +205,13 @@ const checkWorld = (run: Run, call: CallTrace, { effects, outcome }: CallJson, c
       evidence(run, call),
       unnamed ? commits : of(...hidden)
     )
+}
+
+/** Whether another run had made this change before the event. The child runs of a retry use the same keys as before. */
+const isFromAnotherRun = (run: Run, key: string, event: Event | undefined): boolean => {
+  const until = (event?.time ?? Infinity) + run.tolerance
+  const others = [...run.whole.runs.values()].flatMap((other) => (other === run ? [] : (other.ledger ?? [])))
+  return world(others.filter((record) => record.key === key && record.at <= until)).holds.has(key)
 }
 
 /** Does the contract rule out that the tool acted outside the gate? Then the tool broke its contract, and the runtime is not to blame. */
@@ -264,7 +272,7 @@ const checkProbes = (run: Run, call: CallTrace, commits: ReadonlyArray<Record>, 
     const [probed] = events.filter((event) => event.type === "effect.probed" && event.happened !== "unknown")
     if (probed?.type !== "effect.probed") continue
     const happened = commits.filter((record) => record.key === key && record.at <= probed.time + run.tolerance)
-    if (happened.length > 0 !== (probed.happened === "yes"))
+    if (probed.happened === "yes" ? happened.length === 0 && !isFromAnotherRun(run, key, probed) : happened.length > 0)
       complain(`the probe of ${call.id} answered ${probed.happened} for ${key}, but that is false`, [probed], happened)
   }
 }

@@ -170,13 +170,18 @@ export class Whole {
   /** Did the run close after its caller had been left behind? Then its result is not part of the caller's. */
   outlives(run: string): boolean {
     const { inside } = this.insideRun(run)
-    if (inside === undefined) return false
-    const { attempt, call, run: outer } = inside
-    const left = this.byRun
-      .get(outer)
-      ?.find((event) => event.type === "attempt.leftBehind" && event.call === call && event.attempt === attempt)
+    const left = this.leftBehind(inside)
     const closed = this.byRun.get(run)!.find((event) => event.type === "fanout.closed")
     return left !== undefined && (closed === undefined || this.place(closed) > this.place(left))
+  }
+
+  /** The event with which this attempt was left behind, if it was. */
+  leftBehind(inside: Inside | undefined): Event | undefined {
+    if (inside === undefined) return undefined
+    const { attempt, call, run } = inside
+    return this.byRun
+      .get(this.idOf(run))
+      ?.find((event) => event.type === "attempt.leftBehind" && event.call === call && event.attempt === attempt)
   }
 
   /** Call this after all runs have been added. */

@@ -1,0 +1,109 @@
+/**
+ * Correct runs that a law once rejected. Each test also checks that its run still has the event that caused the alarm.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Laws, Simulation } from "@toolscope/testing"
+import * as Effect from "effect/Effect"
+
+const inside = (does: "fanout" | "session", plan: object, more = {}) => ({
+  call: "agent",
+  params: { does, plan: { toolscope: 1, plan }, ...more }
+})
+const strict = { strict: true }
+
+const accepted = (scenario: object) =>
+  Effect.tap(Simulation.run(scenario as never), ({ violations }) =>
+    Effect.sync(() => assert.deepStrictEqual(violations.map(Laws.show), []))
+  )
+
+describe("a probe that finds the change of an earlier child run", () => {
+  const gate = { after: 4000, then: "gate" }
+  const sets = { call: "sets", params: { then: "beside", does: { ...gate, does: { then: "die" } }, next: gate } }
+  const contract = {
+    effect: "mutating",
+    repeat: "natural",
+    failure: "nothing",
+    interruption: "never",
+    probe: "custom",
+    commit: "marked"
+  }
+  const scenario = {
+    tools: { sets: { contract } },
+    plan: { toolscope: 1, plan: { ...inside("fanout", inside("fanout", sets, strict), strict), retry: 2 } },
+    questions: { when: "suspend", seed: 10 },
+    schedule: { order: "any", seed: 706292 }
+  }
+
+  it.effect("tells the truth", () =>
+    Effect.gen(function* () {
+      const { events } = yield* accepted(scenario)
+      assert.isTrue(events.some((event) => event.type === "effect.probed" && event.happened === "yes"))
+    })
+  )
+
+  it.effect("lies if only a later child run has made that change", () =>
+    Effect.gen(function* () {
+      const { events, ledger } = yield* accepted(scenario)
+      const records = ledger.records.filter(({ run, what }) => what !== "committed" || run !== "session.1@1@1")
+      const violations = Laws.check(events, { ledger: records, laws: ["G6", "C1"] })
+      assert.includeMembers(
+        violations.filter(({ run }) => run === "session.1@2@1").map(({ law }) => law),
+        ["G6", "C1"]
+      )
+    })
+  )
+})
+
+it.effect("a call keeps the timeout of its last attempt if the permit queue has no room for the retry", () =>
+  Effect.gen(function* () {
+    const dies = { id: "a", call: "reads", params: { after: 10, then: "die" }, timeout: 10, retry: 2 }
+    const slow = { call: "reads", params: { after: 60, then: "refuse" } }
+    const plan = {
+      toolscope: 1,
+      plan: { quorum: 1, of: [dies, { id: "c", ...inside("fanout", slow, strict), retry: 1 }] }
+    }
+    const { events, violations } = yield* Simulation.runSession({
+      tools: { reads: { drives: "promise", contract: { effect: "none", resource: "disk" } } },
+      session: { limits: { tools: { reads: 1 }, waiting: 0 } },
+      planner: [{ when: { outcomes: 2 }, does: "replan", plan }],
+      schedule: { order: "ranked", seed: 999988, yields: 5 }
+    } as never)
+    assert.deepStrictEqual(violations.map(Laws.show), [])
+    assert.isTrue(events.some((event) => event.type === "attempt.refused" && event.attempt === 2))
+  })
+)
+
+describe("a handler that was left behind at a suspension still has its session open", () => {
+  const agent = { id: "a", ...inside("session", inside("fanout", { call: "approved", params: { then: "answer" } })) }
+  const asks = { id: "b", call: "reads", params: { must: true, then: "ask" } }
+  const scenario = {
+    tools: { reads: { contract: "readOnly" }, approved: { contract: { effect: "none" }, approval: "always" } },
+    plan: { toolscope: 1, plan: { quorum: 2, of: [agent, asks] }, drain: 0 },
+    questions: { when: "suspend", seed: 16 },
+    schedule: { order: "ranked", seed: 19, yields: 30 }
+  }
+
+  it.effect("so the next attempt may open that session a second time", () =>
+    Effect.gen(function* () {
+      const { events } = yield* accepted(scenario)
+      const inner = events.filter(({ run, type }) => /^session\.(opened|closed)$/.test(type) && run !== "session")
+      assert.deepStrictEqual(
+        inner.map(({ type }) => type),
+        ["session.opened", "session.opened", "session.closed", "session.closed"]
+      )
+    })
+  )
+
+  it.effect("but G11 rejects the second opening if the handler was not left behind", () =>
+    Effect.gen(function* () {
+      const { events } = yield* accepted(scenario)
+      const others = events.filter(({ run, type }) => type !== "attempt.leftBehind" || run !== "session.1")
+      assert.include(
+        Laws.check(others, { laws: ["G11"] })
+          .map(Laws.show)
+          .join(),
+        "two sessions have the same id"
+      )
+    })
+  )
+})

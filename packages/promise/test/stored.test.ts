@@ -197,6 +197,20 @@ describe("a suspended run", () => {
     assert.deepStrictEqual((await session.run()).value, { a: 1, when: "1970-01-01T00:00:00.000Z" })
   })
 
+  const dated = z.object({ at: z.coerce.date(), cents: z.coerce.bigint() })
+  const results = {
+    "restores dates and bigints": [dated, { at: 0, cents: 12 }, { at: new Date(0), cents: 12n }],
+    "would change its own output again": [z.number().transform((cents) => cents / 100), 5_000, 50],
+    "refuses its own output": [z.string().transform((text) => text.length), "abc", 3],
+    "is asynchronous": [z.string().refine(() => Promise.resolve(true)), "abc", "abc"]
+  } as const
+  for (const [name, [result, answered, expected]] of Object.entries(results))
+    it(`returns the same value again if the result schema ${name}`, async () => {
+      const order = tool({ name: "order", result, contract: contract.readOnly, execute: () => answered as never })
+      const session = await stored(call(order), { tools: [order] })
+      assert.deepStrictEqual([(await session.run()).value, (await session.run()).value], [expected, expected])
+    })
+
   it("writes its report in the published format", async () => {
     const { plan, tools } = scene()
     const session = await stored(plan, { tools })

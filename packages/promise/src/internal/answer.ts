@@ -24,14 +24,15 @@ export const check = async (answer: unknown, schema: StandardSchema | undefined)
   }
 }
 
-export const answerSchema: StandardSchemaV1 = {
+/** A replay passes the stored JSON instead of an {@link Answer}, so that the `result` schema can restore types such as `Date`. */
+export const answerSchema = (schema: StandardSchema | undefined): StandardSchemaV1 => ({
   "~standard": {
     version: 1,
     vendor: "toolscope",
     validate: (u) => {
-      if (!(u instanceof Answer)) return { value: u }
+      if (!(u instanceof Answer)) return schema?.["~standard"].validate(u) ?? { value: u }
       const { result } = u
       return result.issues ? { issues: result.issues } : { value: (result as { value: unknown }).value }
     }
   }
-}
+})

@@ -243,7 +243,7 @@ export const tool: {
     ...(toModelOutput === undefined ? {} : { toModelOutput }),
     ...(approval === undefined ? {} : { approval: approvalOf(approval) }),
     contract: contract.success,
-    success: answerSchema,
+    success: answerSchema(result),
     execute: (params, context) => {
       const { attempt, call, idempotencyKey, progress, runId, services, signal, spend } = context
       const around = { kind: "tool", session: Context.get(services, CurrentSession) } as const

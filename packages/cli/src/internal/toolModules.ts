@@ -3,7 +3,7 @@
  *
  * The tools of a module run with the services of its own layer. Modules do not share services.
  */
-import { Tool, Toolset } from "@toolscope/core"
+import { type Contract, Tool, Toolset } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -104,11 +104,17 @@ const ready = (
   return Effect.succeed(tools.map((tool) => ({ tool: within(context, tool), source: path })))
 }
 
-/** Provides the services of its module to a tool. Services of the run take precedence. */
+/** Provides the services of its module to a tool's handler, undo and probe. Services of the run take precedence. */
 const within = (context: Context.Context<never>, tool: Tool.Any): Tool.Any => {
   if (context.mapUnsafe.size === 0) return tool
   const provide = <A, E>(effect: Effect.Effect<A, E, unknown>): Effect.Effect<A, E> =>
     Effect.updateContext(effect as Effect.Effect<A, E>, (own: Context.Context<never>) => Context.merge(context, own))
   const handler = Effect.map(provide(tool.handler), (handle) => (params: never) => provide(handle(params)))
-  return Object.assign(Object.create(Object.getPrototypeOf(tool) as object) as Tool.Any, tool, { handler })
+  const { compensate, probe } = tool.contract as Partial<Contract.Acting>
+  const contract = {
+    ...tool.contract,
+    ...(typeof compensate === "function" && { compensate: (done: Contract.Done) => provide(compensate(done)) }),
+    ...(probe !== undefined && { probe: (done: Contract.Done) => provide(probe(done)) })
+  }
+  return Object.assign(Object.create(Object.getPrototypeOf(tool) as object) as Tool.Any, tool, { handler, contract })
 }

@@ -41,6 +41,27 @@ describe("a module with a layer", () => {
     assert.deepStrictEqual(reportOf(done).value, { a: "Hello, Ada", b: 42 })
     assert.include(done.stderr, "the layer was closed")
   })
+
+  it("gives the services of the layer to an undo that runs in a later process", async () => {
+    using files = folder()
+    const plan = { atomic: { all: [child("hold", "hold"), child("sign", "sign")] } }
+    const line = ["run", files.write("plan.json", { toolscope: 1, plan }), "--json", "--tools", fixture("layer.ts")]
+    const stored = [...line, "--session", "s", "--log", files.path("log.db")]
+    assert.strictEqual((await toolscope(stored)).code, 3)
+    const denied = await toolscope([...stored, "--deny", "s.1/sign?approval"])
+    assert.deepStrictEqual(
+      reportOf(denied).calls[0]!.effects.map(({ error, state }) => error ?? state),
+      ["compensated"]
+    )
+    assert.include(denied.stderr, "released in Oslo")
+  })
+
+  it("gives the services of the layer to a probe", async () => {
+    const done = await toolscope(["run", "-", "--json", "--tools", fixture("layer.ts")], {
+      stdin: JSON.stringify({ toolscope: 1, plan: call("pay") })
+    })
+    assert.strictEqual(reportOf(done).calls[0]!.effects[0]!.state, "committed")
+  })
 })
 
 describe("MCP servers", () => {

@@ -354,3 +354,19 @@ it.effect("the undo that a commit declares has the services of that commit", () 
     assert.deepStrictEqual(released, ["r/a#0"])
   })
 )
+
+const Tenant = Context.Reference<string>("test/Tenant", { defaultValue: () => "nobody" })
+
+it.effect("the undo of a call in a child run has the services of that run, with or without a gate", () =>
+  Effect.gen(function* () {
+    const released: Array<string> = []
+    const compensate = ({ key }: Contract.Done) => Tenant.useSync((tenant) => released.push(`${key} of ${tenant}`))
+    const holds = Plan.all({
+      gate: Plan.effect(Commit.run(Effect.void), Contract.make({ effect: "additive", commit: "marked", compensate })),
+      plain: Plan.effect(Effect.void, Contract.compensable({ compensate }))
+    })
+    const handler = Effect.provideService(Fanout.run(holds), Tenant, "Ada")
+    yield* ran(Plan.atomic(Plan.all({ a: Plan.effect(handler, compensable), bad: failsAt(10) })))
+    assert.sameMembers(released, ["r/a/gate#0 of Ada", "r/a/plain#0 of Ada"])
+  })
+)

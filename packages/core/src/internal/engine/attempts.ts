@@ -332,7 +332,7 @@ const offerUndo = (live: LiveRun, { answer, spec }: Attempt): void => {
   const { storage } = live.engine
   if (storage === undefined || answer === undefined || !Contract.actsAtStart(spec.contract)) return
   const key = keyOf(live.run.opening, spec, 0)
-  const compensate = undoByContract(spec, key)
+  const compensate = undoByContract(live, spec, key)
   if (compensate === undefined) return
   const undo = () => {
     const end = ofExit(spec.tool, answer.exit)

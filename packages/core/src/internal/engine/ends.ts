@@ -3,9 +3,12 @@
  * Then the retry schedule says whether and when another attempt follows.
  */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import * as Scope from "effect/Scope"
+import { Current } from "../../Attempt.ts"
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { CallError } from "../../CallError.ts"
 import type { Compensate, Contract } from "../../Contract.ts"
@@ -156,10 +159,11 @@ const implicitEffect = (
 }
 
 /** Numbers the implicit effect and registers its undo. `before` is the order of the effect that it repeats. */
-const orderOf = ({ engine, run, undos }: LiveRun, attempt: Attempt, before: number | undefined): number => {
+const orderOf = (live: LiveRun, attempt: Attempt, before: number | undefined): number => {
+  const { engine, run, undos } = live
   if (attempt.order !== undefined) return attempt.order
   const order = (attempt.order = engine.nextOrder())
-  const undo = undoByContract(attempt.spec, keyOf(run.opening, attempt.spec, 0))
+  const undo = undoByContract(live, attempt.spec, keyOf(run.opening, attempt.spec, 0))
   if (undo !== undefined) undos.set(order, undo)
   if (before !== undefined) undos.delete(before)
   return order
@@ -169,9 +173,22 @@ const orderOf = ({ engine, run, undos }: LiveRun, attempt: Attempt, before: numb
 export const compensateOf = (contract: Contract): Compensate | undefined =>
   contract.effect !== "none" && typeof contract.compensate === "function" ? contract.compensate : undefined
 
-export const undoByContract = ({ contract, params }: CallSpec, key: string): BoundUndo | undefined => {
+export const undoByContract = (live: LiveRun, { contract, params }: CallSpec, key: string): BoundUndo | undefined => {
   const compensate = compensateOf(contract)
-  return compensate && ((value) => compensate({ key, params, value }))
+  if (compensate === undefined) return undefined
+  const undo: BoundUndo = (value) => compensate({ key, params, value })
+  // an outer run may undo the call, but lacks the services that the handler gave its child run
+  return live.caller === undefined ? undo : withServices(undo, live.context.services)
+}
+
+export const withServices = (undo: BoundUndo, context: Context.Context<never>): BoundUndo => {
+  // drop the attempt from the context now, or the undo would keep the whole run in memory
+  const services = Context.omit(Current, Scope.Scope)(context)
+  return (value) =>
+    Effect.updateContext(
+      Effect.suspend(() => undo(value)),
+      (own: Context.Context<Scope.Scope>) => Context.merge(own, services)
+    )
 }
 
 /** The effects so far of child runs that are still open, at any depth. */

@@ -15,7 +15,6 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
-import * as Scope from "effect/Scope"
 import { Current } from "../../Attempt.ts"
 import { CallError, ContractViolation, NotRepeated, TimedOut } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
@@ -26,7 +25,7 @@ import { hasActed } from "../run/facts.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
 import { type Attempt, suspension } from "./attempt.ts"
 import { hadUndo } from "./contracts.ts"
-import { compensateOf } from "./ends.ts"
+import { compensateOf, withServices } from "./ends.ts"
 import { type BoundUndo, type Caller, type LiveRun, placeOfAttempt } from "./live.ts"
 import { IsAtGate } from "./questions.ts"
 import { preventRetries, undoOrphan } from "./undo.ts"
@@ -278,15 +277,8 @@ const undoOf = (
 ): ((context: Context.Context<never>) => BoundUndo) | undefined => {
   const undo = (compensate as Contract.Compensate | undefined) ?? compensateOf(contract)
   if (undo === undefined) return undefined
-  return (context) => {
-    // drop the attempt from the context now, or the undo would keep the whole run in memory
-    const services = Context.omit(Current, Scope.Scope)(context)
-    return (value) =>
-      Effect.updateContext(
-        Effect.suspend(() => undo({ key, params, value })),
-        (own: Context.Context<Scope.Scope>) => Context.merge(own, services)
-      )
-  }
+  const bound: BoundUndo = (value) => undo({ key, params, value })
+  return (context) => withServices(bound, context)
 }
 
 /** By the contract, does this failure mean that nothing happened? */

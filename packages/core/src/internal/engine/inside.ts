@@ -35,7 +35,7 @@ export const restoreUndos = (
     // if an orphan commits at start, recovery has just created its effect, so `ofEffects` lacks it
     const earlier = order < live.engine.firstOrder ? ofEffects.get(order) : ofCalls.get(spec.index)
     if (!hadUndo(spec.contract, earlier)) continue
-    live.undos.set(order, undoByContract(spec, key) ?? (earlier?.compensate === "custom" ? removed : lost))
+    live.undos.set(order, undoByContract(live, spec, key) ?? (earlier?.compensate === "custom" ? removed : lost))
   }
   const { past } = live.engine.storage!
   const inside = history.adopted.filter(hasActed)
@@ -159,11 +159,12 @@ export const doneInSuspended = (live: LiveRun, call: CallFacts): ReadonlyArray<E
 
 /** The effects of a call in a run that has not closed. An unfinished attempt that commits at start may have acted. */
 const doneBy = (
-  { engine, run: own, undos }: LiveRun,
+  live: LiveRun,
   run: Run,
   call: CallFacts,
   earlier: Contract.Data | undefined
 ): ReadonlyArray<EffectFact> => {
+  const { engine, run: own, undos } = live
   const { history, isRunning, spec } = call
   const key = keyOf(run.opening, spec, 0)
   const mayHaveActed =
@@ -171,7 +172,7 @@ const doneBy = (
   const seen = forCaller(run, call).map(asSeen)
   if (!mayHaveActed || seen.some((effect) => effect.key === key && effect.state !== "absent")) return seen
   const order = engine.nextOrder()
-  const undo = run === own && hadUndo(spec.contract, earlier) ? undoByContract(spec, key) : undefined
+  const undo = run === own && hadUndo(spec.contract, earlier) ? undoByContract(live, spec, key) : undefined
   if (undo !== undefined) undos.set(order, undo)
   return [{ ordinal: 0, key, order, state: "unknown", hasValue: false }, ...seen]
 }

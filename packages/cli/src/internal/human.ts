@@ -62,10 +62,12 @@ const row = (call: Call): ReadonlyArray<string> => [
   clip(oneLine(why(call)), maxReason)
 ]
 
-const why = ({ error, stoppedBy }: Call): string => {
+const why = ({ effects, error, stoppedBy }: Call): string => {
   const stop = stoppedBy === undefined ? [] : [`${stoppedBy.source}: ${stoppedBy.reason}`]
   const failed = error === undefined ? [] : [error.message === "" ? error._tag : `${error._tag}: ${error.message}`]
-  return [...stop, ...failed].join("; ")
+  // first, so that clipping keeps it: somebody must undo the change by hand
+  const notUndone = new Set(effects.flatMap(({ error }) => (error === undefined ? [] : [`undo failed: ${error}`])))
+  return [...notUndone, ...stop, ...failed].join("; ")
 }
 
 const colorOf = ({ outcome }: Call): Parameters<Paint>[0] =>

@@ -156,6 +156,18 @@ describe("a pause of a stored program", () => {
     })
   )
 
+  it.effect("is explained if a replay omits it, as when a layer had to retry only the first time", () =>
+    Effect.gen(function* () {
+      const options = { id: "p", log: Log.memory() }
+      const first = yield* Effect.forkChild(Session.run(Effect.sleep(20), options))
+      yield* TestClock.adjust(20)
+      yield* Fiber.join(first)
+      const { message } = yield* Effect.flip(Session.run(Effect.void, options))
+      assert.include(message, "no longer reaches this sleep, timeout or retry delay")
+      assert.include(message, "provide layers outside Session.run")
+    })
+  )
+
   it.effect("is no fan-out in what the log tells", () =>
     Effect.gen(function* () {
       const log = Log.memory()

@@ -72,4 +72,4 @@ export class Places {
 const escape = (runId: string): string =>
   runId.replace(/[%/~=!+]|@(?=\d)/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
 
-export const isPause = ({ place }: Identity): boolean => /~pause\d+$/.test(place)
+export const isPause = ({ place }: Pick<Identity, "place">): boolean => /~pause\d+$/.test(place)

@@ -342,7 +342,11 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   }
 
   private readonly isMissing = (run: string): void => {
-    this.diverged(run, "the program no longer asks for it")
+    const why = isPause({ place: run })
+      ? "the program no longer reaches this sleep, timeout or retry delay " +
+        "(provide layers outside Session.run, and wrap other retries in Session.step)"
+      : "the program no longer asks for it"
+    this.diverged(run, why)
   }
 
   diverged(run: string, why: string): void {

@@ -9,6 +9,7 @@ interface Alternative {
   /** `undefined` allows any type. */
   readonly type: string | undefined
   readonly values: ReadonlyArray<unknown> | undefined
+  readonly schema?: Json
 }
 
 type Json = Readonly<Record<string, unknown>>
@@ -25,7 +26,11 @@ const alternatives = (schema: unknown, defs: Json, depth = 0): ReadonlyArray<Alt
   const allowed = Array.isArray(values) ? (values as ReadonlyArray<unknown>) : only === undefined ? undefined : [only]
   if (allowed !== undefined) return allowed.map((value) => ({ type: typeOf(value), values: [value] }))
   const types: ReadonlyArray<unknown> = Array.isArray(type) ? type : [type]
-  return types.map((one) => ({ type: typeof one === "string" ? one : undefined, values: undefined }))
+  return types.map((one) => ({
+    type: typeof one === "string" ? one : undefined,
+    values: undefined,
+    schema: schema as Json
+  }))
 }
 
 const typeOf = (value: unknown): string =>
@@ -81,17 +86,38 @@ export const hint = (question: Question.Question): string => {
   const all = ofQuestion(question)
   const values = all.flatMap(({ values }) => values ?? [])
   // the schema of a number also allows `NaN` and the infinities as text, which we do not mention
-  if (all.some(({ type, values }) => type === "number" && values === undefined)) return words.number!
+  const number = all.find(({ type, values }) => type === "number" && values === undefined)
+  if (number !== undefined) return inWords(number)
   const parts = [
     ...(values.length > 0
       ? [`one of ${values.map((value) => (typeof value === "string" ? value : JSON.stringify(value))).join(", ")}`]
       : []),
-    ...all.flatMap(({ type, values }) =>
-      values !== undefined ? [] : [type === undefined ? "text, or JSON" : (words[type] ?? "JSON")]
-    )
+    ...all.filter(({ values }) => values === undefined).map(inWords)
   ]
   return [...new Set(parts)].join(", or ")
 }
+
+const inWords = ({ schema = {}, type }: Alternative): string => {
+  if (type === undefined) return "text, or JSON"
+  const plain = words[type] ?? "JSON"
+  if (type === "number" || type === "integer") return plain + rangeOf(schema)
+  if (type === "string" && typeof schema.format === "string") return `${plain} (${schema.format})`
+  const fields = type === "object" ? fieldsOf(schema) : []
+  return fields.length > 0 ? `a JSON object with ${fields.join(", ")}` : plain
+}
+
+const rangeOf = ({ maximum, minimum }: Json): string => {
+  // schemas of integers state the limits of the type itself, which help nobody
+  const [from, to] = [minimum, maximum].map((n) =>
+    typeof n === "number" && Math.abs(n) < Number.MAX_SAFE_INTEGER ? n : undefined
+  )
+  return (from === undefined ? "" : ` from ${from}`) + (to === undefined ? "" : ` up to ${to}`)
+}
+
+const fieldsOf = ({ properties, required }: Json): ReadonlyArray<string> =>
+  Object.keys(properties ?? {}).map((name) =>
+    Array.isArray(required) && required.includes(name) ? name : `${name} (optional)`
+  )
 
 const words: { readonly [type: string]: string } = {
   string: "text",

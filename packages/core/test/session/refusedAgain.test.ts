@@ -29,13 +29,13 @@ const twice = (program: Effect.Effect<ReadonlyArray<string>, unknown>, between: 
       seen.push(yield* program)
       yield* Fanout.run(ask)
     })
-    for (const _ of [1, 2]) {
+    for (const run of [1, 2]) {
       const fiber = yield* Effect.forkChild(Effect.exit(Session.run(whole, { id: "s", log })))
       yield* TestClock.adjust("40 seconds")
       const exit = yield* Fiber.join(fiber)
+      if (run === 2) assert.strictEqual(exit._tag, "Success", JSON.stringify(exit))
       for (const { id, state } of yield* Session.questions(log, "s"))
         if (state === "open") yield* Session.answer(log, "s", id, true)
-      if (seen.length === 2) assert.strictEqual(exit._tag, "Success", JSON.stringify(exit))
       yield* between
     }
     assert.deepStrictEqual(seen[1], seen[0])
@@ -73,6 +73,31 @@ describe("a program that runs again is refused the same plans", () => {
       }).pipe(Effect.scoped)
       const expected = ["acted", "BudgetExceeded", "BudgetExceeded"]
       assert.deepStrictEqual(yield* twice(program, TestClock.adjust("1 hour")), expected)
+    })
+  )
+
+  it.effect("for the same reasons, if its time ran out after a replan was refused", () =>
+    Effect.gen(function* () {
+      const program = Effect.gen(function* () {
+        const session = yield* Session.make({ budget: { wallClock: "10 seconds" } })
+        yield* Effect.ignore(session.fanout(stubborn, { drain: 10 }))
+        const refused = yield* reasonOf(session.replan(act))
+        yield* Effect.sleep("11 seconds")
+        return [refused]
+      }).pipe(Effect.scoped)
+      assert.deepStrictEqual(yield* twice(program, Effect.void), ["NotDrained"])
+    })
+  )
+
+  it.effect("for the same reasons, if its time ran out after a plan was invalid", () =>
+    Effect.gen(function* () {
+      const program = Effect.gen(function* () {
+        const session = yield* Session.make({ budget: { wallClock: "10 seconds" } })
+        const refused = yield* Effect.flip(session.fanout(Plan.atomic(Plan.all([act, act]))))
+        yield* Effect.sleep("11 seconds")
+        return [refused._tag]
+      }).pipe(Effect.scoped)
+      assert.deepStrictEqual(yield* twice(program, Effect.void), ["PlanError"])
     })
   )
 

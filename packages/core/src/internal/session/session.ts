@@ -273,7 +273,7 @@ export class State {
       if (refusal !== undefined) return refuse(refusal)
       const request = ++this.requests
       const checked = Effect.flatMap(this.prepare(request, plan, options, { account: undefined }), (live) => {
-        const reason = this.loopIn(live) ?? this.hindrance([])
+        const reason = this.wasRefused(request) ? undefined : (this.loopIn(live) ?? this.hindrance([]))
         return reason === undefined ? Effect.void : refuse(reason)
       })
       return Effect.as(
@@ -295,7 +295,8 @@ export class State {
     const { despite = [], stopFor } = options
     return this.storingRefusal(this.refusalAt(request), (): Launched => {
       const mayAct = this.shared.quarantine.list().filter((member) => member.mayAct)
-      const reason = slotRefusal ?? this.hindrance(mayAct.filter(({ id }) => !despite.includes(id)))
+      const blocking = mayAct.filter(({ id }) => !despite.includes(id))
+      const reason = slotRefusal ?? (this.wasRefused(request) ? undefined : this.hindrance(blocking))
       if (reason !== undefined) return refuse(reason)
       return this.cohorts.take((cohort) =>
         Effect.flatMap(this.prepare(request, plan, options), (live) => {
@@ -321,6 +322,16 @@ export class State {
   private loopIn({ run }: LiveRun): Refused.Reason | undefined {
     const calls = this.isPast(this.epoch + 1) ? [] : this.loops.find(run.compiled)
     return calls.length === 0 ? undefined : new Refused.LoopDetected({ calls })
+  }
+
+  /** Whether an earlier process refused this request. A replay must not refuse it for a newer reason first (E3). */
+  private wasRefused(request: number): boolean {
+    const { storage } = this.engine
+    const place = this.placeOfRefusal(request)
+    return (
+      storage !== undefined &&
+      (storage.past.inputs.has(place) || storage.turnsOf(this.shared.caller).mayHaveFallback(place))
+    )
   }
 
   /** The place for the refusal of a request (E3). */

@@ -460,3 +460,15 @@ describe("a handler that gets its answer and then hangs", () => {
       })
     )
 })
+
+describe("a handler that runs a fan-out while its question is open", () => {
+  const later = Questions.answering(({ id }, { answer }) => Effect.delay(answer(id, 7), 100))
+
+  it.effect("does not deadlock with a sibling that needs the same permit as that fan-out", () =>
+    Effect.gen(function* () {
+      const both = reads(Effect.all([room, Fanout.run(after(10))], { concurrency: 2 }))
+      const run = Fanout.run(Plan.all([both, after(20)]), { concurrency: 1, limits: { concurrency: 1 } })
+      assert.deepStrictEqual<unknown>(yield* within(1_000, Effect.provide(run, later)), Exit.succeed([[7, 10], 20]))
+    })
+  )
+})

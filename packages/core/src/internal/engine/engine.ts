@@ -318,7 +318,7 @@ const startCalls = ({ commands: { approvals, requests, resumes, starts }, live }
     const { isRunning, spec, tries } = calls.get(index)!
     // an attempt with an open child run holds no permit of the session (invariant A3)
     if (waiting.hasChildren(live, index)) waiting.resume(live, index)
-    else live.member?.request(spec, tries === 0 && !isRunning)
+    else waiting.requestPermits(live, spec, tries === 0 && !isRunning)
   }
   for (const index of starts) attempts.start(live, index)
   for (const index of resumes) waiting.resume(live, index)

@@ -29,7 +29,7 @@ import { adoptInside, restoreUndos, unfinishedInside } from "./inside.ts"
 import type { LiveRun } from "./live.ts"
 import { approve, decideApproval, restoreQuestion } from "./questions.ts"
 import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
-import { arm, watchBudget } from "./waiting.ts"
+import { arm, requestPermits, watchBudget } from "./waiting.ts"
 
 export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { engine, recorder, run } = live
@@ -170,7 +170,7 @@ const restoreStart = (live: LiveRun, { approval, spec, tries }: CallFacts): void
     default:
       return decideApproval(live, spec)
   }
-  if (phase === "running" && run.isShared) live.member?.request(spec, tries === 0)
+  if (phase === "running" && run.isShared) requestPermits(live, spec, tries === 0)
 }
 
 const notes = new Set<string>([

@@ -10,8 +10,10 @@
  * - **I11 Waiting costs no permit.** An attempt receives each answer once it has permits again.
  */
 import * as Effect from "effect/Effect"
+import * as Decision from "../../Decision.ts"
 import type { StopReason } from "../../Report.ts"
 import { type Account, describeShortage } from "../admission/account.ts"
+import type { CallSpec } from "../plan/node.ts"
 import type { Due } from "../run/facts.ts"
 import { type Attempt, Timeouts } from "./attempt.ts"
 import type { Caller, LiveRun } from "./live.ts"
@@ -249,6 +251,20 @@ export const mayMove = (live: LiveRun, { live: parent, own }: Caller): boolean =
   })
   comeBack(parent, index)
   return false
+}
+
+/**
+ * Queues an attempt for its permits. If the run's caller is waiting, the request waits too: the run could not use a
+ * grant yet, and its unused permit could block the call whose end the caller is waiting for.
+ */
+export const requestPermits = (live: LiveRun, spec: CallSpec, isFirstAttempt: boolean): void => {
+  const { caller, engine, member, run } = live
+  if (caller === undefined || !isWaiting(caller.live, caller.own.spec.index))
+    return member?.request(spec, isFirstAttempt)
+  caller.live.waitsOf(caller.own.spec.index).held.push(() => {
+    if (!live.isOver && Decision.phase(run.core, spec.index) === "running") member?.request(spec, isFirstAttempt)
+    engine.hasChanged(live)
+  })
 }
 
 /** Detaches a closed child run. Calls `then` once the caller has its permits again. */

@@ -449,4 +449,23 @@ describe("a chat whose plan was invalid", () => {
       assert.include(resultsOf(end)["a"]!.result.message, "cannot be undone")
     })
   )
+
+  it.effect("still tells the model that the application made no plan, after a restart", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const model = ScriptedModel.make([
+        calls(["a", "pay", { to: "the rent" }], ["b", "pay", { to: "the gardener" }]),
+        calls(["c", "pay", { to: "the rent" }]),
+        "Paid."
+      ])
+      const plan: Agent.Options<[]>["plan"] = (calls) => {
+        if (calls.length > 1) throw new Error("one payment at a time")
+        return calls[0]!.plan
+      }
+      const { post, run } = chatIn(log, { tools: bank({ approval: "always" }).tools, plan }, model)
+      const [rent] = suspendedBy(yield* Effect.flip(post("Pay")))
+      yield* Session.answer(log, "chat-1", rent!.id, true)
+      assert.include(resultsOf(yield* run)["a"]!.result.message, "failed to make a plan")
+    })
+  )
 })

@@ -230,10 +230,10 @@ const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.End | un
     const begun = run.toolsMayChange ? run.session.begun(plan, [...turn.tools.values()]) : undefined
     if (begun !== undefined && !isModelCall(begun.plan)) return giveUp(run, state, turn, begun)
     if (turn.planned.length === 0) return addResults(run, state, refuseAll(turn, "this turn has no valid calls"))
-    // the model was called next, so nothing ran
-    if (begun !== undefined) return addResults(run, state, refuseAll(turn, "an earlier process has refused this call"))
     if (plan === undefined)
       return addResults(run, state, refuseAll(turn, "the application failed to make a plan for this turn"))
+    // the model was called next, so nothing ran
+    if (begun !== undefined) return addResults(run, state, refuseAll(turn, "an earlier process has refused this call"))
     const settings = { ...run.options.fanout, ...(turn.planned.length === 1 ? turn.planned[0]!.settings : {}) }
     const places = placesOf(plan, turn.planned)
     const fanout: Effect.Effect<unknown, FanoutError.FanoutError<unknown> | RunError, any> = run.session.replan(plan, {

@@ -72,6 +72,20 @@ describe("an answered call that waits for a permit", () => {
     )
   )
 
+  it.effect("is not refused after a suspension either, although its handler must run again", () =>
+    Effect.gen(function* () {
+      const decide = reads(Effect.delay(room, 10))
+      const plan = Plan.firstSuccess([reads(Effect.andThen(Effect.delay(room, 10), Effect.fail("no"))), decide], {
+        stagger: 50
+      })
+      const options = { limits: { concurrency: 1, waiting: 0 } }
+      const paused = yield* Effect.flatten(Effect.map(within(1_000, suspend(plan, options)), (exit) => exit!))
+      const answers = Object.fromEntries(paused.questions.map(({ id }) => [id, 7]))
+      assert.lengthOf(paused.questions, 2)
+      assert.deepStrictEqual(yield* within(1_000, resume(plan, paused, { answers }, options)), Exit.succeed(7))
+    })
+  )
+
   it.effect("leaves the permit queue if it ends there, and does not start again", () =>
     waiting(
       Effect.gen(function* () {

@@ -57,6 +57,8 @@ interface Ticket {
   /** Has an attempt been granted under this reservation? */
   hasBegun: boolean
   isFirstAttempt: boolean
+  /** Whether the attempt repeats one that a suspension or a crash has cut off. */
+  isRepetition: boolean
   /** Whether the ticket counts toward the limit of the permit queue. */
   isCounted: boolean
 }
@@ -166,12 +168,13 @@ export class Member {
   }
 
   /** Queues an attempt that wants to start, or to continue after a pause. */
-  request(spec: CallSpec, isFirstAttempt: boolean): void {
+  request(spec: CallSpec, isFirstAttempt: boolean, isRepetition = false): void {
     const { tickets } = this
     let ticket = tickets.get(spec.index)
     if (ticket === undefined) tickets.set(spec.index, (ticket = makeTicket(this, spec, undefined)))
     if (ticket.phase !== "paused") return
     ticket.isFirstAttempt = isFirstAttempt
+    ticket.isRepetition = isRepetition
     this.admission.enqueue(ticket)
   }
 
@@ -285,8 +288,8 @@ export class Admission {
     for (let i = 0; i < this.fresh.length; i++) {
       const ticket = this.fresh[i]!
       if (ticket.phase !== "queued" || ticket.isCounted) continue
-      // an attempt that has begun is never turned away
-      if (this.waiting >= this.longest && !ticket.hasBegun) {
+      // an attempt that has begun is never turned away, even if it began in an earlier process
+      if (this.waiting >= this.longest && !ticket.hasBegun && !ticket.isRepetition) {
         this.fresh = this.fresh.slice(i + 1)
         return this.refuse(ticket, undefined)
       }
@@ -399,7 +402,14 @@ const isBefore = (a: Ticket, b: Ticket): boolean =>
 
 const makeTicket = (member: Member, spec: CallSpec, reservation: Amounts | undefined): Ticket => ({
   ...{ member, spec, reservation, phase: "paused", need: undefined, order: 0 },
-  ...{ owed: undefined, inside: undefined, hasBegun: false, isFirstAttempt: true, isCounted: false }
+  ...{
+    owed: undefined,
+    inside: undefined,
+    hasBegun: false,
+    isFirstAttempt: true,
+    isRepetition: false,
+    isCounted: false
+  }
 })
 
 /** The amounts that a run reserves when it opens: one attempt of each call that the plan cannot succeed without. */

@@ -315,10 +315,9 @@ const startCalls = ({ commands: { approvals, requests, resumes, starts }, live }
   const { calls } = live.run
   for (const index of approvals) approve(live, calls.get(index)!.spec)
   for (const index of requests) {
-    const { isRunning, spec, tries } = calls.get(index)!
     // an attempt with an open child run holds no permit of the session (invariant A3)
     if (waiting.hasChildren(live, index)) waiting.resume(live, index)
-    else waiting.requestPermits(live, spec, tries === 0 && !isRunning)
+    else waiting.requestPermits(live, calls.get(index)!)
   }
   for (const index of starts) attempts.start(live, index)
   for (const index of resumes) waiting.resume(live, index)

@@ -149,8 +149,9 @@ const mayYetStart = ({ calls, core }: Run, call: number): boolean =>
 const stillOpen = new Set<Decision.Phase>(["waiting", "returning", "running", "stopping", "leaving"])
 
 /** Restores a call that was waiting for an approval, or for a permit of the session. */
-const restoreStart = (live: LiveRun, { approval, spec, tries }: CallFacts): void => {
+const restoreStart = (live: LiveRun, call: CallFacts): void => {
   const { run } = live
+  const { approval, spec } = call
   const { index: node } = spec
   const phase = Decision.phase(run.core, node)
   if (phase === "stopping" || phase === "leaving") return refuse(live, spec, "stop")
@@ -170,7 +171,7 @@ const restoreStart = (live: LiveRun, { approval, spec, tries }: CallFacts): void
     default:
       return decideApproval(live, spec)
   }
-  if (phase === "running" && run.isShared) requestPermits(live, spec, tries === 0)
+  if (phase === "running" && run.isShared) requestPermits(live, call)
 }
 
 const notes = new Set<string>([

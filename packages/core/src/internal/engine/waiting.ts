@@ -13,8 +13,7 @@ import * as Effect from "effect/Effect"
 import * as Decision from "../../Decision.ts"
 import type { StopReason } from "../../Report.ts"
 import { type Account, describeShortage } from "../admission/account.ts"
-import type { CallSpec } from "../plan/node.ts"
-import type { Due } from "../run/facts.ts"
+import type { CallFacts, Due } from "../run/facts.ts"
 import { type Attempt, Timeouts } from "./attempt.ts"
 import type { Caller, LiveRun } from "./live.ts"
 
@@ -257,12 +256,12 @@ export const mayMove = (live: LiveRun, { live: parent, own }: Caller): boolean =
  * Queues an attempt for its permits. If the run's caller is waiting, the request waits too: the run could not use a
  * grant yet, and its unused permit could block the call whose end the caller is waiting for.
  */
-export const requestPermits = (live: LiveRun, spec: CallSpec, isFirstAttempt: boolean): void => {
+export const requestPermits = (live: LiveRun, { attempts, history, isRunning, spec, tries }: CallFacts): void => {
   const { caller, engine, member, run } = live
-  if (caller === undefined || !isWaiting(caller.live, caller.own.spec.index))
-    return member?.request(spec, isFirstAttempt)
+  const request = () => member?.request(spec, tries === 0 && !isRunning, history.repeats === attempts + 1)
+  if (caller === undefined || !isWaiting(caller.live, caller.own.spec.index)) return request()
   caller.live.waitsOf(caller.own.spec.index).held.push(() => {
-    if (!live.isOver && Decision.phase(run.core, spec.index) === "running") member?.request(spec, isFirstAttempt)
+    if (!live.isOver && Decision.phase(run.core, spec.index) === "running") request()
     engine.hasChanged(live)
   })
 }

@@ -172,8 +172,8 @@ export class CallFacts {
     this.end = end
     if (shortage !== undefined) this.writable.shortage = shortage
     // if the budget or a full queue refuses a retry, the call ends as its last attempt did
-    const { last, repeats } = this.history
-    if (last !== undefined && (refusal === "budget" || (refusal === "overloaded" && repeats !== attempt)))
+    const { last } = this.history
+    if (last !== undefined && (refusal === "budget" || refusal === "overloaded"))
       [this.end, this.stop] = [last.end, last.stop]
     else if (refusal === "budget") this.stop = { reason: { source: "budget", reason: describeShortage(shortage!) } }
     if (effect !== undefined) this.writable.own = withImplicit(this.history.own, effect)

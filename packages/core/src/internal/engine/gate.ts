@@ -90,7 +90,7 @@ const pass = (
     // after a restart, skip an effect that is committed, or that is in doubt and unsafe to repeat
     const isNewUndo =
       Contract.canUndo(spec.contract) && !hadUndo(spec.contract, live.earlier?.ofEffects.get(known.order))
-    // an undo that a deployment has added may be unable to find this effect
+    // ignore an undo that a later deployment added, because it may be unable to find this effect
     if (undo !== undefined && !isNewUndo) live.undos.set(known.order, undo(context))
     const failure = failures.get(known.order)
     // the handler must take the same path as before

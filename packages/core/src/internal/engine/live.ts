@@ -51,7 +51,7 @@ export interface EarlierContracts {
   readonly ofCalls: ReadonlyMap<number, ContractData>
   /** By order: the contract under which an effect began. */
   readonly ofEffects: ReadonlyMap<number, ContractData>
-  /** The keys under which the child runs of an old handler have acted, if that handler must not be repeated. */
+  /** The keys of the effects that old handlers made in child runs. Includes only handlers that are unsafe to repeat. */
   readonly unsafeKeys: Set<string>
   /** The current contracts, if they differ from the last stored ones. */
   readonly changedTo: Readonly<Record<string, ContractData>> | undefined

@@ -253,8 +253,8 @@ export const mayMove = (live: LiveRun, { live: parent, own }: Caller): boolean =
 }
 
 /**
- * Queues an attempt for its permits. If the run's caller is waiting, the request waits too: the run could not use a
- * grant yet, and its unused permit could block the call whose end the caller is waiting for.
+ * Queues an attempt for its permits. Holds the request while the run's caller is waiting, because the run cannot use a
+ * permit yet. An unused permit could deadlock the caller with a sibling that needs it.
  */
 export const requestPermits = (live: LiveRun, { attempts, history, isRunning, spec, tries }: CallFacts): void => {
   const { caller, engine, member, run } = live

@@ -233,7 +233,7 @@ export class State {
         }
         const drained = cohort === undefined ? Effect.void : restore(Deferred.await(cohort.over))
         const launched = Effect.withFiber((fiber) => {
-          // end the reservation now: a replay of a stored refusal never takes the slot, and waits for its turn (E3)
+          // end the reservation now, or a replayed refusal would block the slot while it waits for its turn (E3)
           turn.giveUp()
           // the session may have closed meanwhile, or a part may have begun (E4)
           const refusal = this.refusalFor(fiber)
@@ -361,7 +361,7 @@ export class State {
       return refuse(loop)
     }
     this.epoch++
-    // a replay may have omitted an invalid plan after `begun`, and must still find later refusals by their numbers (E3)
+    // adopt the stored count, because refusals are found by number and `begun` may have let us skip a request (E3)
     this.requests = Math.max(this.requests, live.run.opening.session?.request ?? 0)
     cohort.live = live
     if (overridden.length > 0) this.write({ type: "session.overridden", leftBehind: overridden.map(({ id }) => id) })

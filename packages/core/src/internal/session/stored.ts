@@ -392,8 +392,8 @@ const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json): Run 
 
 /**
  * Rebuilds the plan of a stored fan-out with stub tools, which take their undos from `tools`. Returns `undefined` if
- * `plan` matches the stored plan, and its schemas accept the stored results. Also returns `undefined` if `plan` is
- * invalid and the fan-out belongs to a later request, because the session then refuses `plan` again.
+ * `plan` matches the stored plan, and its schemas accept the stored results. An invalid `plan` also gives `undefined`
+ * if a later request began the stored fan-out: the session refused `plan` before, and will simply refuse it again.
  */
 export const begunIn = (
   parts: ReadonlyArray<PastPart>,

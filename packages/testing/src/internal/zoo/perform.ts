@@ -218,7 +218,7 @@ const stoppable = (on: Scene): Effect.Effect<Schema.Json, Errors> => {
       // the error of a parallel part, or of the gate
       if (on.ended || Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return
       on.ended = true
-      // of several errors, the report keeps one that may have left a change behind
+      // record the same error as the report, which prefers one that does not rule out a change
       const errors = exit.cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
       const error = errors.find((one) => Contract.mayHaveActed(on.contract, one)) ?? Cause.squash(exit.cause)
       // a denial is not an error of the handler

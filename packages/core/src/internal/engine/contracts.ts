@@ -43,7 +43,7 @@ interface WithEffects {
   readonly inside?: ReadonlyArray<EffectFact>
 }
 
-/** Records the effects that child runs have made for the last stored attempt of this call. */
+/** Records the keys of these child-run effects, unless the call's last stored attempt is safe to repeat. */
 export const addUnsafeKeys = (
   { ofCalls, unsafeKeys }: Pick<EarlierContracts, "ofCalls" | "unsafeKeys">,
   { contract, index }: CallSpec,
@@ -127,7 +127,7 @@ export const unsafeInside = (
   const mayRepeat = Contract.mayRepeat(spec.contract, true)
   const unsafe = history.adopted.find((one) => hasActed(one) && (!mayRepeat || earlier!.unsafeKeys.has(one.key)))
   if (unsafe === undefined) return undefined
-  // an attempt that has stored child runs continues them, and each of those judges its own orphans
+  // if this attempt has stored child runs, it continues them, and each one judges its own orphans
   const { length } = placeInside(run.opening, spec)
   const places = engine.storage!.past.placesInside(run.opening, spec)
   return places.some((place) => Number.parseInt(place.slice(length)) === tries) ? undefined : unsafe

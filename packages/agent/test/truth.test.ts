@@ -117,3 +117,50 @@ describe("a call that the application runs twice", () => {
     })
   )
 })
+
+describe("a call that undid some of its own changes and succeeded", () => {
+  const Mail = Tool.make("mail", { contract: Contract.irreversible, handler: () => Effect.void })
+  const tryToBook = calls(["b", "book"], ["t", "train"])
+  /** An agent whose booking is undone. `then` lists its further calls. */
+  const clerk = (undo: Effect.Effect<void>, ...then: ReadonlyArray<ScriptedModel.Turn>) =>
+    Tool.make("clerk", {
+      contract: Contract.make({ effect: "destructive", commit: "marked" }),
+      handler: () =>
+        Agent.run({
+          prompt: "Book",
+          tools: [rooms(undo), Train, Mail],
+          plan: (calls) => (calls.length === 1 ? calls[0]!.plan : atomic(calls))
+        }).pipe(Effect.provide(ScriptedModel.layer([tryToBook, ...then, "ok"])), Effect.orDie, Effect.as("no train"))
+    })
+  const mail = calls(["m", "mail"])
+
+  it.effect("gives the model its value", () =>
+    Effect.gen(function* () {
+      for (const tool of [clerk(Effect.void, mail), clerk(Effect.void)]) {
+        const { c } = yield* run(calls(["c", "clerk"]), { tools: [tool] })
+        assert.deepStrictEqual([c!.isFailure, c!.result], [false, "no train"])
+      }
+    })
+  )
+
+  it.effect("is not reported as undone while a change remains, even if the turn fails", () =>
+    Effect.gen(function* () {
+      const Late = Tool.make("late", {
+        contract: Contract.readOnly,
+        handler: () => Effect.delay(Effect.die("no"), 9_000)
+      })
+      const turn = calls(["c", "clerk"], ["l", "late", { toolscope_policy: "essential" }])
+      const { c } = yield* run(turn, { tools: [clerk(Effect.void, mail), Late] })
+      const message = "Some of its changes were undone, but not all."
+      assert.deepStrictEqual(c!.result, { outcome: "Succeeded", message, value: "no train" })
+    })
+  )
+
+  it.effect("gives the model its value with a warning if an undo failed", () =>
+    Effect.gen(function* () {
+      const { c } = yield* run(calls(["c", "clerk"]), { tools: [clerk(Effect.die("closed"))] })
+      assert.strictEqual(c!.result.value, "no train")
+      assert.match(c!.result.message, /^Undoing some of its changes failed, so they may still be in effect \(key \S+#0\)/)
+    })
+  )
+})

@@ -39,9 +39,16 @@ type EffectState = CallJson["effects"][number]["state"]
 const has = ({ effects }: CallJson, ...states: ReadonlyArray<EffectState>): boolean =>
   effects.some(({ state }) => states.includes(state))
 
-/** Whether the call succeeded and its effects remain. */
+const keysOf = ({ effects }: CallJson, ...states: ReadonlyArray<EffectState>): ReadonlyArray<string> =>
+  effects.filter(({ state }) => states.includes(state)).map(({ key }) => key)
+
+/**
+ * Whether the call succeeded and its plan has not undone it. An undone effect alone proves nothing, because a handler
+ * may undo changes in a fan-out of its own.
+ */
 export const isSuccess = (call: CallJson): boolean =>
-  call.outcome === "Succeeded" && !has(call, "compensated", "compensationFailed")
+  call.outcome === "Succeeded" &&
+  (call.used || has(call, "committed") || !has(call, "compensated", "compensationFailed"))
 
 /**
  * Ranks several runs of one call that did not succeed: the model reads about the one that may have changed the most.
@@ -62,9 +69,7 @@ export const explain = (
   outcome: Outcome.Outcome<unknown, unknown>,
   readable: (text: string) => string
 ): Explanation => {
-  const keys = call.effects
-    .filter(({ state }) => state === "unknown" || state === "compensationFailed")
-    .map(({ key }) => key)
+  const keys = keysOf(call, "unknown", "compensationFailed")
   const message = messageOf(call, outcome, readable)
   const error = restOf(call.error?.details, message)
   return {
@@ -76,12 +81,17 @@ export const explain = (
   }
 }
 
-/** Says that a call was stopped, for example by its timeout, and succeeded all the same. */
-export const lateness = (call: CallJson, readable: (text: string) => string): string | undefined => {
+/** Warns about a value if its call answered after a stop, or if the value may not say which changes remain. */
+export const caveatOf = (call: CallJson, readable: (text: string) => string): string | undefined => {
   const why = reasonOf(call)
-  return why === undefined
-    ? undefined
-    : `${sentence(`Stopped: ${readable(why)}`)} The call answered after that. Its value may be incomplete.`
+  const failed = keysOf(call, "compensationFailed").join(", ")
+  const caveats: Array<string> = []
+  if (why !== undefined)
+    caveats.push(`${sentence(`Stopped: ${readable(why)}`)} The call answered after that. Its value may be incomplete.`)
+  if (failed !== "")
+    caveats.push(`Undoing some of its changes failed, so they may still be in effect (key ${failed}). ${check}`)
+  else if (!call.used && has(call, "compensated")) caveats.push("Some of its changes were undone, but not all.")
+  return caveats.length === 0 ? undefined : caveats.join(" ")
 }
 
 /** The parts of an error that the message does not have, with its tag. */

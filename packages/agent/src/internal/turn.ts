@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Call } from "../Agent.ts"
 import { maxDepth, type ModelCall, modelOutput, type Output, type Prompt, type Result, textPart } from "./ai.ts"
-import { explain, type Explanation, faulty, gravity, isSuccess, lateness, notRun } from "./explain.ts"
+import { caveatOf, explain, type Explanation, faulty, gravity, isSuccess, notRun } from "./explain.ts"
 import { fanoutName } from "./fanoutTool.ts"
 import { faultOf, isCutOff } from "./received.ts"
 import { type AgentTools, policyName } from "./tools.ts"
@@ -224,13 +224,23 @@ export const resultsOf = (turn: Turn, places: Places, report: Report.Report): Re
       runs.reduce((one, other) => (gravity(other.call) > gravity(one.call) ? other : one))
     if (!isSuccess(call)) return { id, name, isFailure: true, result: explain(call, outcome, readable) }
     const shown = outcome._tag === "Succeeded" ? modelOutput(planned.tool, outcome.value) : undefined
-    const output = shown === undefined ? {} : { modelOutput: shown }
-    const { value = null } = call
-    const message = lateness(call, readable)
-    if (message === undefined) return { id, name, isFailure: false, result: value, ...output }
-    const late = shown === undefined ? {} : { modelOutput: [textPart(message), ...shown] }
-    return { id, name, isFailure: false, result: { outcome: "Succeeded", message, value }, ...late }
+    return { id, name, ...resultOfSuccess(call, shown, readable) }
   })
+}
+
+const resultOfSuccess = (
+  call: Run["call"],
+  shown: Result["modelOutput"],
+  readable: (text: string) => string
+): Pick<Result, "isFailure" | "result" | "modelOutput"> => {
+  const { value = null } = call
+  const message = caveatOf(call, readable)
+  const output = shown && { modelOutput: message === undefined ? shown : [textPart(message), ...shown] }
+  return {
+    isFailure: false,
+    result: message === undefined ? value : { outcome: "Succeeded", message, value },
+    ...output
+  }
 }
 
 /** Ignores `null`, because a model writes it for an omitted parameter in strict mode. */
@@ -310,9 +320,8 @@ export const resultsOfBegun = (
       return { id, name, ...resultOfPlan(root, runs, json, readable, outputs) }
     if (!isSuccess(first.call))
       return { id, name, isFailure: true, result: explain(first.call, first.outcome, readable) }
-    const { value = null } = first.call
-    const shown = modelOutput(outputs.get(first.call.id)!, value)
-    return { id, name, isFailure: false, result: value, ...(shown === undefined ? {} : { modelOutput: shown }) }
+    const shown = modelOutput(outputs.get(first.call.id)!, first.call.value ?? null)
+    return { id, name, ...resultOfSuccess(first.call, shown, readable) }
   })
 }
 
@@ -346,9 +355,9 @@ const resultOfPlan = (
   const decided = json.nodes.find((one) => one.node === node)?.decision ?? runs[0]?.call.verdict ?? "succeeded"
   const isFailure = decided !== "succeeded" && decided !== "some"
   const calls = runs.map(({ call, outcome }) => {
-    const message = lateness(call, readable)
-    const late = message === undefined ? {} : { message }
-    const told = isSuccess(call) ? { ...late, value: show({ call, outcome }) } : explain(call, outcome, readable)
+    const message = caveatOf(call, readable)
+    const caveat = message === undefined ? {} : { message }
+    const told = isSuccess(call) ? { ...caveat, value: show({ call, outcome }) } : explain(call, outcome, readable)
     return { id: readable(call.id), tool: call.tool, ...told }
   })
   const result = { plan: isFailure ? "failed" : "succeeded", calls }

@@ -5,7 +5,7 @@ import type { CallReport, ExecuteContext, Outcome } from "@toolscope/promise"
 import type { ToolExecutionOptions } from "ai"
 import { ToolCallError } from "./error.ts"
 import type { Reading } from "./reading.ts"
-import { lateness, stands, wordingOf } from "./wording.ts"
+import { caveatOf, stands, wordingOf } from "./wording.ts"
 
 /** The result of a call, given once. */
 export type Result =
@@ -63,8 +63,8 @@ export class Arrival {
   settle(report: CallReport): void {
     if (this.given !== undefined) return
     if (stands(report)) {
-      const late = lateness(report)
-      if (late !== undefined) this.reading.answeredLate(this.id, late)
+      const caveat = caveatOf(report)
+      if (caveat !== undefined) this.reading.warn(this.id, caveat)
       this.give({ _tag: "Value", value: this.value, report })
       return
     }

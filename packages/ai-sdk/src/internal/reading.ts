@@ -31,7 +31,7 @@ interface Turn {
 export class Reading {
   private readonly limits: Excerpt.Limits
   private readonly turns = new WeakMap<object, Turn>()
-  private readonly calls = new Map<string, { readonly turn: Turn; room?: number; late?: string }>()
+  private readonly calls = new Map<string, { readonly turn: Turn; room?: number; caveat?: string }>()
   /** The texts that the model has read only in part. */
   private readonly texts = new Map<string, string>()
 
@@ -47,10 +47,10 @@ export class Reading {
     this.calls.set(toolCallId, { turn })
   }
 
-  /** The call answered after it had been stopped. */
-  answeredLate(id: string, why: string): void {
+  /** The model reads this warning before the value of the call. */
+  warn(id: string, caveat: string): void {
     const call = this.calls.get(id)
-    if (call !== undefined) call.late = why
+    if (call !== undefined) call.caveat = caveat
   }
 
   /** The message of an error. */
@@ -60,9 +60,9 @@ export class Reading {
 
   async outputOf(definition: Shows, given: Given): Promise<Output> {
     const { toolCallId: id } = given
-    const late = this.calls.get(id)?.late
+    const caveat = this.calls.get(id)?.caveat
     const shown = definition.toModelOutput === undefined ? usual(given.output) : await definition.toModelOutput(given)
-    const output = late === undefined ? shown : withMessage(shown, late)
+    const output = caveat === undefined ? shown : withMessage(shown, caveat)
     if (output.type === "execution-denied") return output
     if (output.type === "content") {
       const text = output.value.flatMap((part) => (isText(part) ? [part.text] : [])).join("\n")

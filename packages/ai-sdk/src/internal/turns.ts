@@ -29,6 +29,7 @@ import type { Gathered } from "./gather.ts"
 import { pathsOf } from "./paths.ts"
 import { whenAborted, wholeOf } from "./signals.ts"
 import type { Call, CallSettings, Options, Turn } from "./types.ts"
+import { hasUndo } from "./wording.ts"
 
 /** The turn whose fan-out the session is running. */
 interface Running {
@@ -322,7 +323,8 @@ export class Turns {
 
   private async giveAsTheySettle(): Promise<void> {
     for await (const { call, runId } of this.session.outcomes) {
-      if (runId === this.running?.runId) this.running.byPath.get(call.id)?.settle(call)
+      // only the report says whether the plan has used a call, and thus who undid its changes
+      if (runId === this.running?.runId && !hasUndo(call)) this.running.byPath.get(call.id)?.settle(call)
     }
   }
 

@@ -3,13 +3,24 @@
  */
 import type { CallReport } from "@toolscope/promise"
 
-/** True if the call succeeded and was not undone. Its value is then the result. */
-export const stands = ({ effects, outcome }: CallReport): boolean =>
-  outcome === "Succeeded" && !effects.some(({ state }) => state === "compensated" || state === "compensationFailed")
+/** True if the call succeeded, and either its plan or a fan-out of its handler has tried to undo one of its changes. */
+export const hasUndo = (call: CallReport): boolean =>
+  call.outcome === "Succeeded" && keysOf(call, "compensated", "compensationFailed").length > 0
 
-/** The message for a call that was stopped, for example by its timeout, and succeeded all the same. */
-export const lateness = ({ stoppedBy }: CallReport): string | undefined =>
-  stoppedBy && `stopped: ${stoppedBy.reason}; it answered after that, and its value may be incomplete`
+/** True if the call succeeded and its plan has not undone it. Its value is then the result. */
+export const stands = (call: CallReport): boolean =>
+  call.outcome === "Succeeded" && (call.used || !hasUndo(call) || keysOf(call, "committed").length > 0)
+
+/** Warns about a value if its call answered after a stop, or if the value may not say which changes remain. */
+export const caveatOf = (call: CallReport): string | undefined => {
+  const caveats: Array<string> = []
+  if (call.stoppedBy !== undefined)
+    caveats.push(`stopped: ${call.stoppedBy.reason}; it answered after that, and its value may be incomplete`)
+  if (keysOf(call, "compensationFailed").length > 0)
+    caveats.push(`some of its changes could not be undone${look(call, "compensationFailed")}`)
+  else if (!call.used && hasUndo(call)) caveats.push("some of its changes were undone, but not all")
+  return caveats.length === 0 ? undefined : caveats.join("; ")
+}
 
 /** The message for a call whose result is not its value. */
 export const wordingOf = (call: CallReport): string =>

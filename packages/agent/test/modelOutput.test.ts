@@ -3,11 +3,12 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
-import { Contract, Tool } from "@toolscope/core"
+import { Contract, Log, Tool } from "@toolscope/core"
 import { contract, tool } from "@toolscope/promise"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
+import { chatIn, textOf } from "./chats.ts"
 import { calls, resultsOf } from "./support.ts"
 
 const success = Schema.Struct({ degrees: Schema.Number })
@@ -84,6 +85,20 @@ describe("toModelOutput", () => {
       const Look = Tool.make("look", { ...options, toModelOutput: broken, handler: () => Effect.succeed(value) })
       const { isFailure, modelOutput, result } = yield* read(Look)
       assert.deepStrictEqual([isFailure, modelOutput, result], [false, undefined, value])
+    })
+  )
+
+  it.effect("does not end a chat if it returns a malformed part: the model then reads the value", () =>
+    Effect.gen(function* () {
+      for (const part of ["a text", { type: "text" }, { type: "file", mediaType: null, data: "AQID" }]) {
+        const handler = () => Effect.succeed(value)
+        const Look = Tool.make("look", { ...options, toModelOutput: () => [part as never], handler })
+        const model = ScriptedModel.make([calls(["1", "look"]), "Done.", "Still here."])
+        const { post } = chatIn(Log.memory(), { tools: [Look] }, model)
+        const { modelOutput, result } = resultsOf(yield* post("go"))["1"]!
+        assert.deepStrictEqual([modelOutput, result], [undefined, value])
+        assert.strictEqual(textOf(yield* post("and now?")), "Still here.")
+      }
     })
   )
 

@@ -104,6 +104,8 @@ const approvalOf = ({ needsApproval }: AiTool.Any, context: ApprovalContext): To
 
 export type Output = Partial<Pick<Tool.Any, "toModelOutput">>
 
+const isOutputPart: (u: unknown) => boolean = Schema.is(Prompt.ToolModelOutputPart)
+
 /** The text that the model reads of a success. Returns `undefined` if the tool does not say, or fails to. */
 export const modelOutput = (
   { toModelOutput }: Output,
@@ -112,7 +114,9 @@ export const modelOutput = (
   try {
     const output = toModelOutput?.(value as never)
     if (typeof output === "string") return [textPart(output)]
-    return output?.map((part) => (part.type === "text" ? Prompt.textPart(part) : Prompt.filePart(part)))
+    const parts = output?.map((part) => (part.type === "text" ? Prompt.textPart(part) : Prompt.filePart(part)))
+    // the log cannot store a malformed part, so every later run of a chat would fail
+    return parts?.every((part) => isOutputPart(part)) === true ? parts : undefined
   } catch {
     return undefined
   }

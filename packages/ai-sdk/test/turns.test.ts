@@ -114,6 +114,20 @@ for (const [name, run] of both) {
       )
     })
 
+    it("tells the model what a tool has thrown, even if that is not an Error", async () => {
+      const throws = (error: unknown) =>
+        tool({
+          inputSchema: nothing,
+          execute: async (): Promise<string> => {
+            throw error
+          }
+        })
+      const tools = { row: throws({ message: "no row", code: 116 }), http: throws({ status: 404 }) }
+      await using ts = await toolscope(tools, { contracts: { row: "readOnly", http: "readOnly" } })
+      const { results } = await run({ model: modelOf([said("row"), said("http")]).model, tools: ts.tools })
+      assert.deepStrictEqual(results, { row: ['{"message":"no row","code":116}'], http: ['{"status":404}'] })
+    })
+
     it("undoes the effects of a failed plan, and does not report them as a success", async () => {
       const rooms = new Set<string>()
       const tools = {

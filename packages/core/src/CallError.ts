@@ -331,7 +331,10 @@ export const setCause = (error: Error, cause: unknown): void => {
  */
 export const describe = (u: unknown): string => {
   try {
-    return u instanceof Error ? `${u.name}: ${u.message}` : String(u)
+    if (u instanceof Error) return `${u.name}: ${u.message}`
+    // some clients reject with plain objects, which `String` shows as [object Object]
+    const { message } = Object(u) as { readonly message?: unknown }
+    return typeof message === "string" && message !== "" ? message : String(u)
   } catch {
     return "something that cannot be shown"
   }

@@ -2,7 +2,7 @@
  * A function of the user that throws is reported. It neither ends the process nor keeps a fan-out from returning.
  */
 import { assert, it } from "@effect/vitest"
-import { Attempt, Fanout, Log, Plan, Quarantine, Questions, Session } from "@toolscope/core"
+import { Attempt, Fanout, Log, Plan, Quarantine, Questions, Report, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
@@ -20,6 +20,14 @@ it.effect("an answering function that throws denies the question", () =>
       Questions.answering<never, never>(throws)
     )
     assert.deepStrictEqual(calls[0]!.outcome, { _tag: "Denied", why: "a bug" })
+  })
+)
+
+it.effect("a promise that rejects with a plain object is reported with the message of that object", () =>
+  Effect.gen(function* () {
+    const execute = () => Promise.reject({ message: "no row", code: 116 })
+    const report = yield* reportOf(Plan.call(Tool.fromPromise("row", { contract: reading, execute })))
+    assert.strictEqual(Report.toJson(report).calls[0]!.error?.message, "rejected: no row")
   })
 )
 

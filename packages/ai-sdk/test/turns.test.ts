@@ -153,6 +153,22 @@ for (const [name, run] of both) {
       assert.strictEqual(rooms.size, 0)
     })
 
+    it("gives an undo the entries of a Set or a Map in the parameters", async () => {
+      const undone: Array<unknown> = []
+      const inputSchema = z.object({
+        seats: z.array(z.string()).transform((seats) => new Set(seats)),
+        meals: z.record(z.string(), z.number()).transform((meals) => new Map(Object.entries(meals)))
+      })
+      const tools = { hold: tool({ inputSchema, execute: async () => "held" }), train: fails("no train", 30) }
+      await using ts = await toolscope(tools, {
+        contracts: { hold: { effect: "additive", compensate: ({ params }) => undone.push(params) }, train: "readOnly" },
+        plan: (calls) => atomic(all(calls.map(({ plan }) => plan)))
+      })
+      const { model } = modelOf([said("h", "hold", { seats: ["1A"], meals: { fish: 2 } }), said("t", "train")])
+      await run({ model, tools: ts.tools })
+      assert.deepStrictEqual(undone, [{ seats: ["1A"], meals: [["fish", 2]] }])
+    })
+
     it("starts no call that the plan does not include, and tells the model", async () => {
       const tools = { a: answers("A"), b: answers("B") }
       await using ts = await toolscope(tools, { plan: ([first]) => first!.plan })

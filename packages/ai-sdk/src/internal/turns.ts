@@ -383,8 +383,11 @@ const neverStarted = ({ given }: Arrival): boolean => given?._tag === "Error" &&
 /** The parameters as JSON, for journals, budgets and undos. The tool itself gets the original input. */
 const jsonOf = (input: unknown): unknown => {
   try {
-    return JSON.parse(JSON.stringify(input ?? {}, (_, u: unknown) => (typeof u === "bigint" ? String(u) : u)))
+    return JSON.parse(JSON.stringify(input ?? {}, replacer))
   } catch {
     return {}
   }
 }
+
+const replacer = (_: string, u: unknown): unknown =>
+  typeof u === "bigint" ? String(u) : u instanceof Set || u instanceof Map ? [...u] : u

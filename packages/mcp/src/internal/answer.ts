@@ -81,8 +81,6 @@ const outputOf = (value: unknown): Tool.ModelOutput =>
       ? value
       : JSON.stringify(value)
 
-const kinds = new Set<unknown>(["text", "image", "audio", "resource", "resource_link"])
-
 /** Structured content may be a list, too. */
 const isContent = (value: unknown): value is CallToolResult["content"] =>
-  Array.isArray(value) && value.length > 0 && value.every((part: { type?: unknown } | null) => kinds.has(part?.type))
+  Array.isArray(value) && value.length > 0 && value.every((part) => ContentBlockSchema.safeParse(part).success)

@@ -33,6 +33,9 @@ const read = (look: Tool.Any) =>
     (end) => resultsOf(end)["1"]!
   ) as Effect.Effect<ReturnType<typeof resultsOf>[string], unknown>
 
+const notShown = (why: string) =>
+  `The call succeeded, so do not repeat it. Its value cannot be shown, because toModelOutput failed: ${why}`
+
 describe("toModelOutput", () => {
   for (const [kind, look] of Object.entries(kinds)) {
     it.live(`decides what the model reads of ${kind}`, () =>
@@ -77,28 +80,39 @@ describe("toModelOutput", () => {
     })
   )
 
-  it.effect("does not fail the call if it throws: the model then reads the value", () =>
+  it.effect("does not fail the call if it throws, and the model reads the error instead of the value", () =>
     Effect.gen(function* () {
       const broken = () => {
         throw new Error("broken")
       }
       const Look = Tool.make("look", { ...options, toModelOutput: broken, handler: () => Effect.succeed(value) })
       const { isFailure, modelOutput, result } = yield* read(Look)
-      assert.deepStrictEqual([isFailure, modelOutput, result], [false, undefined, value])
+      assert.deepStrictEqual([isFailure, result], [false, value])
+      assert.containSubset(modelOutput, [{ type: "text", text: notShown("Error: broken") }])
     })
   )
 
-  it.effect("does not end a chat if it returns a malformed part: the model then reads the value", () =>
+  it.effect("does not end a chat if it returns a malformed part", () =>
     Effect.gen(function* () {
       for (const part of ["a text", { type: "text" }, { type: "file", mediaType: null, data: "AQID" }]) {
         const handler = () => Effect.succeed(value)
         const Look = Tool.make("look", { ...options, toModelOutput: () => [part as never], handler })
         const model = ScriptedModel.make([calls(["1", "look"]), "Done.", "Still here."])
         const { post } = chatIn(Log.memory(), { tools: [Look] }, model)
-        const { modelOutput, result } = resultsOf(yield* post("go"))["1"]!
-        assert.deepStrictEqual([modelOutput, result], [undefined, value])
+        const { modelOutput } = resultsOf(yield* post("go"))["1"]!
+        assert.containSubset(modelOutput, [{ type: "text", text: notShown("it returned a malformed part") }])
         assert.strictEqual(textOf(yield* post("and now?")), "Still here.")
       }
+    })
+  )
+
+  it.effect("keeps the value out of a plan's result if it throws", () =>
+    Effect.gen(function* () {
+      const broken = () => assert.fail("broken")
+      const tools = [Tool.make("look", { ...options, toModelOutput: broken, handler: () => Effect.succeed(value) })]
+      const model = ScriptedModel.layer([calls(["1", "fanout", { toolscope: 1, plan: { call: "look" } }]), "Done."])
+      const { result } = resultsOf(yield* Effect.provide(Agent.run({ prompt: "go", tools }), model))["1"]!
+      assert.containSubset(result.calls, [{ value: notShown("AssertionError: broken") }])
     })
   )
 

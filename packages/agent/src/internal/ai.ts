@@ -106,7 +106,12 @@ export type Output = Partial<Pick<Tool.Any, "toModelOutput">>
 
 const isOutputPart: (u: unknown) => boolean = Schema.is(Prompt.ToolModelOutputPart)
 
-/** The text that the model reads of a success. Returns `undefined` if the tool does not say, or fails to. */
+/** The value may hold fields that `toModelOutput` was meant to hide, so the model gets none of it. */
+const notShown = (why: string) => [
+  textPart(`The call succeeded, so do not repeat it. Its value cannot be shown, because toModelOutput failed: ${why}`)
+]
+
+/** The parts that the model reads of a success. Returns `undefined` if the model should read the value itself. */
 export const modelOutput = (
   { toModelOutput }: Output,
   value: unknown
@@ -116,9 +121,9 @@ export const modelOutput = (
     if (typeof output === "string") return [textPart(output)]
     const parts = output?.map((part) => (part.type === "text" ? Prompt.textPart(part) : Prompt.filePart(part)))
     // the log cannot store a malformed part, so every later run of a chat would fail
-    return parts?.every((part) => isOutputPart(part)) === true ? parts : undefined
-  } catch {
-    return undefined
+    return parts?.some((part) => !isOutputPart(part)) === true ? notShown("it returned a malformed part") : parts
+  } catch (error) {
+    return notShown(error instanceof Error ? String(error) : "it threw")
   }
 }
 

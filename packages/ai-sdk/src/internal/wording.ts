@@ -68,7 +68,7 @@ const failureOf = ({ error }: CallReport): string => {
   if (cause instanceof Error && cause.message !== "") return cause.message
   const { error: thrown } = Object(error.details) as { readonly error?: unknown }
   const isData = error._tag === "Rejected" && typeof cause === "object" && cause !== null && !(cause instanceof Error)
-  return isData ? JSON.stringify(thrown) : error.message
+  return isData && thrown !== undefined ? JSON.stringify(thrown) : error.message
 }
 
 /** Says what a failed call has changed in the world. */

@@ -96,12 +96,15 @@ export const make = <I, A = void, E = never>(
         ),
         Stream.map((text) => (text === "" ? undefined : (JSON.parse(text) as Journal.Event)))
       ),
-    layer: (program, { tools = [] } = {}) =>
+    layer: <R>(
+      program: (input: I, id: string) => Effect.Effect<A, E, R>,
+      { tools = [] }: { readonly tools?: ReadonlyArray<Tool.Any> } = {}
+    ) =>
       Layer.unwrap(
-        Effect.map(Runner, ({ cluster }) =>
+        Effect.zipWith(Runner, Effect.context<R>(), ({ cluster }, services) =>
           Layer.provide(
             Layer.merge(
-              entity.toLayer(ownerOf(program, tools, messages), { disableFatalDefects: true }),
+              entity.toLayer(ownerOf(program, services, tools, messages), { disableFatalDefects: true }),
               // the log has the results
               MessageRetention.make({ entity, retention: "1 hour" })
             ),

@@ -19,6 +19,7 @@ import type * as Tool from "@toolscope/core/Tool"
 import * as Cause from "effect/Cause"
 import * as ClusterSchema from "effect/cluster/ClusterSchema"
 import * as Entity from "effect/cluster/Entity"
+import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as ErrorReporter from "effect/ErrorReporter"
@@ -27,7 +28,9 @@ import * as Option from "effect/Option"
 import * as Rpc from "effect/rpc/Rpc"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { ParentSpan } from "effect/Tracer"
 import * as Errors from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
 import type { Messages } from "./messages.ts"
@@ -74,16 +77,19 @@ const toProgramError =
 /** Marks the end of a request's events. Watchers stop only when they have read it, so they miss nothing. */
 const over = { type: "toolscope/cluster/over" }
 
-/** Builds the owner of one session. */
+/** The services of a request that its program inherits. The cluster's other services would hide a tool's own, such as its `SqlClient`. */
+const inherited = Context.pick(Scope, ParentSpan, Entity.CurrentAddress)
+
+/** Builds the owner of one session. The program runs with `services`. */
 export const ownerOf = <I, A, E, R>(
   program: (input: I, id: string) => Effect.Effect<A, E, R>,
+  services: Context.Context<R>,
   tools: ReadonlyArray<Tool.Any>,
   messages: Messages<I, A, E>
 ) =>
   Effect.gen(function* () {
     const { drain, lease, log } = yield* Runner
     const { entityId: id } = yield* Entity.CurrentAddress
-    const context = yield* Effect.context<R>()
     const journal = Journal.make({ write: () => {}, flush: Effect.void })
     /** Stops the request that runs now, if there is one. */
     let stopping: Deferred.Deferred<void> | undefined
@@ -137,8 +143,8 @@ export const ownerOf = <I, A, E, R>(
           Effect.mapError((error) => (error._tag === "Own" ? error.error : toProgramError(id)(error))),
           Effect.flatMap(Option.match({ onNone: () => failAsStopped, onSome: Effect.succeed })),
           Effect.provideService(Journal.Current, journal),
-          // outside `Session.run`, or the cluster's clock would replace the one that stores pauses
-          Effect.provideContext(context),
+          // outside `Session.run`, or these services would replace the clock that stores pauses
+          Effect.updateContext((request: Context.Context<never>) => Context.merge(services, inherited(request))),
           Effect.ensuring(
             Effect.sync(() => {
               stopping = undefined

@@ -1,8 +1,9 @@
 /**
  * Sessions in one process, and in the one that follows it.
  */
-import { Commit, Contract, Fanout, Plan, Question, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Plan, Question, Session, Tool } from "@toolscope/core"
 import { Encryption } from "@toolscope/durable"
+import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { assert, describe, it } from "@effect/vitest"
 import { EntityId } from "effect/cluster/EntityId"
 import { MessageStorage } from "effect/cluster/MessageStorage"
@@ -14,6 +15,7 @@ import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import { SqlClient } from "effect/sql/SqlClient"
 import * as Stream from "effect/Stream"
 import { randomBytes } from "node:crypto"
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
@@ -53,6 +55,21 @@ describe("a program on one runner", () => {
       assert.include(JSON.stringify(yield* log.read("trip")), "trip~pause1")
     })
     return on(":memory:", () => Effect.as(Effect.sleep(1), "booked"), use)
+  })
+
+  it.live("lets a tool query its own database, not the runner's", () => {
+    const Hotel = Tool.make("hotel", { success: Schema.String, contract: Contract.readOnly })
+    const query = Effect.flatMap(SqlClient, (sql) => sql<{ readonly name: string }>`SELECT name FROM hotels`)
+    const hotels = Layer.provideMerge(
+      Layer.effectDiscard(Effect.flatMap(SqlClient, (sql) => sql`CREATE TABLE hotels AS SELECT 'Bristol' AS name`)),
+      SqliteClient.layer({ filename: ":memory:" })
+    )
+    const handler = Hotel.toLayer(() => Effect.orDie(Effect.map(query, (rows) => rows[0]!.name)))
+    const live = Trip.layer(() => Effect.orDie(Fanout.run(Plan.call(Hotel)))).pipe(
+      Layer.provide(Layer.provide(handler, hotels)),
+      Layer.provideMerge(Runner.sqlite(":memory:"))
+    )
+    return Effect.map(Effect.provide(Trip.run("trip", oslo), live), (name) => assert.strictEqual(name, "Bristol"))
   })
 
   it.live("gives its result although the cluster interrupts the request, as another runner does when it leaves", () => {

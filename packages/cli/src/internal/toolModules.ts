@@ -109,7 +109,10 @@ const within = (context: Context.Context<never>, tool: Tool.Any): Tool.Any => {
   if (context.mapUnsafe.size === 0) return tool
   const provide = <A, E>(effect: Effect.Effect<A, E, unknown>): Effect.Effect<A, E> =>
     Effect.updateContext(effect as Effect.Effect<A, E>, (own: Context.Context<never>) => Context.merge(context, own))
-  const handler = Effect.map(provide(tool.handler), (handle) => (params: never) => provide(handle(params)))
+  // copies the function's fields, which tell the engine whether a guard comes first
+  const handler = Effect.map(provide(tool.handler), (handle) =>
+    Object.assign((params: never) => provide(handle(params)), handle)
+  )
   const { compensate, probe } = tool.contract as Partial<Contract.Acting>
   const contract = {
     ...tool.contract,

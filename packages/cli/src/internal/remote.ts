@@ -103,23 +103,34 @@ export const runRemote = (
       }
 
       const approve = flags.approve === undefined ? {} : { approve: flags.approve }
+      let hasStarted = false
+      /** A refusal says that nothing was started. But the next server may have other tools or tokens. */
+      const refusedLate = (error: unknown): End => {
+        const message = `the plan has started, but the server now refuses it (${describe(error)}). Correct that, then run the command again with --session ${id}`
+        return { error: { _tag: "Disconnected", message } }
+      }
       const followed = Client.run(id, { document, ...approve }).pipe(
         Stream.tap(({ event }) =>
           Effect.sync(() => {
             if (event === undefined) return
+            hasStarted ||= event.type === "attempt.started"
             journal.write(event)
             asking?.note(event)
           })
         ),
         Stream.runLast,
         Effect.map((last) => Option.getOrThrow(last).end!),
+        Effect.map((end) =>
+          hasStarted && "error" in end && end.error._tag === "Refused" ? refusedLate(end.error.message) : end
+        ),
         // this is not a refusal, because the server may have stored the request
         Effect.catchTag(["HttpClientError", "Disconnected", "Unavailable"], (error): Effect.Effect<End, Refusal> => {
           if (error._tag === "HttpClientError" && error.response?.status === 413)
             return new Refusal({ faults: [fault("the plan is too large for the server: split it", "BadServer")] })
           const message = `lost the connection to the server (${describe(error)}). The plan may have started: to reconnect, run the command again with --session ${id}`
           return Effect.succeed<End>({ error: { _tag: "Disconnected", message } })
-        })
+        }),
+        Effect.catch((error) => (hasStarted ? Effect.succeed(refusedLate(error)) : Effect.fail(error)))
       )
       let end: End
       for (;;) {

@@ -266,6 +266,22 @@ describe("a plan on a server", () => {
     )
   })
 
+  it("is not reported as refused if it has started, and the next server lacks its tool", async () => {
+    using files = folder()
+    const port = await freePort()
+    const first = await serve(files, port)
+    const plan = { plan: { all: [child("a", "mail", { to: "Ada" }), child("b", "forever")] } }
+    let restarted: Promise<Server> | undefined
+    const { code, stderr } = await runOn(first.url, plan, ["--session", "s"], {
+      onStderr: (text) => {
+        if (text.includes("/a answered")) restarted ??= first.end("SIGKILL").then(() => serve(files, port, "slow.ts"))
+      }
+    })
+    await using _second = await restarted!
+    assert.strictEqual(code, 70, stderr)
+    assert.match(stderr, /the plan has started, but .*unknown tool.*--session s$/m)
+  })
+
   it("is refused if it is too large", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())

@@ -299,7 +299,9 @@ const report = async (
       }
       if (result.journal !== undefined) {
         const cause = oneLine(result.journal).replace(/^the journal refused a record: /, "")
-        output.error(`toolscope: the journal refused a record, and nothing was started after that: ${cause}`)
+        const then =
+          flags.remote === undefined ? "and nothing was started after that" : "but the server continued the run"
+        output.error(`toolscope: the journal refused a record, ${then}: ${cause}`)
       }
       if (result.unwritten !== undefined) output.error(`toolscope: ${oneLine(result.unwritten)}`)
       const code = ofReport(json, signal)

@@ -4,7 +4,7 @@
 import { assert, describe, it, vi } from "@effect/vitest"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { readFileSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { freePort } from "../../../cluster/test/chaos/proxy.ts"
 import {
@@ -280,6 +280,16 @@ describe("a plan on a server", () => {
     await using _second = await restarted!
     assert.strictEqual(code, 70, stderr)
     assert.match(stderr, /the plan has started, but .*unknown tool.*--session s$/m)
+  })
+
+  it.skipIf(!existsSync("/dev/full"))("says that it continued if its journal cannot be written", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const plan = { plan: { all: [child("a", "slow"), child("b", "mail", { to: "Ada" })] }, concurrency: 1 }
+    const { code, stderr } = await runOn(server.url, plan, ["--journal", "/dev/full"])
+    assert.strictEqual(readFileSync(files.path("mark"), "utf8"), "slow\nmail Ada\n")
+    assert.strictEqual(code, 70)
+    assert.include(stderr, "the journal refused a record, but the server continued the run: ENOSPC")
   })
 
   it("is refused if it is too large", async () => {

@@ -105,8 +105,8 @@ export const runRemote = (
       const approve = flags.approve === undefined ? {} : { approve: flags.approve }
       let hasStarted = false
       /** A refusal says that nothing was started. But the next server may have other tools or tokens. */
-      const refusedLate = (error: unknown): End => {
-        const message = `the plan has started, but the server now refuses it (${describe(error)}). Correct that, then run the command again with --session ${id}`
+      const refusedLate = (why: string): End => {
+        const message = `the plan has started, but the server now refuses it (${why}). Correct that, then run the command again with --session ${id}`
         return { error: { _tag: "Disconnected", message } }
       }
       const followed = Client.run(id, { document, ...approve }).pipe(
@@ -130,7 +130,7 @@ export const runRemote = (
           const message = `lost the connection to the server (${describe(error)}). The plan may have started: to reconnect, run the command again with --session ${id}`
           return Effect.succeed<End>({ error: { _tag: "Disconnected", message } })
         }),
-        Effect.catch((error) => (hasStarted ? Effect.succeed(refusedLate(error)) : Effect.fail(error)))
+        Effect.catch((error) => (hasStarted ? Effect.succeed(refusedLate(explain(error))) : Effect.fail(error)))
       )
       let end: End
       for (;;) {
@@ -214,5 +214,9 @@ const resultOf = (
 const refusalOf = (error: { readonly _tag: string; readonly message: string }, url: string): Refusal => {
   if ("faults" in error) return new Refusal({ faults: error.faults as ReadonlyArray<Fault> })
   const tag: FaultTag = error._tag === "Unauthorized" ? "BadUsage" : "BadServer"
-  return new Refusal({ faults: [fault(`the server ${url}: ${describe(error)}`, tag)] })
+  return new Refusal({ faults: [fault(`the server ${url}: ${explain(error)}`, tag)] })
 }
+
+/** The server's own message tells its clients to send a header, which this command does itself. */
+const explain = (error: { readonly _tag: string; readonly message: string }): string =>
+  error._tag === "Unauthorized" ? "TOOLSCOPE_TOKEN is not one of its tokens" : describe(error)

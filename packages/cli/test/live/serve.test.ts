@@ -292,6 +292,15 @@ describe("a plan on a server", () => {
     assert.include(stderr, "the journal refused a record, but the server continued the run: ENOSPC")
   })
 
+  it("names the variable that holds a wrong token", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const path = files.write("plan.json", { toolscope: 1, plan: call("plain") })
+    const { code, stderr } = await toolscope(["run", path, "--remote", server.url], { env: { TOOLSCOPE_TOKEN: "old" } })
+    assert.strictEqual(code, 2)
+    assert.include(stderr, "TOOLSCOPE_TOKEN is not one of its tokens")
+  })
+
   it("is refused if it is too large", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())

@@ -8,6 +8,7 @@ import * as Result from "effect/Result"
 import { existsSync } from "node:fs"
 import { readAnswers } from "../internal/answers.ts"
 import { forgetFirst } from "../internal/choice.ts"
+import { shellLine } from "../internal/commandLine.ts"
 import { exitCodes } from "../internal/exitCodes.ts"
 import { reportText } from "../internal/human.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../internal/logs.ts"
@@ -63,7 +64,7 @@ const run = (flags: SessionsFlags) =>
       case "list":
         return yield* list(flags, all, (session) => orRefuse(target, summaryOf(log, session)))
       case "show":
-        return show(yield* find(flags.id), yield* orRefuse(target, log.mail(flags.id)))
+        return show(flags, yield* find(flags.id), yield* orRefuse(target, log.mail(flags.id)))
       case "answer":
         return yield* answer(flags, target, log, yield* find(flags.id))
       case "export":
@@ -122,7 +123,7 @@ const printList = (found: ReadonlyArray<Summary>): Printed => {
 
 const dateOf = (time: number): string => new Date(time).toISOString().slice(0, 19).replace("T", " ")
 
-const show = (session: Summary, mail: ReadonlyArray<Log.Mail>): Printed => {
+const show = (flags: SessionsFlags, session: Summary, mail: ReadonlyArray<Log.Mail>): Printed => {
   const { id, runs, startedAt, state, updatedAt } = session
   const isAnswered = ({ id }: Question.Question) => mail.some(({ question }) => question === id)
   const open = runs.flatMap(({ report }) => report.questions.filter(({ state }) => state === "open"))
@@ -131,7 +132,7 @@ const show = (session: Summary, mail: ReadonlyArray<Log.Mail>): Printed => {
     `session ${oneLine(id)}: ${state}, from ${dateOf(startedAt)} to ${dateOf(updatedAt)} UTC`,
     "",
     ...runs.map(({ report }) => reportText(report, paintFor(process.stdout), process.stdout.columns)),
-    ...nextSteps(session, unanswered)
+    ...nextSteps(flags, session, unanswered)
   ]
   return {
     json: { session: { ...session, answered: open.filter(isAnswered).map(({ id }) => id) } },
@@ -139,24 +140,31 @@ const show = (session: Summary, mail: ReadonlyArray<Log.Mail>): Printed => {
   }
 }
 
+/** Hints repeat `--log`, because the default log lacks the session, and a run would begin again there. */
+const logFlag = ({ log }: SessionsFlags): string => (log === undefined ? "" : ` ${shellLine(["--log", nameOf(log)])}`)
+
 /** A server stores a session as `TOKEN.ID`, and its client passes only the id. */
-const howToContinue = (id: string): string => {
+const howToContinue = (flags: SessionsFlags, id: string): string => {
   const remote = id.includes(".") ? ` (with --remote: --session ${id.slice(id.indexOf(".") + 1)})` : ""
-  return `run its plan again with --session ${id}${remote} to continue`
+  return `run its plan again with --session ${id}${logFlag(flags)}${remote} to continue`
 }
 
 /** Tells the user how to continue the session. */
 const nextSteps = (
+  flags: SessionsFlags,
   { host, id, pid, state }: Summary,
   unanswered: ReadonlyArray<Question.Question>
 ): ReadonlyArray<string> => {
-  const again = howToContinue(id)
+  const again = howToContinue(flags, id)
   if (state === "running") return [`process ${pid} on ${host} runs it`]
   if (state === "unfinished") return [`no process runs it: ${again}`]
   if (state !== "suspended") return []
   return unanswered.length === 0
     ? [`all questions have an answer: ${again}`]
-    : [...questionLines(unanswered), `answer with \`toolscope sessions answer ${id} 'QUESTION=ANSWER'\``]
+    : [
+        ...questionLines(unanswered),
+        `answer with \`toolscope sessions answer ${id} 'QUESTION=ANSWER'${logFlag(flags)}\``
+      ]
 }
 
 const answer = (
@@ -173,7 +181,7 @@ const answer = (
     if (faults.length > 0) return yield* new Refusal({ faults })
     yield* post({ id, log, replies }, flags.by ?? userName())
     const answered = [...Object.keys(replies.answers), ...replies.deny]
-    const next = state === "running" ? "" : `; ${howToContinue(id)}`
+    const next = state === "running" ? "" : `; ${howToContinue(flags, id)}`
     const done = answered.length === 0 ? "these replies were given before" : `answered ${oneLine(answered.join(", "))}`
     return { json: { session: id, answered }, text: `${done}${next}\n` }
   })

@@ -35,9 +35,11 @@ export const misplaced = (flags: RunFlags): ReadonlyArray<Fault> => [
   ...[
     ...(flags.tools.length > 0 ? ["--tools"] : []),
     ...(flags.mcp === undefined ? [] : ["--mcp"]),
-    ...(flags.log === undefined ? [] : ["--log"]),
-    ...(flags.takeOver ? ["--take-over"] : [])
+    ...(flags.log === undefined ? [] : ["--log"])
   ].map((flag) => fault(`remove ${flag}: with --remote, the server has its own`, "BadUsage")),
+  ...(flags.takeOver
+    ? [fault("remove --take-over: with --remote, the server decides where a session runs", "BadUsage")]
+    : []),
   ...(/^https?:\/\/[^@/]+(\/|$)/i.test(flags.remote!)
     ? []
     : [fault("--remote must be an address such as http://127.0.0.1:4321, without a user or a password", "BadUsage")]),

@@ -314,6 +314,15 @@ describe("toolscope sessions", () => {
     assert.include(wrong.stderr, '--since yesterday: write a date such as 2026-12-24, or a time such as "30 days"')
   })
 
+  it("repeats --log in its hints, so that following them does not begin the run again", async () => {
+    using it = place({ all: [child("a", "plain"), child("b", "room")] })
+    const log = it.files.path("my trips.db")
+    await it.run(["--session", "trip", "--log", log])
+    assert.include((await it.sessions("show", "trip", "--log", log)).stdout, `'QUESTION=ANSWER' --log '${log}'`)
+    const answered = await it.sessions("answer", "trip", "trip.1/b?0=204", "--log", log)
+    assert.include(answered.stdout, `again with --session trip --log '${log}' to continue`)
+  })
+
   it("shows a session as its run did, and says how to continue it", async () => {
     using it = place({ all: [child("a", "plain"), child("b", "room")] })
     const run = await it.run(["--session", "trip"])

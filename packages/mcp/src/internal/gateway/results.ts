@@ -10,7 +10,7 @@
 import type { CallToolResult, ContentBlock } from "@modelcontextprotocol/server"
 import { type PlanError, Report } from "@toolscope/core"
 import { isDeepStrictEqual } from "node:util"
-import { callText, reportText } from "./words.ts"
+import { callText, isDoubtful, reportText } from "./words.ts"
 
 /** The key in `_meta` for the call's part of the report. */
 const metaKey = "toolscope/call"
@@ -22,12 +22,15 @@ export const ofCall = (report: Report.Json, raw: CallToolResult | undefined): Ca
   const [call] = report.calls
   if (call === undefined) return { content: [text(reportText(report))], isError: true }
   const { value, ...details } = call
+  const said = `${call.tool}: ${callText(call, report)}`
   if (call.outcome === "Succeeded" && report.status === "succeeded") {
-    return raw === undefined ? ofValue(value) : forOlderHosts(raw)
+    if (raw !== undefined) return forOlderHosts(raw)
+    const result = ofValue(value)
+    // the value may not mention what a fan-out of the handler has left in doubt
+    return call.effects.some(isDoubtful) ? { ...result, content: [...result.content, text(said)] } : result
   }
   // the tool's own words about its failure
   const own = raw?.isError === true && ["Failed", "Unknown"].includes(call.outcome) ? raw.content : []
-  const said = callText(call, report)
   const isPlain =
     own.length > 0 &&
     call.outcome === "Failed" &&
@@ -37,7 +40,7 @@ export const ofCall = (report: Report.Json, raw: CallToolResult | undefined): Ca
   const json = value === undefined ? undefined : JSON.stringify(value)
   const late = json === undefined ? "" : `; value: ${json.slice(0, maxTwice)}${json.length > maxTwice ? "…" : ""}`
   return {
-    content: isPlain ? own : [...own, text(`${call.tool}: ${said}${late}`)],
+    content: isPlain ? own : [...own, text(`${said}${late}`)],
     isError: true,
     _meta: { [metaKey]: { ...details, runId: report.runId, drained: report.drained } }
   }

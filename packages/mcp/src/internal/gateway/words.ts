@@ -18,7 +18,7 @@ const word = (text: string): string => (/^[\w./#:-]{1,200}$/.test(text) ? text :
 
 /** Describes the outcome of a call in one line. */
 export const callText = (call: Call, report: Pick<Report.Json, "questions">): string => {
-  const parts = [outcomeText(call, report), ...effectTexts(call)]
+  const parts = [outcomeText(call, report), ...effectTexts(call), ...undoTexts(call)]
   if (call.stoppedBy !== undefined) parts.push(`stopped: ${quote(call.stoppedBy.reason)}`)
   if (call.leftBehind) {
     const acts = call.contract.effect !== "none"
@@ -39,7 +39,7 @@ const outcomeText = (call: Call, { questions }: Pick<Report.Json, "questions">):
     case "Failed":
       return `failed${error}`
     case "Cancelled":
-      return `cancelled without an effect${error}`
+      return `cancelled${call.effects.length === 0 ? " without an effect" : ""}${error}`
     case "Unknown":
       return `OUTCOME UNKNOWN${error}; it may have acted: check before you repeat it`
     case "Skipped":
@@ -66,19 +66,28 @@ const effectTexts = ({ effects, outcome }: Call): ReadonlyArray<string> =>
     const under = `(key ${word(key)})`
     switch (state) {
       case "unknown":
-        return outcome === "Unknown"
-          ? [under.slice(1, -1)]
-          : [`it may have acted anyway: check before you repeat it ${under}`]
+        if (outcome === "Unknown") return [under.slice(1, -1)]
+        return [
+          `${outcome === "Succeeded" ? "one of its effects is in doubt" : "it may have acted anyway"}: check before you repeat it ${under}`
+        ]
       case "committed":
         return outcome === "Succeeded" ? [] : [`it has acted ${under}`]
       case "compensated":
-        return ["its effect was undone"]
+        return []
       case "compensationFailed":
         return [
-          `its effect could not be undone${error === undefined ? "" : `: ${quote(error)}`}: check before you repeat it ${under}`
+          `${effects.length === 1 ? "its effect" : "one of its effects"} could not be undone${error === undefined ? "" : `: ${quote(error)}`}: check before you repeat it ${under}`
         ]
     }
   })
+
+/** A plan never undoes a call whose value it uses. Only the handler of such a call can have undone something, and its value stands. */
+const undoTexts = ({ effects, outcome, used }: Call): ReadonlyArray<string> => {
+  const undone = effects.filter(({ state }) => state === "compensated").length
+  if (undone === 0 || (used && outcome === "Succeeded")) return []
+  if (undone < effects.length) return ["some of its effects were undone, but not all"]
+  return [undone === 1 ? "its effect was undone" : "its effects were undone"]
+}
 
 /** Describes a whole report. */
 export const reportText = (report: Report.Json): string => {
@@ -119,7 +128,7 @@ const verdict = (report: Report.Json): string => {
   ].join(" ")
 }
 
-const isDoubtful = ({ state }: Call["effects"][number]): boolean =>
+export const isDoubtful = ({ state }: Call["effects"][number]): boolean =>
   state === "unknown" || state === "compensationFailed"
 
 const valueText = (report: Report.Json): string => {

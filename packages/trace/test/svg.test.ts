@@ -168,6 +168,19 @@ it("does not count a change as in doubt once it has been undone", async () => {
   assert.notInclude(draw(events), "in doubt")
 })
 
+it("does not call a run sound if a failed call may have changed something", async () => {
+  const svg = draw(await journalOf(Plan.effect(Effect.fail("connection reset"), Contract.irreversible)))
+  assert.include(svg, "1 change in doubt; Check 1 call before you repeat it")
+})
+
+it("asks for no check if the outer plan has undone the unknown call of a child run", async () => {
+  const book = Plan.effect(Effect.never, Contract.compensable({ compensate: () => Effect.void }))
+  const agent = Plan.effect(Fanout.run(Plan.all({ book })), Contract.compensable({ compensate: "atCommit" }))
+  const fails = Plan.effect(Effect.delay(Effect.fail("no"), 10), Contract.readOnly)
+  const svg = draw(await journalOf(Plan.atomic(Plan.all({ agent, fails }))))
+  assert.include(svg, "1 unknown; 1 change undone; Nothing was left running")
+})
+
 it.effect("ends the calls of a suspended child run with their caller, if the session is stopped", () =>
   Effect.gen(function* () {
     const [log, journal] = [Log.memory(), Journal.memory()]

@@ -3,7 +3,7 @@
  */
 import type { Color, Glyph } from "./style.ts"
 import { amount, duration, grouped, plain } from "./text.ts"
-import type { Fanout, Lane } from "./types.ts"
+import type { Fanout, Lane, Mark } from "./types.ts"
 
 export interface Header {
   readonly glyph: Glyph
@@ -75,11 +75,27 @@ const budgetOf = ({ budget }: Fanout): ReadonlyArray<string> =>
     return `${plain(name, 20)} ${show(used)} of ${show(limit)}`
   })
 
-/** Counts the changes whose latest state is `unknown`. A later undo or retry can resolve an earlier doubt. */
-const doubtsIn = (lanes: ReadonlyArray<Lane>): number => {
-  const marks = lanes.flatMap(({ marks }) => marks).sort((a, b) => a.at - b.at)
-  const last = new Map(marks.flatMap(({ key, kind }) => (key === undefined ? [] : [[key, kind]])))
-  return [...last.values()].filter((kind) => kind === "unknown").length
+/** The latest state of each change, by key. A later undo or retry can resolve an earlier doubt. */
+const statesIn = (lanes: ReadonlyArray<Lane>): ReadonlyMap<string, Mark["kind"]> => {
+  // a caller may undo a change of its child run within the same millisecond, so the marks of callers come last
+  const marks = [...lanes]
+    .sort((a, b) => b.depth - a.depth)
+    .flatMap(({ marks }) => marks)
+    .sort((a, b) => a.at - b.at)
+  return new Map(marks.flatMap(({ key, kind }) => (key === undefined ? [] : [[key, kind]])))
+}
+
+const doubtsIn = (lanes: ReadonlyArray<Lane>): number =>
+  [...statesIn(lanes).values()].filter((kind) => kind === "unknown").length
+
+/** Counts the calls that have a change in doubt, and the `Unknown` calls whose changes were not all undone later. */
+const callsToCheck = (lanes: ReadonlyArray<Lane>): number => {
+  const latest = statesIn(lanes)
+  return lanes.filter(({ marks, outcome }) => {
+    const states = marks.flatMap(({ key }) => (key === undefined ? [] : [latest.get(key)]))
+    const isUndone = states.length > 0 && states.every((state) => state === "compensated")
+    return states.includes("unknown") || (outcome === "Unknown" && !isUndone)
+  }).length
 }
 
 const countsOf = (lanes: ReadonlyArray<Lane>): Header["counts"] => {
@@ -108,7 +124,7 @@ const countsOf = (lanes: ReadonlyArray<Lane>): Header["counts"] => {
 const verdictOf = ({ hasOpenQuestions, status }: Fanout, lanes: ReadonlyArray<Lane>): Header["verdict"] => {
   const left = lanes.filter((lane) => lane.leftBehind)
   const acting = left.filter(({ mayAct }) => mayAct).length
-  const doubts = lanes.filter(({ outcome }) => outcome === "Unknown").length
+  const doubts = callsToCheck(lanes)
   if (status === "unfinished") return { text: "Nobody knows whether all calls have ended", color: "bad" }
   if (acting > 0) return { text: `${amount(left.length, "call")} did not end in time`, color: "alarm" }
   const kept = lanes.flatMap(({ marks }) => marks).filter(({ kind }) => kind === "compensationFailed").length

@@ -73,6 +73,12 @@ describe("a line of the tree", () => {
     assert.strictEqual(after(left, { ...settled, outcome: "Cancelled" }), "!   call0  cancelled, left behind")
   })
 
+  it("keeps saying that an undo failed, even if the next undo of the call succeeds", () => {
+    const kept = { ...of, type: "effect.compensationFailed", key: "k#1", error: "closed" } as const
+    const next = (["effect.compensating", "effect.compensated"] as const).map((type) => ({ ...of, type, key: "k#0" }))
+    assert.strictEqual(after(answered, kept, ...next, settled), "!   call0  succeeded, could not be undone: closed")
+  })
+
   it("keeps saying that a call has to stop, even if it still reports progress", () => {
     const stop = { ...of, type: "stop.requested", source: "policy", reason: "not needed" } as const
     assert.strictEqual(

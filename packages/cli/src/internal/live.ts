@@ -126,6 +126,8 @@ export class Live {
 
 type OfCall = Extract<Journal.Event, { readonly call: string }>
 
+const notUndone = "could not be undone"
+
 const change = (line: Line, event: OfCall): void => {
   const set = (sign: string, color: Color, text: string) => Object.assign(line, { sign, color, text: oneLine(text) })
   const remark = (sign: string, color: Color, text: string) => {
@@ -161,9 +163,10 @@ const change = (line: Line, event: OfCall): void => {
     case "effect.compensating":
       return void set("↩", "yellow", "is being undone")
     case "effect.compensated":
-      return remark("✓", "green", "undone")
+      // the call may have several changes, and one failed undo matters more than the others
+      return line.remark.startsWith(notUndone) ? remark("!", "red", line.remark) : remark("✓", "green", "undone")
     case "effect.compensationFailed":
-      return remark("!", "red", `could not be undone: ${event.error}`)
+      return remark("!", "red", `${notUndone}: ${event.error}`)
     case "question.asked":
       return void set("?", "yellow", `asks: ${event.prompt}`)
     case "question.answered":

@@ -64,3 +64,28 @@ it("the calls of a sub-agent have the path of its caller in front", () => {
     ["/sub started", "/sub/mail started", "/sub/mail/to started"]
   )
 })
+
+it("the decisions and the end of a child run do not pass for those of the plan", () => {
+  const lines = new Lines(0)
+  const limits = { drain: 0, undo: 0, concurrency: 1, timeout: 0 }
+  const opened = { ...common, time: 0, type: "fanout.opened", plan: { all: [] }, contracts: {}, limits } as const
+  const ended = (run: string, decision: string): ReadonlyArray<Journal.Event> => [
+    { ...common, run, time: 0, type: "policy.decided", node: "/plan", policy: "all", decision, decidedBy: [] },
+    { ...common, run, time: 0, type: "fanout.drained", drained: false, millis: 0 }
+  ]
+  const events = [
+    opened,
+    { ...opened, run: "r/sub@1", inside: { run: "r", call: "/sub", attempt: 1 } },
+    ...ended("r/sub@1", "failed"),
+    ...ended("r", "succeeded")
+  ]
+  assert.deepStrictEqual(
+    events.flatMap((event) => lines.next(event)?.slice(10) ?? []),
+    [
+      "inside /sub: all at /plan decided: failed",
+      "inside /sub: the run has ended, but something was left behind",
+      "all at /plan decided: succeeded",
+      "the run has ended, but something was left behind"
+    ]
+  )
+})

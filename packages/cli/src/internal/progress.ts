@@ -19,6 +19,8 @@ export class Lines {
   private calls = 0
   /** Maps the id of a sub-agent's session, and of each of its runs, to the path of the call that opened it. */
   private readonly callers = new Map<string, string>()
+  /** Maps the id of each child run to the path of its caller. */
+  private readonly children = new Map<string, string>()
   private ended = 0
   private toldAt: number
 
@@ -31,16 +33,22 @@ export class Lines {
   next(event: Journal.Event): string | undefined {
     const text = this.textOf(this.withCaller(event))
     if (text === undefined) return undefined
+    // the events of a whole run name no call, so those of a child run would pass for those of the plan
+    const isOfRun = ["policy.decided", "fanout.resumed", "fanout.drained"].includes(event.type)
+    const caller = isOfRun ? (this.children.get(event.run) ?? this.callers.get(event.run)) : undefined
     const seconds = ((event.time - this.startedAt) / 1000).toFixed(2)
-    return `[${seconds.padStart(6)}s] ${clip(oneLine(text), 200)}`
+    return `[${seconds.padStart(6)}s] ${clip(oneLine(caller === undefined ? text : `inside ${caller}: ${text}`), 200)}`
   }
 
   /** The paths in a sub-agent's session start again at "/", so we put the path of its caller in front. */
   private withCaller(event: Journal.Event): Journal.Event {
     const { callers } = this
     const join = (caller = "", call: string) => `${caller}${call}`.replace(/^\/(?=\/)|(?<=.)\/$/g, "")
-    if (event.type === "session.opened" && event.inside !== undefined)
-      callers.set(event.session, join(callers.get(event.inside.run), event.inside.call))
+    if ("inside" in event) {
+      const path = join(callers.get(event.inside.run), event.inside.call) || "/"
+      if (event.type === "session.opened") callers.set(event.session, path)
+      else this.children.set(event.run, path)
+    }
     const caller = callers.get(event.session)
     if (caller === undefined) return event
     callers.set(event.run, caller)

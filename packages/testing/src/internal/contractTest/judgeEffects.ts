@@ -91,12 +91,12 @@ export const gate = (evidence: Evidence): Judgement => {
 const betweenGates = (when: string, { after, before, played }: Run): string | undefined => {
   let held = before
   let last = "before it reached its gate"
-  let isKnown = true
-  for (const look of played.looks) {
+  let isKnown = !played.excused[0]
+  for (const [i, look] of played.looks.entries()) {
     const wrong = look.at === "intended" && look.alone && isKnown && !Equal.equals(held, look.held)
     if (wrong) return `${when}, ${last}, ${changed(held, look.held)}`
     held = look.held
-    isKnown = look.at === "committed" && look.alone
+    isKnown = look.at === "committed" && look.alone && !played.excused[i + 1]
     last = "after it had passed its gate"
   }
   return isKnown && !Equal.equals(held, after) ? `${when}, ${last}, ${changed(held, after)}` : undefined

@@ -43,6 +43,8 @@ export interface GateLook {
   readonly key: string
   readonly alone: boolean
   readonly held: unknown
+  /** The number of events in the journal at that moment. */
+  readonly events: number
 }
 
 export interface Played {
@@ -65,6 +67,8 @@ export interface Played {
   /** When the stop came: before the gate, during an effect, or afterwards. */
   readonly phase: "before" | "inside" | "after"
   readonly looks: ReadonlyArray<GateLook>
+  /** For the time before each look, and after the last one: true if a child run was allowed to change the world without a gate. */
+  readonly excused: ReadonlyArray<boolean>
 }
 
 export interface Scene {
@@ -81,6 +85,9 @@ export interface Scene {
   readonly now: () => number
 }
 
+/** The journal also has the events of the tool's child runs, under other ids. */
+const runId = "contract-test"
+
 /** Keeps an `atomic` undecided until the run is stopped. */
 const holds = Plan.effect(Effect.never, Contract.readOnly)
 
@@ -93,6 +100,24 @@ const skipFirstAttempt: Tool.Guard = (reach) =>
 /** The events that say how an effect at the gate ended. */
 const isFate = (type: Journal.Event["type"]): boolean =>
   type === "effect.committed" || type === "effect.unknown" || type === "effect.refused"
+
+/** A child run changes the world without a gate while it undoes an effect, and while it calls a tool that has no gate. */
+const excusedOf = (events: ReadonlyArray<Journal.Event>, looks: ReadonlyArray<GateLook>): Played["excused"] => {
+  const keysOf = (...types: ReadonlyArray<Journal.Event["type"]>) =>
+    new Set(events.flatMap((event) => (types.includes(event.type) && "key" in event ? event.key : [])))
+  const [acted, gated] = [keysOf("effect.committed", "effect.unknown"), keysOf("effect.intended")]
+  const open = new Set<string>()
+  const isOpen = events.map((event) => {
+    if (event.type === "effect.compensating") open.add(event.key)
+    if (event.type === "effect.compensated" || event.type === "effect.compensationFailed") open.delete(event.key)
+    if (event.type === "attempt.started" && acted.has(event.key) && !gated.has(event.key))
+      open.add(`${event.run} ${event.call}`)
+    if (event.type === "attempt.ended") open.delete(`${event.run} ${event.call}`)
+    return open.size > 0
+  })
+  const ends = looks.map((look) => look.events)
+  return [1, ...ends].map((from, i) => isOpen.slice(from - 1, ends[i]).includes(true))
+}
 
 export class Player {
   readonly quarantine = Quarantine.make()
@@ -167,7 +192,7 @@ class Take {
     })
     const plan: Plan.Plan<unknown, unknown, any> =
       how.undo === true ? Plan.atomic(Plan.all({ tool: call, holds })) : call
-    const limits = { drain: scene.within, runId: "contract-test" }
+    const limits = { drain: scene.within, runId }
     const fanout = Effect.flatMap(Fanout.start(plan, limits), (handle) => {
       this.handle = handle
       if (this.stoppedAt !== undefined) this.deliver()
@@ -207,7 +232,8 @@ class Take {
         event.type === "effect.probed" && event.happened === "no" ? event.key : []
       ),
       phase: this.phase,
-      looks: this.looks
+      looks: this.looks,
+      excused: excusedOf(this.events, this.looks)
     }
   }
 
@@ -215,11 +241,12 @@ class Take {
     this.events.push(event)
     if (!("call" in event) || event.call === "/holds") return
     const { how, scene, steps } = this
-    if (event.type === "attempt.started") {
+    const isOwn = event.run === runId
+    if (isOwn && event.type === "attempt.started") {
       this.beganAt = scene.now()
       steps.armed = true
       if (how.stop?.type === "time") this.setAlarm(how.stop.millis)
-    } else if (event.type === "attempt.ended" || event.type === "attempt.leftBehind") {
+    } else if (isOwn && (event.type === "attempt.ended" || event.type === "attempt.leftBehind")) {
       this.endedAt = scene.now()
       steps.armed = false
       this.alarm?.fiber?.interruptUnsafe()
@@ -236,12 +263,12 @@ class Take {
 
   /** The number of effects that have reached the gate and not yet ended. */
   private get underWay(): number {
-    let count = 0
-    for (const { type } of this.events) {
-      if (type === "effect.intended") count++
-      else if (isFate(type)) count--
+    const keys = new Set<string>()
+    for (const event of this.events) {
+      if (event.type === "effect.intended") keys.add(event.key)
+      else if (isFate(event.type) && "key" in event) keys.delete(event.key)
     }
-    return count
+    return keys.size
   }
 
   /** The runtime waits for this before and after an effect passes the gate, so we can look at the world here. */
@@ -251,10 +278,11 @@ class Take {
     if (this.how.watchGate !== true || this.endedAt !== undefined) return Effect.void
     if (last?.type !== "effect.intended" && last?.type !== "effect.committed") return Effect.void
     const { key, type: at } = last
+    const events = this.events.length
     const alone = this.underWay === (at === "effect.intended" ? 1 : 0)
     return Effect.orDie(
       Effect.map(scene.look, (held) => {
-        looks.push({ at: at === "effect.intended" ? "intended" : "committed", key, alone, held })
+        looks.push({ at: at === "effect.intended" ? "intended" : "committed", key, alone, held, events })
       })
     ) as Effect.Effect<void>
   })

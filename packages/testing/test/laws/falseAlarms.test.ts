@@ -73,6 +73,28 @@ it.effect("a call keeps the timeout of its last attempt if the permit queue has 
   })
 )
 
+it.effect("a run may close while a child run of a call that it left behind holds the reservation for its plan", () =>
+  Effect.gen(function* () {
+    const child = inside("session", { call: "reads", params: { then: "answer" } }, { after: 20 })
+    const all = [
+      { ...child, id: "a", call: "acting" },
+      { id: "b", call: "reads", params: { after: 20, then: "malformed" } }
+    ]
+    const plan = { toolscope: 1, plan: { all }, drain: 0, budget: { attempts: 4, costs: { usd: 2 } } }
+    const { events, violations } = yield* Simulation.runSession({
+      tools: { reads: { contract: "readOnly" } },
+      session: {},
+      planner: [
+        { when: { outcomes: 1 }, does: "fanout", plan },
+        { when: { millis: 80 }, does: "cancel" }
+      ],
+      schedule: { order: "ranked", seed: 11, yields: 30, changes: 1 }
+    } as never)
+    assert.deepStrictEqual(violations.map(Laws.show), [])
+    assert.strictEqual(events.find((event) => event.type === "fanout.closed")?.report.budget.attempts?.reserved, 1)
+  })
+)
+
 describe("a handler that was left behind at a suspension still has its session open", () => {
   const agent = { id: "a", ...inside("session", inside("fanout", { call: "approved", params: { then: "answer" } })) }
   const asks = { id: "b", call: "reads", params: { must: true, then: "ask" } }

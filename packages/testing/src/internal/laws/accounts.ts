@@ -20,8 +20,8 @@ export interface Ledger {
   readonly excesses: ReadonlyArray<{ readonly event: Event; readonly at: string; readonly amount: number }>
   /** Attempts that started without a reservation. */
   readonly missing: ReadonlyArray<Of<"attempt.started">>
-  /** The number of reservations that are settled only after the close. */
-  readonly late: number
+  /** Whether a child run of a call that was left behind may hold a reservation at the close. */
+  readonly isStillReserved: boolean
   /** Reservations that were never settled. */
   readonly opened: ReadonlyArray<Of<"budget.reserved">>
 }
@@ -108,9 +108,11 @@ export const ledgerOf = ({ limits, runs }: Owner, until: Event | undefined): Led
   const owed = new Map<string, number>()
   for (const { amounts } of all.filter(isOwed))
     for (const [name, amount] of Object.entries(amounts)) add(owed, name, amount)
-  const late = all.filter(({ run }) => isLate(run))
+  // a run reserves for its essential calls when it opens, and the journal has no event for that
+  const isOpenAtClose = ({ index }: Run) => index.closed === undefined || isOver(index.closed)
+  const isStillReserved = all.some(({ run }) => isLate(run)) || runs.some((run) => isLate(run.id) && isOpenAtClose(run))
   const open = all.filter((event) => !isLate(event.run) && !isOwed(event))
-  return { used, owed, excesses, missing, opened: open, late: late.length }
+  return { used, owed, excesses, missing, opened: open, isStillReserved }
 }
 
 /** The attempt whose reservation this one uses. A handler that runs again after a resume keeps its reservation. */

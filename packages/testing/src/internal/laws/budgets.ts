@@ -72,13 +72,13 @@ type Entries = Of<"session.opened">["budget"]
 
 /** Compares the usage that the close reports with the sum over the journal. */
 const checkUsage = (
-  { late, owed, used }: Ledger,
+  { isStillReserved, owed, used }: Ledger,
   said: Entries,
   closed: Of<"session.closed" | "fanout.closed">,
   complain: Complain
 ) => {
   for (const [name, { reserved, used: amount }] of Object.entries(said)) {
-    if (reserved !== 0 && late === 0) complain(`${reserved} ${name} were still reserved at the close`, [closed])
+    if (reserved !== 0 && !isStillReserved) complain(`${reserved} ${name} were still reserved at the close`, [closed])
     if (name === "wallClock" || name === "cohorts") continue
     const mine = used.get(name) ?? 0
     const error = 1e-6 * Math.max(1, mine)

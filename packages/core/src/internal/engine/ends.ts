@@ -178,8 +178,14 @@ export const undoByContract = (live: LiveRun, { contract, params }: CallSpec, ke
   if (compensate === undefined) return undefined
   const undo: BoundUndo = (value) => compensate({ key, params, value })
   // an outer run may undo the call, but lacks the services that the handler gave its child run
-  return live.caller === undefined ? undo : withServices(undo, live.context.services)
+  return live.caller === undefined ? undo : withServices(undo, withoutTransactions(live.context.services))
 }
+
+/** A handler's SQL transaction ends with the handler. An undo therefore joins only that of the run that undoes it. */
+const withoutTransactions = ({ mapUnsafe }: Context.Context<never>): Context.Context<never> =>
+  Context.makeUnsafe(
+    new Map([...mapUnsafe].filter(([key]) => !key.startsWith("effect/sql/SqlClient/TransactionConnection/")))
+  )
 
 export const withServices = (undo: BoundUndo, context: Context.Context<never>): BoundUndo => {
   // drop the attempt from the context now, or the undo would keep the whole run in memory

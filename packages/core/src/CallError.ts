@@ -334,7 +334,8 @@ export const describe = (u: unknown): string => {
     if (u instanceof Error) return `${u.name}: ${u.message}`
     // some clients reject with plain objects, which `String` shows as [object Object]
     const { message } = Object(u) as { readonly message?: unknown }
-    return typeof message === "string" && message !== "" ? message : String(u)
+    const text = String(u)
+    return text === "[object Object]" && typeof message === "string" && message !== "" ? message : text
   } catch {
     return "something that cannot be shown"
   }

@@ -31,6 +31,14 @@ it.effect("a promise that rejects with a plain object is reported with the messa
   })
 )
 
+it.effect("a rejection with its own toString is reported with that text, because it may hide a secret", () =>
+  Effect.gen(function* () {
+    const execute = () => Promise.reject({ message: "bad token abc", toString: () => "bad token ***" })
+    const report = yield* reportOf(Plan.call(Tool.fromPromise("row", { contract: reading, execute })))
+    assert.strictEqual(Report.toJson(report).calls[0]!.error?.message, "rejected: bad token ***")
+  })
+)
+
 for (const hook of ["onStop", "onBound"] as const)
   it.effect(`a listener of ${hook} that throws is reported as a failed cleanup`, () =>
     Effect.gen(function* () {

@@ -7,7 +7,7 @@ import { all, atomic, call, contract, tool as promiseTool } from "@toolscope/pro
 import { tool } from "ai"
 import { setImmediate as tick } from "node:timers/promises"
 import * as z from "zod"
-import { both, modelOf, said, toldIn } from "./support.ts"
+import { both, generate, modelOf, said, toldIn } from "./support.ts"
 
 const inputSchema = z.object({})
 
@@ -82,3 +82,37 @@ for (const [name, run] of both) {
     })
   })
 }
+
+it("a call that its plan has partly undone is an error, because a user interface stores a value without its warning", async () => {
+  const booked = latch()
+  const mail = promiseTool({ name: "mail", contract: contract.irreversible, execute: () => "sent" })
+  const tools = {
+    book: tool({
+      inputSchema,
+      execute: async (_input, options) => {
+        const { commit, fanout } = contextOf(options)!
+        await commit(() => "room 12", { compensate: () => {} })
+        await fanout(call(mail), { tools: [mail] })
+        booked.resolve()
+        return "booked"
+      }
+    }),
+    train: tool({
+      inputSchema,
+      execute: async (): Promise<string> => {
+        await booked.promise
+        for (let i = 0; i < 20; i++) await tick()
+        throw new Error("no train")
+      }
+    })
+  }
+  await using ts = await toolscope(tools, {
+    contracts: { book: { effect: "additive", commit: "marked", compensate: "atCommit" }, train: "readOnly" },
+    plan: (calls) => atomic(all(calls.map(({ plan }) => plan)))
+  })
+  const { results } = await generate({ model: modelOf([said("book"), said("train")]).model, tools: ts.tools })
+  assert.match(
+    String(results.book),
+    /^succeeded, but some of its changes were undone, and others remain; check before you repeat it \(key \S+\)$/
+  )
+})

@@ -9,7 +9,12 @@ export const hasUndo = (call: CallReport): boolean =>
 
 /** True if the call succeeded and its plan has not undone it. Its value is then the result. */
 export const stands = (call: CallReport): boolean =>
-  call.outcome === "Succeeded" && (call.used || !hasUndo(call) || keysOf(call, "committed").length > 0)
+  call.outcome === "Succeeded" && (call.used || !hasUndo(call) || (hasLastingChange(call) && !planMayUndo(call)))
+
+const hasLastingChange = (call: CallReport): boolean => keysOf(call, "committed").length > 0
+
+/** A plan undoes only calls whose contract has a `compensate`. */
+const planMayUndo = ({ contract }: CallReport): boolean => "compensate" in contract
 
 /** Warns about a value if its call answered after a stop, or if the value may not say which changes remain. */
 export const caveatOf = (call: CallReport): string | undefined => {
@@ -30,6 +35,8 @@ const ending = (call: CallReport): string => {
   const why = reasonOf(call)
   switch (call.outcome) {
     case "Succeeded":
+      if (hasLastingChange(call) && keysOf(call, "compensated").length > 0)
+        return `succeeded, but some of its changes were undone, and others remain${look(call, "committed", "compensationFailed", "unknown")}`
       return keysOf(call, "compensationFailed").length > 0
         ? `succeeded, but its effect was no longer wanted and could not be undone${look(call, "compensationFailed")}`
         : "succeeded, but was undone because the plan that it belongs to failed"

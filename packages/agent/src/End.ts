@@ -24,7 +24,7 @@ export interface Common {
   readonly tokens: { readonly input: number; readonly output: number }
   /** The amounts used and reserved of the session's budget. */
   readonly usage: Budget.Usage
-  /** The reports of all turns that ran tools, oldest first. A chat omits the answers that an earlier run finished. */
+  /** The reports of all turns that ran tools, oldest first. A chat omits those from answers given in earlier runs. */
   readonly reports: ReadonlyArray<Report.Report>
 }
 

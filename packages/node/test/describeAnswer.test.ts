@@ -15,8 +15,8 @@ describe("the description of an answer", () => {
 
   it("gives the range of a number, but not the limits of its type", () => {
     const stars = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 5 }))
-    assert.strictEqual(described(jsonOf(stars)), "a whole number from 1 up to 5")
-    assert.strictEqual(described({ type: "number", minimum: 0 }), "a number from 0")
+    assert.strictEqual(described(jsonOf(stars)), "a whole number from 1 to 5")
+    assert.strictEqual(described({ type: "number", minimum: 0 }), "a number of at least 0")
     assert.strictEqual(described(jsonOf(Schema.Int)), "a whole number")
   })
 

@@ -111,7 +111,7 @@ const notShown = (why: string) => [
   textPart(`The call succeeded, so do not repeat it. Its value cannot be shown, because toModelOutput failed: ${why}`)
 ]
 
-/** The parts that the model reads of a success. Returns `undefined` if the model should read the value itself. */
+/** The parts that the model reads for a successful call. Returns `undefined` if the model should read the value itself. */
 export const modelOutput = (
   { toModelOutput }: Output,
   value: unknown

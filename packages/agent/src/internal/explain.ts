@@ -81,7 +81,7 @@ export const explain = (
   }
 }
 
-/** Warns about a value if its call answered after a stop, or if the value may not say which changes remain. */
+/** Warns the model if the call answered after a stop, or if its value may be wrong about which changes remain. */
 export const caveatOf = (call: CallJson, readable: (text: string) => string): string | undefined => {
   const why = reasonOf(call)
   const failed = keysOf(call, "compensationFailed").join(", ")

@@ -323,7 +323,7 @@ export class Turns {
 
   private async giveAsTheySettle(): Promise<void> {
     for await (const { call, runId } of this.session.outcomes) {
-      // only the report says whether the plan has used a call, and thus who undid its changes
+      // wait for the report of an undone call: if the plan used its value, the handler itself must have run the undo
       if (runId === this.running?.runId && !hasUndo(call)) this.running.byPath.get(call.id)?.settle(call)
     }
   }

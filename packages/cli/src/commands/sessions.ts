@@ -140,7 +140,7 @@ const show = (flags: SessionsFlags, session: Summary, mail: ReadonlyArray<Log.Ma
   }
 }
 
-/** Hints repeat `--log`, because the default log lacks the session, and a run would begin again there. */
+/** Hints repeat `--log`. Without it, the command would not find the session and would start the run again. */
 const logFlag = ({ log }: SessionsFlags): string => (log === undefined ? "" : ` ${shellLine(["--log", nameOf(log)])}`)
 
 /** A server stores a session as `TOKEN.ID`, and its client passes only the id. */

@@ -65,7 +65,7 @@ const row = (call: Call): ReadonlyArray<string> => [
 const why = ({ effects, error, stoppedBy }: Call): string => {
   const stop = stoppedBy === undefined ? [] : [`${stoppedBy.source}: ${stoppedBy.reason}`]
   const failed = error === undefined ? [] : [error.message === "" ? error._tag : `${error._tag}: ${error.message}`]
-  // first, so that clipping keeps it: somebody must undo the change by hand
+  // failed undos come first so that clipping keeps them, because somebody must undo those changes by hand
   const notUndone = new Set(effects.flatMap(({ error }) => (error === undefined ? [] : [`undo failed: ${error}`])))
   return [...notUndone, ...stop, ...failed].join("; ")
 }

@@ -33,7 +33,7 @@ export class Lines {
   next(event: Journal.Event): string | undefined {
     const text = this.textOf(this.withCaller(event))
     if (text === undefined) return undefined
-    // the events of a whole run name no call, so those of a child run would pass for those of the plan
+    // these events name no call, so without a prefix the reader would mistake a child run for the top-level plan
     const isOfRun = ["policy.decided", "fanout.resumed", "fanout.drained"].includes(event.type)
     const caller = isOfRun ? (this.children.get(event.run) ?? this.callers.get(event.run)) : undefined
     const seconds = ((event.time - this.startedAt) / 1000).toFixed(2)

@@ -106,7 +106,7 @@ export const runRemote = (
 
       const approve = flags.approve === undefined ? {} : { approve: flags.approve }
       let hasStarted = false
-      /** A refusal says that nothing was started. But the next server may have other tools or tokens. */
+      /** After a reconnect, a server with other tools or tokens may refuse a running plan. We must not report that nothing started. */
       const refusedLate = (why: string): End => {
         const message = `the plan has started, but the server now refuses it (${why}). Correct that, then run the command again with --session ${id}`
         return { error: { _tag: "Disconnected", message } }
@@ -219,6 +219,6 @@ const refusalOf = (error: { readonly _tag: string; readonly message: string }, u
   return new Refusal({ faults: [fault(`the server ${url}: ${explain(error)}`, tag)] })
 }
 
-/** The server's own message tells its clients to send a header, which this command does itself. */
+/** Replaces the server's advice to send a header, because this command already sends it. */
 const explain = (error: { readonly _tag: string; readonly message: string }): string =>
   error._tag === "Unauthorized" ? "TOOLSCOPE_TOKEN is not one of its tokens" : describe(error)

@@ -47,7 +47,7 @@ export const serveCommand = (
           "Where the other runners of a database reach this one. Protect this port: it needs no token"
         ),
         Flag.withMetavar("HOST:PORT"),
-        // Linux gives ports from 32768 up to outgoing connections, so one of those may already be taken
+        // stay below 32768, because Linux assigns higher ports to outgoing connections
         Flag.withDefault("127.0.0.1:24431")
       ),
       lease: Flag.String("lease").pipe(

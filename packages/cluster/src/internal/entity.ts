@@ -77,7 +77,7 @@ const toProgramError =
 /** Marks the end of a request's events. Watchers stop only when they have read it, so they miss nothing. */
 const over = { type: "toolscope/cluster/over" }
 
-/** The services of a request that its program inherits. The cluster's other services would hide a tool's own, such as its `SqlClient`. */
+/** A program inherits only these services from its request. Otherwise the cluster's `SqlClient` would replace a tool's own. */
 const inherited = Context.pick(Scope, ParentSpan, Entity.CurrentAddress)
 
 /** Builds the owner of one session. The program runs with `services`. */

@@ -24,7 +24,7 @@ export const check = async (answer: unknown, schema: StandardSchema | undefined)
   }
 }
 
-/** A replay passes the stored JSON instead of an {@link Answer}, so that the `result` schema can restore types such as `Date`. */
+/** A replay passes stored JSON instead of an {@link Answer}. We apply the `result` schema to it to restore types such as `Date`. */
 export const answerSchema = (schema: StandardSchema | undefined): StandardSchemaV1 => ({
   "~standard": {
     version: 1,

@@ -88,7 +88,7 @@ const statesIn = (lanes: ReadonlyArray<Lane>): ReadonlyMap<string, Mark["kind"]>
 const doubtsIn = (lanes: ReadonlyArray<Lane>): number =>
   [...statesIn(lanes).values()].filter((kind) => kind === "unknown").length
 
-/** Counts the calls that have a change in doubt, and the `Unknown` calls whose changes were not all undone later. */
+/** Counts the calls with a change in doubt. An `Unknown` call counts too, unless all its changes were undone later. */
 const callsToCheck = (lanes: ReadonlyArray<Lane>): number => {
   const latest = statesIn(lanes)
   return lanes.filter(({ marks, outcome }) => {

@@ -181,7 +181,7 @@ export const undoByContract = (live: LiveRun, { contract, params }: CallSpec, ke
   return live.caller === undefined ? undo : withServices(undo, withoutTransactions(live.context.services))
 }
 
-/** A handler's SQL transaction ends with the handler. An undo therefore joins only that of the run that undoes it. */
+/** The handler's SQL transaction may have ended, so an undo uses a transaction only if the undoing run has one. */
 const withoutTransactions = ({ mapUnsafe }: Context.Context<never>): Context.Context<never> =>
   Context.makeUnsafe(
     new Map([...mapUnsafe].filter(([key]) => !key.startsWith("effect/sql/SqlClient/TransactionConnection/")))

@@ -344,7 +344,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly isMissing = (run: string): void => {
     const why = isPause({ place: run })
       ? "the program no longer reaches this sleep, timeout or retry delay " +
-        "(provide layers outside Session.run, and wrap other retries in Session.step)"
+        "(provide layers outside Session.run, and wrap other code that may retry in Session.step)"
       : "the program no longer asks for it"
     this.diverged(run, why)
   }

@@ -324,7 +324,7 @@ export class State {
     return calls.length === 0 ? undefined : new Refused.LoopDetected({ calls })
   }
 
-  /** Whether an earlier process refused this request. A replay must not refuse it for a newer reason first (E3). */
+  /** Whether an earlier process refused this request. If so, a replay must give the same reason (E3). */
   private wasRefused(request: number): boolean {
     const { storage } = this.engine
     const place = this.placeOfRefusal(request)
@@ -361,7 +361,7 @@ export class State {
       return refuse(loop)
     }
     this.epoch++
-    // adopt the stored count, because refusals are found by number and `begun` may have let us skip a request (E3)
+    // we look up refusals by request number, so catch up with the log if the program skipped a request after `begun` (E3)
     this.requests = Math.max(this.requests, live.run.opening.session?.request ?? 0)
     cohort.live = live
     if (overridden.length > 0) this.write({ type: "session.overridden", leftBehind: overridden.map(({ id }) => id) })

@@ -26,7 +26,7 @@ export const ofCall = (report: Report.Json, raw: CallToolResult | undefined): Ca
   if (call.outcome === "Succeeded" && report.status === "succeeded") {
     if (raw !== undefined) return forOlderHosts(raw)
     const result = ofValue(value)
-    // the value may not mention what a fan-out of the handler has left in doubt
+    // the handler's own fan-out may have left a change in doubt, and the value may not say so
     return call.effects.some(isDoubtful) ? { ...result, content: [...result.content, text(said)] } : result
   }
   // the tool's own words about its failure

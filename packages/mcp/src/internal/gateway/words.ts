@@ -81,7 +81,7 @@ const effectTexts = ({ effects, outcome }: Call): ReadonlyArray<string> =>
     }
   })
 
-/** A plan never undoes a call whose value it uses. Only the handler of such a call can have undone something, and its value stands. */
+/** A plan never undoes a call whose value it uses. Any undo in such a call came from its handler, so the value is still valid. */
 const undoTexts = ({ effects, outcome, used }: Call): ReadonlyArray<string> => {
   const undone = effects.filter(({ state }) => state === "compensated").length
   if (undone === 0 || (used && outcome === "Succeeded")) return []

@@ -111,7 +111,8 @@ const rangeOf = ({ maximum, minimum }: Json): string => {
   const [from, to] = [minimum, maximum].map((n) =>
     typeof n === "number" && Math.abs(n) < Number.MAX_SAFE_INTEGER ? n : undefined
   )
-  return (from === undefined ? "" : ` from ${from}`) + (to === undefined ? "" : ` up to ${to}`)
+  if (from === undefined) return to === undefined ? "" : ` of at most ${to}`
+  return to === undefined ? ` of at least ${from}` : ` from ${from} to ${to}`
 }
 
 const fieldsOf = ({ properties, required }: Json): ReadonlyArray<string> =>

@@ -67,7 +67,7 @@ export interface Played {
   /** When the stop came: before the gate, during an effect, or afterwards. */
   readonly phase: "before" | "inside" | "after"
   readonly looks: ReadonlyArray<GateLook>
-  /** For the time before each look, and after the last one: true if a child run was allowed to change the world without a gate. */
+  /** The looks divide the run into intervals. An entry is true if a child run could act without a gate in that interval. */
   readonly excused: ReadonlyArray<boolean>
 }
 

@@ -20,7 +20,7 @@ export interface Ledger {
   readonly excesses: ReadonlyArray<{ readonly event: Event; readonly at: string; readonly amount: number }>
   /** Attempts that started without a reservation. */
   readonly missing: ReadonlyArray<Of<"attempt.started">>
-  /** Whether a child run of a call that was left behind may hold a reservation at the close. */
+  /** Whether a left-behind call has a child run that may still hold a reservation at the close. */
   readonly isStillReserved: boolean
   /** Reservations that were never settled. */
   readonly opened: ReadonlyArray<Of<"budget.reserved">>

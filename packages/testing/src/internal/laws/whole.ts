@@ -175,7 +175,7 @@ export class Whole {
     return left !== undefined && (closed === undefined || this.place(closed) > this.place(left))
   }
 
-  /** The event with which this attempt was left behind, if it was. */
+  /** The `attempt.leftBehind` event of this attempt, if there is one. */
   leftBehind(inside: Inside | undefined): Event | undefined {
     if (inside === undefined) return undefined
     const { attempt, call, run } = inside

@@ -218,7 +218,7 @@ const stoppable = (on: Scene): Effect.Effect<Schema.Json, Errors> => {
       // the error of a parallel part, or of the gate
       if (on.ended || Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return
       on.ended = true
-      // record the same error as the report, which prefers one that does not rule out a change
+      // record the same error as the report, which prefers an error that may have changed something
       const errors = exit.cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
       const error = errors.find((one) => Contract.mayHaveActed(on.contract, one)) ?? Cause.squash(exit.cause)
       // a denial is not an error of the handler

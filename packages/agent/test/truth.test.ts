@@ -160,7 +160,10 @@ describe("a call that undid some of its own changes and succeeded", () => {
     Effect.gen(function* () {
       const { c } = yield* run(calls(["c", "clerk"]), { tools: [clerk(Effect.die("closed"))] })
       assert.strictEqual(c!.result.value, "no train")
-      assert.match(c!.result.message, /^Undoing some of its changes failed, so they may still be in effect \(key \S+#0\)/)
+      assert.match(
+        c!.result.message,
+        /^Undoing some of its changes failed, so they may still be in effect \(key \S+#0\)/
+      )
     })
   )
 })

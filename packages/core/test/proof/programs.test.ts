@@ -13,7 +13,11 @@ import { batchesOf, expectNoFailure } from "./programs/seeds.ts"
 const batch = 500
 
 describe("a random program ends, repeats nothing that it must not, and reports what remains", () => {
-  for (const { seeds, title } of batchesOf(1_500, batch))
+  const regressions = {
+    title: "for seeds that suspend a call whose child run has an unfinished commit",
+    seeds: [42_011_422, 43_005_101]
+  }
+  for (const { seeds, title } of [...batchesOf(1_500, batch), regressions])
     it(title, async () => {
       const ends = new Set<string>()
       await expectNoFailure(seeds, async (seed) => {

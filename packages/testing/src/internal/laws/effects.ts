@@ -343,12 +343,14 @@ export const expectedEffects = (
     const before = events.filter((event) => run.whole.place(event) < until)
     // an undo without an end may or may not have reached its service
     const last = before.at(-1)
+    const isBeforeResume = last !== undefined && wasResumed(run, last, settled ?? run.events.at(-1)!)
     const isCutOff =
-      last?.type === "effect.compensating" &&
-      (wasResumed(run, last, settled ?? run.events.at(-1)!) || call.attempts.at(-1)?.leftBehind[0] !== undefined)
-    const state = isCutOff
-      ? "unknown"
-      : stateAfter(before.filter((event, i) => !changesNothing(event, before.slice(0, i))))
+      last?.type === "effect.compensating" && (isBeforeResume || call.attempts.at(-1)?.leftBehind[0] !== undefined)
+    const told = stateAfter(before.filter((event, i) => !changesNothing(event, before.slice(0, i))))
+    // a crash may cut off a commit in a child run, so that the log has no end for it
+    const wasPassing =
+      told === "absent" && last?.type === "effect.intended" && (isBeforeResume || settled === undefined)
+    const state = isCutOff || wasPassing ? "unknown" : told
     if (state === "absent") return []
     const failed = before.findLast((event) => event.type === "effect.compensationFailed")
     return [{ key, state, error: failed?.type === "effect.compensationFailed" ? failed.error : undefined }]

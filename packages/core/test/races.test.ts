@@ -773,6 +773,54 @@ const found: { readonly [guarantee: string]: Scenario } = {
     },
     schedule: plain,
     tools: reads
+  },
+  "a late undo is journaled after the end of its call, even if that call ends while its run closes": {
+    tools: {
+      reads: { contract: "readOnly" },
+      t0: {
+        contract: {
+          effect: "additive",
+          repeat: "never",
+          failure: "maybe",
+          interruption: "beforeCommit",
+          compensate: "custom"
+        }
+      }
+    },
+    plan: {
+      toolscope: 1,
+      plan: {
+        firstSuccess: [
+          { id: "a", call: "reads", params: { after: 10, times: 2, then: "ask" } },
+          {
+            id: "b",
+            quorum: 1,
+            of: [
+              {
+                id: "a",
+                call: "agent",
+                params: {
+                  does: "session",
+                  plan: {
+                    toolscope: 1,
+                    plan: {
+                      call: "t0",
+                      params: { after: 30, then: "commit", onStop: { after: 20, then: "die" } },
+                      timeout: 10
+                    }
+                  }
+                }
+              },
+              { id: "b", call: "reads", params: { after: 20, then: "refuse", cleanup: { after: 10, then: "never" } } }
+            ]
+          },
+          { id: "c", call: "t0", params: { after: 60, then: "commit" } }
+        ]
+      },
+      drain: 0
+    },
+    questions: { when: "suspend", seed: 19 },
+    schedule: { order: "any", seed: 678322 }
   }
 }
 

@@ -298,6 +298,8 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
       yield* stored
       late.isDue = mustUndo && !isHalted(live)
       yield* Fiber.awaitAll(running)
+      // if an attempt ended while its run was closing, let the close record that end first
+      if (own.some((attempt) => live.leftBehind.has(attempt))) yield* Effect.yieldNow
       // a child run that was still open may have left its own calls behind since then
       yield* Fiber.awaitAll(live.leftInside(index).map(({ fiber }) => fiber!))
       leaveToEarlier()

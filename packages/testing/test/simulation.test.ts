@@ -194,14 +194,17 @@ describe("simulation", () => {
 
   it.effect("the ledger and the report keep the same error of a handler whose two branches fail together", () =>
     Effect.gen(function* () {
-      const [does, next] = ["refuse", "fail"].map((then) => ({ then: "gate", does: { after: 10, then } }))
       const contract = { effect: "mutating", commit: "marked", failure: { Refused: "nothing", Broken: "maybe" } }
-      const { violations } = yield* Simulation.run({
-        tools: { t0: { contract } },
-        plan: { toolscope: 1, plan: { call: "t0", params: { then: "beside", does, next } } },
-        schedule: { order: "plain", seed: 0 }
-      } as unknown as Arbitraries.Scenario)
-      assert.deepStrictEqual(violations.map(Laws.show), [])
+      for (const drives of ["effect", "promise"])
+        for (const after of [0, 10]) {
+          const [does, next] = ["refuse", "fail"].map((then) => ({ then: "gate", does: { after, then } }))
+          const { violations } = yield* Simulation.run({
+            tools: { t0: { contract, drives } },
+            plan: { toolscope: 1, plan: { call: "t0", params: { then: "beside", does, next } } },
+            schedule: { order: "plain", seed: 0 }
+          } as unknown as Arbitraries.Scenario)
+          assert.deepStrictEqual(violations.map(Laws.show), [], `${drives}, after ${after} ms`)
+        }
     })
   )
 

@@ -211,7 +211,7 @@ const block = (millis: number): void => {
 }
 
 /** Runs the behaviour, and reacts to a stop: `deaf` ignores it, otherwise `onStop` decides. Default: end. */
-const stoppable = (on: Scene): Effect.Effect<Schema.Json, Errors> => {
+const stoppable = (on: Scene, drives: "effect" | "promise"): Effect.Effect<Schema.Json, Errors> => {
   const { behaviour } = on
   const body = Effect.onExit(perform(behaviour, on), (exit) =>
     Effect.sync(() => {
@@ -219,7 +219,8 @@ const stoppable = (on: Scene): Effect.Effect<Schema.Json, Errors> => {
       if (on.ended || Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return
       on.ended = true
       // record the same error as the report, which prefers an error that may have changed something
-      const errors = exit.cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
+      // a promise rejects with only one error, so its report has no choice
+      const errors = drives === "promise" ? [] : exit.cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
       const error = errors.find((one) => Contract.mayHaveActed(on.contract, one)) ?? Cause.squash(exit.cause)
       // a denial is not an error of the handler
       if (error instanceof CallError.CallError && error.reason._tag === "Denied") return on.write("ended")
@@ -278,7 +279,7 @@ export const asEffect =
     const isStopped = () => attempt.stopping() !== undefined
     const on = sceneOf(script, contract, attempt, { isStopped, pass: passOf(Commit.run) })
     throwAtOnce(on)
-    return Effect.andThen(withCleanup(on), stoppable(on))
+    return Effect.andThen(withCleanup(on), stoppable(on, "effect"))
   }
 
 /** The function of a promise tool. */
@@ -289,7 +290,7 @@ export const asPromise =
     const on = sceneOf(script, contract, info, { isStopped, pass: passPromise(commit, signal) })
     const { behaviour } = on
     throwAtOnce(on)
-    const worker = detached(stoppable(on), behaviour.deaf === true ? {} : { signal })
+    const worker = detached(stoppable(on, "promise"), behaviour.deaf === true ? {} : { signal })
     return new Promise((resolve, reject) => {
       worker.addObserver((exit) => {
         if (Exit.isSuccess(exit)) {

@@ -39,7 +39,8 @@ export interface Done<out A = unknown> {
 export type Compensate = (done: Done) => Effect.Effect<unknown, unknown>
 
 /**
- * Finds out, by its key, whether an effect happened. If the probe fails, the effect stays `unknown`.
+ * Finds out, by its key, whether an effect happened. If the probe fails, the effect stays `unknown`. Answer `false` only
+ * if the request can no longer take effect, because Toolscope may then repeat it.
  *
  * @since 0.1.0
  */

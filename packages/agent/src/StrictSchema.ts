@@ -62,7 +62,7 @@ const prefix = "#/$defs/"
  * @since 0.1.0
  */
 export const make = (tools: ReadonlyArray<Tool.Any>): StrictSchema => {
-  const document = PlanDocument.jsonSchemaOf(tools) as JsonSchema & { readonly $defs: Definitions }
+  const document = PlanDocument.jsonSchemaOf(tools, { author: "model" }) as JsonSchema & { readonly $defs: Definitions }
   const { $defs } = document
   const names = namesIn($defs)
   const translated = new Map([...names].map(([tool, name]) => [tool, translate(partsOf($defs, name), name)]))

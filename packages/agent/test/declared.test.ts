@@ -2,7 +2,7 @@
  * Plans and policies that the model declares.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Agent, ScriptedModel } from "@toolscope/agent"
+import { Agent, ScriptedModel, StrictSchema } from "@toolscope/agent"
 import { Contract, Tool } from "@toolscope/core"
 import { Ajv2020 } from "ajv/dist/2020.js"
 import * as Effect from "effect/Effect"
@@ -152,17 +152,18 @@ describe("a plan that the model writes", () => {
           calls(["1", "fanout", plan({ all: [{ id: "a", call: "write", [name]: value }] })]),
           "done"
         ])
-        assert.strictEqual(
+        assert.include(
           resultsOf(end)["1"]?.result.message,
-          `Not run: only the application may set ${name}. Leave it out.`
+          `/plan/all/0/${name}: only the application may set ${name}: leave it out`
         )
+        assert.notInclude(JSON.stringify(StrictSchema.make([Read]).plan), name)
       }
     })
   )
 
   it.effect("may contain null for anything that is absent, as strict mode requires", () =>
     Effect.gen(function* () {
-      const node = { call: "read", params: { of: "x", deep: null }, timeout: null, retry: 1, idempotencyKey: null }
+      const node = { call: "read", params: { of: "x", deep: null }, timeout: null, retry: 1 }
       const document = plan({ settled: node }, { drain: null, undo: null, concurrency: null, budget: null })
       const end = yield* run([calls(["1", "fanout", document], ["2", "free", { any: [1] }]), "done"])
       assert.deepStrictEqual(resultsOf(end)["1"]?.result.calls, [{ id: "/", tool: "read", value: "read x" }])

@@ -27,6 +27,19 @@ export interface Decoded<R> {
 }
 
 /**
+ * Says how far to trust a document.
+ *
+ * @since 0.1.0
+ */
+export interface Options {
+  /**
+   * Who writes the document. Default `"application"`. A `"model"` may not set a call's `idempotencyKey` or
+   * `totalTimeout`, because it could give two changes the same key, or override a tool's time limit.
+   */
+  readonly author?: "application" | "model"
+}
+
+/**
  * Returns the JSON Schema of the plan format. The schema does not know your tools: {@link decode} checks parameters,
  * unique ids and quorums.
  *
@@ -57,7 +70,8 @@ export const jsonSchema = (): object => {
  *
  * @since 0.1.0
  */
-export const jsonSchemaOf = (tools: ReadonlyArray<Tool.Any>): object => planSchemaOf(tools)
+export const jsonSchemaOf = (tools: ReadonlyArray<Tool.Any>, options: Options = {}): object =>
+  planSchemaOf(tools, options.author === "model")
 
 const fail = (faults: ReadonlyArray<Fault>): Effect.Effect<never, PlanError> =>
   Effect.fail(new PlanError({ faults: inPlanOrder(faults) }))
@@ -86,11 +100,12 @@ const fail = (faults: ReadonlyArray<Fault>): Effect.Effect<never, PlanError> =>
  */
 export const decode = <T extends Tool.Any>(
   document: unknown,
-  tools: ReadonlyArray<T>
+  tools: ReadonlyArray<T>,
+  options: Options = {}
 ): Effect.Effect<Decoded<T extends Tool.Tool<any, any, any, any, infer R> ? R : never>, PlanError> =>
   Effect.suspend(() => {
     const faults = new Faults()
-    const { node, settings } = readDocument(document, tools, faults)
+    const { node, settings } = readDocument(document, tools, options.author === "model", faults)
     limitsOf(settings, faults)
     compile(node, faults)
     return faults.all.length > 0
@@ -103,10 +118,14 @@ export const decode = <T extends Tool.Any>(
  *
  * @since 0.1.0
  */
-export const parse = <T extends Tool.Any>(text: string, tools: ReadonlyArray<T>): ReturnType<typeof decode<T>> =>
+export const parse = <T extends Tool.Any>(
+  text: string,
+  tools: ReadonlyArray<T>,
+  options?: Options
+): ReturnType<typeof decode<T>> =>
   Effect.suspend(() => {
     try {
-      return decode(JSON.parse(text), tools)
+      return decode(JSON.parse(text), tools, options)
     } catch (error) {
       return fail([{ pointer: "", _tag: "BadJson", message: error instanceof Error ? error.message : String(error) }])
     }

@@ -130,27 +130,10 @@ const readPlan = (
   params: unknown
 ): Effect.Effect<Planned | Explanation> => {
   const common = { id, key, name: fanoutName, tool: undefined, params, policy: undefined }
-  const document = tools.strict.readPlan(params)
-  const reserved = reservedIn(document)
-  if (reserved !== undefined) return Effect.succeed(notRun(`only the application may set ${reserved}. Leave it out.`))
-  return PlanDocument.decode(document, [...tools.byName.values()]).pipe(
+  return PlanDocument.decode(tools.strict.readPlan(params), [...tools.byName.values()], { author: "model" }).pipe(
     Effect.map(({ plan, settings }): Planned => ({ ...common, plan, settings })),
     Effect.catch(({ faults }) => Effect.succeed(faulty("invalid plan", faults)))
   )
-}
-
-/**
- * Finds a setting that only the application may set. Such a setting would let a plan reuse another change's
- * idempotency key, or override a tool's time limit.
- */
-const reservedIn = (node: unknown): string | undefined => {
-  if (typeof node !== "object" || node === null) return undefined
-  for (const [key, value] of Object.entries(node)) {
-    const found =
-      key === "idempotencyKey" || key === "totalTimeout" ? key : key === "params" ? undefined : reservedIn(value)
-    if (found !== undefined) return found
-  }
-  return undefined
 }
 
 /** The plan that the model declared. Calls without a declaration run to their end. */

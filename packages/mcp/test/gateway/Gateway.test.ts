@@ -238,6 +238,28 @@ describe("fanout", () => {
     })
   )
 
+  it.live("lets the model neither choose an idempotency key nor override a tool's totalTimeout", () =>
+    Effect.gen(function* () {
+      const { fanout, journal, list } = yield* connect([Double, Act])
+      yield* list
+      const result = yield* fanout({
+        all: [
+          { id: "a", call: "act", idempotencyKey: "order-7" },
+          { id: "b", call: "double", params: { n: "one" }, totalTimeout: "1 hour" }
+        ]
+      })
+      assert.deepStrictEqual(
+        reportOf(result).faults?.map(({ _tag, pointer }) => `${pointer} ${_tag}`),
+        [
+          "/plan/all/0/idempotencyKey BadSetting",
+          "/plan/all/1/params/n BadParameters",
+          "/plan/all/1/totalTimeout BadSetting"
+        ]
+      )
+      assert.deepStrictEqual(journal.events, [])
+    })
+  )
+
   it.live("accepts the settings of the plan format, and a plan with its version", () =>
     Effect.gen(function* () {
       const { call } = yield* connect([Double])

@@ -53,7 +53,9 @@ const schemaOf = (form: (typeof forms)[number], of: ReadonlyArray<Tool.Any> = to
   listing(of, form).find(({ name }) => name === "fanout")!.inputSchema
 
 const isAccepted = (document: object) =>
-  Result.isSuccess(Effect.runSync(Effect.result(PlanDocument.decode({ toolscope: 1, ...document }, tools))))
+  Result.isSuccess(
+    Effect.runSync(Effect.result(PlanDocument.decode({ toolscope: 1, ...document }, tools, { author: "model" })))
+  )
 
 const call = (name: string, params: object = {}, more: object = {}) => ({ call: name, params, ...more })
 const child = (id: string, node: object) => ({ id, ...node })
@@ -87,6 +89,8 @@ const bad: ReadonlyArray<readonly [why: string, plan: object]> = [
   ["a child without an id", { all: [r] }],
   ["an id where none belongs", child("a", r)],
   ["a key that is not known", { ...r, tiemout: 3 }],
+  ["an idempotency key", { ...w, idempotencyKey: "order-7" }],
+  ["a total timeout", { ...r, totalTimeout: "1 hour" }],
   ["two kinds at once", { ...r, all: [] }],
   ["a quorum of none", { quorum: 0, of: [child("a", r)] }]
 ]

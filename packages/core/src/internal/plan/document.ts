@@ -170,9 +170,13 @@ const nodeOf = (item: Item, { kind, level }: NonNullable<Item["read"]>, reader: 
   return { policy: kind, ...own, ...(isGroup(kind) ? group : { node: children[0]?.node ?? faulty }) } as unknown as Node
 }
 
+/** With these settings, a model could give two changes the same key, or override a tool's time limit. */
+const reserved = ["idempotencyKey", "totalTimeout"] as const
+
 export const readDocument = (
   document: unknown,
   tools: ReadonlyArray<Tool.Any>,
+  isByModel: boolean,
   faults: Faults
 ): { readonly node: Node; readonly settings: Settings } => {
   /** Reports the faults of one level, and returns the faulty keys. */
@@ -224,6 +228,9 @@ export const readDocument = (
     },
     callOf: (level, { pointer }) => {
       const { call, params = {}, ...options } = level
+      for (const key of reserved)
+        if (isByModel && key in options)
+          faults.add(`${pointer}/${key}`, "BadSetting", `only the application may set ${key}: leave it out`)
       const tool = byName.get(call)
       if (tool !== undefined)
         return { policy: "call", tool, params, encoded: true, inline: false, options: options as CallNode["options"] }

@@ -19,7 +19,7 @@ type Family = "" | "Undoable"
 
 type Kind = readonly [required: Fields, optional: Fields]
 
-export const planSchemaOf = (tools: ReadonlyArray<Tool.Any>): object => {
+export const planSchemaOf = (tools: ReadonlyArray<Tool.Any>, isByModel: boolean): object => {
   const all = hoistAll(tools)
   const definitions: Record<string, unknown> = {}
   const object = (required: Fields, optional: Fields = {}): JsonSchema => ({
@@ -51,11 +51,11 @@ export const planSchemaOf = (tools: ReadonlyArray<Tool.Any>): object => {
           {
             ...(isRequired ? {} : params),
             timeout: duration,
-            totalTimeout: duration,
+            ...(isByModel ? {} : { totalTimeout: duration }),
             ...(Contract.canRetry(tool.contract)
               ? { retry: whole(0, "How many further attempts may follow a failed one") }
               : {}),
-            idempotencyKey: text
+            ...(isByModel ? {} : { idempotencyKey: text })
           }
         ]
       })

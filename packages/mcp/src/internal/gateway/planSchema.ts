@@ -72,8 +72,7 @@ const calls = (withId: boolean, tools: ReadonlyArray<Tool.Any>): ReadonlyArray<J
       call: { type: "string", enum: names },
       params: { type: "object", description: "The parameters, as the schema of this tool wants them" },
       timeout: duration(),
-      ...(retries ? { retry: { type: "integer", minimum: 0 } } : {}),
-      idempotencyKey: { type: "string" }
+      ...(retries ? { retry: { type: "integer", minimum: 0 } } : {})
     }
     return names.length === 0 ? [] : [closed(withId, keys, ["call"])]
   })
@@ -129,6 +128,6 @@ const inline = (tools: ReadonlyArray<Tool.Any>): Json => {
 
 /** The schema of the core, but with an optional version. */
 const withRefs = (tools: ReadonlyArray<Tool.Any>): Json => {
-  const { $schema: _, ...schema } = PlanDocument.jsonSchemaOf(tools) as Json
+  const { $schema: _, ...schema } = PlanDocument.jsonSchemaOf(tools, { author: "model" }) as Json
   return { ...schema, required: ["plan"] }
 }

@@ -120,7 +120,7 @@ export class Requests {
     const why = this.stopped ?? (request.signal.aborted ? cancelled(request.signal.reason) : undefined)
     if (why !== undefined) return refuse(why)
     const link = new Link(request)
-    const result = PlanDocument.decode({ toolscope: 1, ...document }, tools).pipe(
+    const result = PlanDocument.decode({ toolscope: 1, ...document }, tools, { author: "model" }).pipe(
       Effect.flatMap((decoded) => this.run(decoded, steps, link, metaOf(request))),
       Effect.map(resultOf),
       Effect.catchTag("PlanError", ({ faults }) => Effect.succeed(refused(faults)))

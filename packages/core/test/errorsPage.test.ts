@@ -114,6 +114,7 @@ const refused: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
   Fanout.run(inline(Contract.make({ effect: "additive", repeat: false as never }))),
   PlanDocument.parse("{nonsense", tools),
   PlanDocument.decode(document, tools),
+  PlanDocument.decode({ toolscope: 1, plan: { ...paying, idempotencyKey: "order-17" } }, tools, { author: "model" }),
   PlanDocument.decode({ toolscope: 2, plan: searching }, tools),
   PlanDocument.decode({ toolscope: 1, plan: searching }, [...tools, pay]),
   PlanDocument.encode(inline(Contract.readOnly)),

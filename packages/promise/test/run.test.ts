@@ -92,6 +92,16 @@ describe("plans", () => {
     assert.deepStrictEqual(succeeded(await run(document.plan, { tools })), { a: 2 })
   })
 
+  it("cannot set an idempotency key if a model wrote it", async () => {
+    const plan = { call: "double", params: { n: 1 }, idempotencyKey: "order-17" }
+    assert.strictEqual(succeeded(await run(plan, { tools })), 2)
+    const report = await run(plan, { tools, author: "model" })
+    assert.strictEqual(report.status, "refused")
+    assert.include(JSON.stringify(report), "only the application may set idempotencyKey")
+    const misspelt = await run(plan, { tools, author: "llm" as never }).catch(String)
+    assert.strictEqual(misspelt, 'TypeError: run(): author must be "application" or "model", got "llm"')
+  })
+
   it("can be decoded by the core", async () => {
     const document = { toolscope: 1, plan: call(double, { n: 1 }) }
     const decoded = await Effect.runPromise(PlanDocument.decode(document, [double] as never))

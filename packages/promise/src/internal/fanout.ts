@@ -25,7 +25,7 @@ import { partsOf } from "./value.ts"
 
 /** The settings that a plan document may have, too. */
 const documented = ["drain", "undo", "concurrency", "budget"] as const
-export const knownOptions = ["tools", "signal", "approval", "timeout", ...documented] as const
+export const knownOptions = ["tools", "signal", "approval", "author", "timeout", ...documented] as const
 
 /** The tools of the run or session. Fan-outs inside its handlers may call them, too. */
 export const Tools: Context.Reference<ReadonlyArray<Tool>> = Context.Reference<ReadonlyArray<Tool>>(
@@ -64,7 +64,7 @@ export const prepare = (
 ): Effect.Effect<Prepared, PlanError> => {
   const isDocument = isObject(plan) && (Object.hasOwn(plan, "toolscope") || Object.hasOwn(plan, "plan"))
   const document = { ...(isDocument ? plan : { toolscope: 1, plan }), ...pick(options, documented) }
-  return Effect.map(PlanDocument.decode(document, coreTools(tools)), (decoded) => {
+  return Effect.map(PlanDocument.decode(document, coreTools(tools), pick(options, ["author"])), (decoded) => {
     const parts = partsOf((document as { readonly plan?: unknown }).plan)
     return {
       plan: decoded.plan,
@@ -152,8 +152,10 @@ export const checkTools = (where: string, tools: unknown): void => {
   })
 }
 
-export const checkFanout = (where: string, { approval, signal, tools }: FanoutOptions): void => {
+export const checkFanout = (where: string, { approval, author, signal, tools }: FanoutOptions): void => {
   if (tools !== undefined) checkTools(where, tools)
   checkSignal(where, signal)
   checkApproval(where, approval)
+  if (![undefined, "application", "model"].includes(author))
+    throw mustBe(where, "author", '"application" or "model"', author)
 }

@@ -96,11 +96,17 @@ describe.each([
   )
 })
 
-describe("a schema without a JSON form", () => {
+describe.each([
+  ["a schema", WithoutJson],
+  ["a suspended schema", Schema.suspend(() => WithoutJson)],
+  [
+    "a suspended field after a secret",
+    Schema.Struct({ token: Schema.Redacted(Schema.String), rest: Schema.suspend(() => WithoutJson) })
+  ]
+] as ReadonlyArray<[string, Schema.Codec<any>]>)("%s without a JSON form", (_, success) => {
   const marked = Contract.make({ effect: "additive", commit: "marked" })
-  const success = WithoutJson
   const uses: Record<string, (act: Effect.Effect<object>) => Effect.Effect<unknown, unknown>> = {
-    "a question is asked": () => Fanout.run(Plan.effect(Question.ask({ prompt: "?", schema: WithoutJson }), marked)),
+    "a question is asked": () => Fanout.run(Plan.effect(Question.ask({ prompt: "?", schema: success }), marked)),
     "a tool acts": (act) =>
       Fanout.run(Plan.call(Tool.make("book", { success, contract: Contract.irreversible, handler: () => act }))),
     "a step runs": (act) => Session.step("ask", act, { success }),

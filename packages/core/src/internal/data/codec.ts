@@ -62,7 +62,7 @@ export const issuesOf = (error: Schema.SchemaError): ReadonlyArray<Issue> => ofF
 
 export type Checked<A> = Result.Result<A, ReadonlyArray<Pick<Issue, "pointer" | "message">>>
 
-/** The engine calls these functions inside its ticks, so they must not throw. Only `jsonSchema` is exempt. */
+/** The engine calls these functions inside its ticks, so they must not throw. Only `jsonSchema` and `expand` are exempt. */
 export interface Codec {
   /** Whether this is a Standard Schema, which cannot turn its output back into its input. */
   readonly isOneWay: boolean
@@ -76,6 +76,8 @@ export interface Codec {
   readonly jsonSchema: () => object | undefined
   /** Hides the secrets of an encoded value, or the whole value if the schema throws. */
   readonly mask: Mask
+  /** Builds the suspended parts of the schema now, and throws if one has no JSON form. */
+  readonly expand?: () => void
 }
 
 /** Encoded data, and what people may see of it. */
@@ -140,7 +142,10 @@ const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
       }
     }
   let mask: Mask | undefined
+  let parts: ReadonlySet<AST.AST> | "endless" | undefined
+  const expand = () => (parts ??= partsOf(codec.ast))
   return {
+    expand,
     isOneWay: false,
     decode: check(Parser.decodeUnknownResult(codec)),
     decodeExactly: check(Parser.decodeUnknownResult(codec, { onExcessProperty: "error" })),
@@ -151,7 +156,7 @@ const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
     },
     mask: (json) => {
       try {
-        return (mask ??= maskOf(codec.ast) ?? noMask)(json)
+        return (mask ??= mayHaveSecrets(expand()) ? maskOf(codec.ast) : noMask)(json)
       } catch (defect) {
         // a mask also enters suspended schemas that the value did not reach
         return `<redacted, because ${cannotBeApplied}${describe(defect)}>`
@@ -204,8 +209,7 @@ const cache = new WeakMap<object, Codec>()
 /** Most calls use the same tool as the call before. */
 let last: { readonly schema: object; readonly codec: Codec } | undefined
 
-/** Returns the codec of a schema, which is made once. Throws if the schema has no JSON form. */
-export const orThrow = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): Codec => {
+const cached = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): Codec => {
   if (last?.schema === schema) return last.codec
   let codec = cache.get(schema)
   if (codec === undefined) {
@@ -216,10 +220,17 @@ export const orThrow = (schema: Schema.ConstraintCodec<unknown> | StandardSchema
   return codec
 }
 
+/** Returns the codec of a schema, which is made once. Throws if any part of the schema has no JSON form. */
+export const orThrow: typeof cached = (schema) => {
+  const codec = cached(schema)
+  codec.expand?.()
+  return codec
+}
+
 /** Like {@link orThrow}, for code that must not throw. If the schema has no JSON form, its codec refuses every value. */
 export const of: typeof orThrow = (schema) => {
   try {
-    return orThrow(schema)
+    return cached(schema)
   } catch (defect) {
     const refuse = () => unusable(defect)
     return { ...anything, decode: refuse, decodeExactly: refuse, encode: refuse, jsonSchema: () => undefined }
@@ -245,9 +256,8 @@ const textOfJson = (value: unknown): string => JSON.stringify(sanitizeWhole(valu
 /** Returns the same data if it has no secrets. */
 export type Mask = (json: unknown) => unknown
 
-/** `codec`: encodes to JSON. Returns nothing if that contains no secrets. */
-const maskOf = (codec: AST.AST): Mask | undefined => {
-  if (!mayHaveSecrets(codec)) return undefined
+/** `codec` must encode to JSON. */
+const maskOf = (codec: AST.AST): Mask => {
   const masks = new Map<AST.AST, Mask>()
   const maskFor = (ast: AST.AST): Mask => {
     if (!masks.has(ast)) masks.set(ast, make(ast, maskFor))
@@ -355,12 +365,15 @@ const secretsIn = (ast: AST.AST, above: ReadonlyArray<AST.AST> = []): number => 
  */
 const maxSuspended = 2_000
 
-const mayHaveSecrets = (codec: AST.AST): boolean => {
+const mayHaveSecrets = (parts: ReadonlySet<AST.AST> | "endless"): boolean =>
+  parts === "endless" || [...parts].some(isSecret)
+
+const partsOf = (codec: AST.AST): ReadonlySet<AST.AST> | "endless" => {
   const seen = new Set([codec])
   let suspended = 0
   for (const ast of seen) {
-    if (isSecret(ast) || (ast._tag === "Suspend" && ++suspended > maxSuspended)) return true
+    if (ast._tag === "Suspend" && ++suspended > maxSuspended) return "endless"
     for (const child of [...childrenOf(ast), ...(ast.encoding ?? []).map(({ to }) => to)]) seen.add(child)
   }
-  return false
+  return seen
 }

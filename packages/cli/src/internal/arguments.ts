@@ -170,7 +170,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
       journal: optional(
         "journal",
         "FILE",
-        "Append each event to this file, one JSON object per line. The same line continues a run that the file shows as unfinished"
+        "Append each event to this file, one JSON object per line. The same line continues a run that the file shows as unfinished. With --remote, add --session"
       ),
       trace: optional("trace", "FILE", "Draw the run into this file: an HTML page for .html, a picture for .svg"),
       quiet: Flag.Boolean("quiet").pipe(

@@ -2,7 +2,6 @@
  * `toolscope run --remote`: a server runs the plan, and we show what it tells us as if the plan ran here.
  */
 import type { Api } from "@toolscope/cluster"
-import type { Client } from "@toolscope/cluster/Client"
 import { type Question, Questions } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -16,7 +15,6 @@ import * as Stream from "effect/Stream"
 import { readAnswers } from "./answers.ts"
 import { Asking } from "./asking.ts"
 import type { RunFlags } from "./arguments.ts"
-import { fromJournal } from "./choice.ts"
 import { runLine } from "./commandLine.ts"
 import type { JournalFile } from "./journalFile.ts"
 import { openDisplay } from "./display.ts"
@@ -30,7 +28,7 @@ import { userName } from "./user.ts"
 /** A URL cannot hold "." or ".." as a segment. */
 const isSessionId = (id: string): boolean => /^(?!\.\.?$)[\w.:@-]{1,150}$/.test(id)
 
-/** The flags that choose tools and logs of this process. */
+/** Finds the flags that do not work with `--remote`. */
 export const misplaced = (flags: RunFlags): ReadonlyArray<Fault> => [
   ...[
     ...(flags.tools.length > 0 ? ["--tools"] : []),
@@ -51,9 +49,18 @@ export const misplaced = (flags: RunFlags): ReadonlyArray<Fault> => [
           "BadUsage"
         )
       ]),
+  // a local run continues from its journal, but the server may start a plan before any event reaches the file
+  ...(flags.journal !== undefined && flags.session === undefined
+    ? [fault("with --remote, --journal cannot prevent a second run of the plan: add --session NAME", "BadUsage")]
+    : []),
   ...(flags.trace === undefined
     ? []
-    : [fault("with --remote, replace --trace by --journal FILE, then run `toolscope trace FILE`", "BadUsage")])
+    : [
+        fault(
+          "with --remote, replace --trace by --journal FILE and --session NAME, then run `toolscope trace FILE`",
+          "BadUsage"
+        )
+      ])
 ]
 
 export const runRemote = (
@@ -70,7 +77,7 @@ export const runRemote = (
 
     const send = Effect.gen(function* () {
       const { sessions } = yield* Client.Client
-      const id = flags.session ?? (yield* unfinishedOn(sessions, flags, document)) ?? newRunId()
+      const id = flags.session ?? newRunId()
       running.remoteSession = id
       const params = { id }
       const past = yield* sessions
@@ -157,21 +164,6 @@ export const runRemote = (
     })
     return yield* Effect.provide(send, Client.layer(flags.remote!, token))
   }).pipe(Effect.mapError((error) => (error instanceof Refusal ? error : refusalOf(error, running.flags.remote!))))
-
-/** The last session that the journal shows as unfinished, and that the server runs with this plan. */
-const unfinishedOn = (sessions: Client["Service"]["sessions"], flags: RunFlags, document: Schema.Json) =>
-  Effect.gen(function* () {
-    for (const session of [...(yield* fromJournal(flags))].reverse()) {
-      // strip the token's name, which the server prefixes to each session id
-      const params = { id: session.slice(session.indexOf(".") + 1) }
-      if (!isSessionId(params.id)) continue
-      // without replies, this request only checks the plan
-      const checked = sessions.reply({ params, payload: { answers: {}, deny: [], document } })
-      const isSame = Effect.as(Effect.andThen(sessions.show({ params }), checked), true)
-      if (yield* Effect.catchTag(isSame, ["NoSession", "Refused"], () => Effect.succeed(false))) return params.id
-    }
-    return undefined
-  })
 
 /** Waits until the first of these questions has expired, and a little longer, because the server has its own clock. */
 const expiryOf = (open: ReadonlyArray<Question.Question>): Effect.Effect<void> =>

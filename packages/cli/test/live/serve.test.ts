@@ -116,18 +116,26 @@ describe("a plan on a server", () => {
     assert.notInclude(other.stderr, "this is its report")
   })
 
-  it("is continued by its journal, and begun anew only after it has ended", async () => {
+  it("is refused with a journal but no session, because the journal may miss the start of a run", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())
-    const plan = { plan: { all: [child("a", "mail", { to: "Ada" }), child("b", "room")] } }
-    const run = async (document: object = plan) =>
-      reportOf(await runOn(server.url, document, ["--json", "--journal", files.path("journal")]))
-    const { questions, runId } = await run()
-    assert.notStrictEqual((await run({ plan: call("color") })).runId, runId)
-    assert.strictEqual((await run()).runId, runId)
-    await runOn(server.url, plan, ["--session", runId.split(".")[1]!, "--answer", `${questions[0]!.id}=7`])
-    assert.deepInclude(await run(), { runId, status: "succeeded" })
-    assert.notStrictEqual((await run()).runId, runId)
+    const plan = { plan: call("mail", { to: "Ada" }) }
+    const { code, stderr } = await runOn(server.url, plan, ["--journal", files.path("journal")])
+    assert.strictEqual(code, 2, stderr)
+    assert.include(stderr, "add --session NAME")
+    assert.isFalse(existsSync(files.path("mark")))
+  })
+
+  it("ends its journal with the report, even if another client has finished the run", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort())
+    const run = (...args: ReadonlyArray<string>) =>
+      runOn(server.url, { plan: call("room") }, ["--session", "s", ...args])
+    const journal = files.path("journal")
+    await run("--journal", journal)
+    await run("--answer", "me.s.1/?0=7")
+    await run("--journal", journal)
+    assert.match(readFileSync(journal, "utf8"), /"fanout.closed".*"status":"succeeded".*\n$/)
   })
 
   it("follows its session if somebody else has answered the question at its prompt", async () => {
@@ -286,7 +294,7 @@ describe("a plan on a server", () => {
     using files = folder()
     await using server = await serve(files, await freePort())
     const plan = { plan: { all: [child("a", "slow"), child("b", "mail", { to: "Ada" })] }, concurrency: 1 }
-    const { code, stderr } = await runOn(server.url, plan, ["--journal", "/dev/full"])
+    const { code, stderr } = await runOn(server.url, plan, ["--session", "s", "--journal", "/dev/full"])
     assert.strictEqual(readFileSync(files.path("mark"), "utf8"), "slow\nmail Ada\n")
     assert.strictEqual(code, 70)
     assert.include(stderr, "the journal refused a record, but the server continued the run: ENOSPC")

@@ -116,28 +116,37 @@ const mailAt = (session: string, question: string, asked: number): string =>
   // the database stores UTF-8, so a lone surrogate comes back as U+FFFD
   JSON.stringify(["mail", session, Buffer.from(question).toString(), asked])
 
-const isJson = (text: () => string): boolean => Result.isSuccess(Result.try((): unknown => JSON.parse(text())))
+const parse = (text: () => string) => Result.try((): unknown => JSON.parse(text()))
 
-/** Keeps encrypted and plain sessions out of one log. We look at several rows, so that a damaged one locks nobody out. */
+/**
+ * Refuses a key, or the lack of one, that cannot read the log: its rows would be unreadable for everybody else. One
+ * readable row is enough, so that a damaged row or a retired key locks nobody out.
+ */
 const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
   const sql = yield* SqlClient.SqlClient
-  const rows = yield* persist(sql<{ readonly session: string; readonly seq: number; readonly body: string }>`
-    SELECT session, seq, body FROM toolscope_ticks LIMIT 10`)
-  // an encrypted row that we cannot read may only need an older key
-  const isOtherKind = ({ body, seq, session }: (typeof rows)[number]) =>
-    !isJson(() => encryption.decode(body, tickAt(session, seq))) && (encryption === plain || isJson(() => body))
-  const [row] = rows
-  if (row === undefined || !rows.every(isOtherKind)) return
-  const why =
-    encryption === plain
-      ? "the log is encrypted: open it with its key"
-      : "the log is not encrypted: open it without a key, or start a new log"
-  return yield* new LogError({ reason: new Unreadable({ session: row.session, row: `tick ${row.seq}`, why }) })
+  let refusal: Unreadable | undefined
+  // finding the newest rows scans the table, so we try any rows first
+  for (const order of [sql``, sql`ORDER BY time DESC`]) {
+    const rows = yield* persist(sql<{ readonly session: string; readonly seq: number; readonly body: string }>`
+      SELECT session, seq, body FROM toolscope_ticks ${order} LIMIT 10`)
+    for (const { body, seq, session } of rows) {
+      const read = parse(() => encryption.decode(body, tickAt(session, seq)))
+      if (Result.isSuccess(read)) return
+      const why =
+        encryption === plain
+          ? "the log is encrypted: open it with its key"
+          : Result.isSuccess(parse(() => body))
+            ? "the log is not encrypted: open it without a key, or start a new log"
+            : `${(read.failure as Error).message}. Open the log with the key that wrote it, and put any new key in front of that one`
+      refusal ??= new Unreadable({ session, row: `tick ${seq}`, why })
+    }
+  }
+  if (refusal !== undefined) return yield* new LogError({ reason: refusal })
 })
 
 /**
  * A log in the database of the `SqlClient`. Creates its tables (`toolscope_…`) if they are missing. Fails as
- * `Unreadable` if you give a key to a log with plain rows, or none to an encrypted log.
+ * `Unreadable` if you give a key to a log with plain rows, or a wrong key or none to an encrypted log.
  *
  * Give the log a client of its own: a transaction of yours would hold its ticks back, or roll them back.
  *

@@ -3,6 +3,7 @@ import { SqliteClient } from "@effect/sql-sqlite-node"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import { SqlClient } from "effect/sql"
+import * as TestClock from "effect/testing/TestClock"
 import { randomBytes } from "node:crypto"
 import { Encryption, SqlLog } from "../src/index.ts"
 
@@ -88,6 +89,28 @@ describe("an encrypted log", () => {
     Effect.gen(function* () {
       yield* stored
       assert.include((yield* Effect.flip(SqlLog.make())).message, "the log is encrypted: open it with its key")
+    }).pipe(database)
+  )
+
+  it.effect("cannot be opened with a key that reads none of its rows", () =>
+    Effect.gen(function* () {
+      const { open } = yield* stored
+      const { message } = yield* Effect.flip(open(second))
+      assert.match(message, /needs the key \w{8}; given: \w{8}\. Open the log with the key that wrote it/)
+    }).pipe(database)
+  )
+
+  it.effect("opens with its new key alone, even if many rows of the old key remain", () =>
+    Effect.gen(function* () {
+      const { log, open } = yield* stored
+      const old = yield* log.open("old")
+      for (let i = 0; i < 20; i++) old.append(i)
+      yield* old.flush
+      yield* TestClock.adjust("1 day")
+      const recent = yield* (yield* open(second, first)).open("recent")
+      recent.append("a tick")
+      yield* recent.flush
+      assert.deepStrictEqual(yield* (yield* open(second)).read("recent"), ["a tick"])
     }).pipe(database)
   )
 

@@ -3,7 +3,11 @@
  */
 import { type Log, QuestionError, type Question } from "@toolscope/core"
 import { readAnswer } from "@toolscope/node/Questions"
+import * as JsonSchema from "effect/JsonSchema"
 import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import * as SchemaIssue from "effect/SchemaIssue"
+import * as SchemaRepresentation from "effect/SchemaRepresentation"
 import { isDeepStrictEqual } from "node:util"
 import { type Fault, fault } from "./refusal.ts"
 import type { Step } from "./sources.ts"
@@ -46,11 +50,33 @@ export const readAnswers = (
     const question = questions.find((one) => one.id === id)
     const answer = question === undefined ? Result.succeed(null) : readAnswer(question, text.slice(id.length + 1))
     if (!isNeeded(id, { answer: Result.getOrUndefined(answer) })) continue
-    if (Result.isSuccess(answer)) answers.set(id, answer.success)
-    else faults.push(fault(`--answer ${id}: ${answer.failure}`, "MalformedAnswer"))
+    const checked = Result.flatMap(answer, (value) => check(question!, value))
+    if (Result.isSuccess(checked)) answers.set(id, checked.success)
+    else faults.push(fault(`--answer ${id}: ${checked.failure}`, "MalformedAnswer"))
   }
   const deny = flags.deny.filter((id) => isNeeded(id, { denied: "" }))
   return { value: { answers: Object.fromEntries(answers), deny }, faults }
+}
+
+/**
+ * Checks an answer before it is stored, because the tool drops a wrong one later without saying why. The tool still
+ * decides, so an answer passes if Effect cannot import the JSON Schema.
+ */
+const check = ({ schema }: Question.Question, answer: unknown): Result.Result<unknown, string> => {
+  const decoded = Result.try(() => {
+    const document = JsonSchema.fromSchemaDraft2020_12(schema as JsonSchema.JsonSchema)
+    const imported = SchemaRepresentation.fromJsonSchemaDocument(document, {
+      // a pattern has lost its flags, and one from an MCP server may take forever
+      patterns: "ignore",
+      // without their patterns, several alternatives may match
+      onEnter: ({ oneOf, ...rest }) => (oneOf === undefined ? rest : { anyOf: oneOf, ...rest })
+    })
+    return Schema.decodeUnknownResult(imported as Schema.Codec<unknown>)(answer, { errors: "all" })
+  })
+  if (Result.isFailure(decoded) || Result.isSuccess(decoded.success)) return Result.succeed(answer)
+  const { issues } = SchemaIssue.makeFormatterStandardSchemaV1()(decoded.success.failure.issue)
+  const lines = issues.map(({ message, path = [] }) => (path.length === 0 ? message : `${path.join(".")}: ${message}`))
+  return Result.fail(lines.join("; "))
 }
 
 type Reply = { readonly answer: unknown } | { readonly denied: string }

@@ -445,6 +445,15 @@ describe("toolscope sessions", () => {
     }
   })
 
+  it("refuses an answer that does not fit the schema, says why, and accepts the next one", async () => {
+    using it = place(call("room"))
+    await it.run(["--session", "s"])
+    const wrong = await it.sessions("answer", "s", "s.1/?0=true")
+    assert.strictEqual(wrong.code, 2, wrong.stdout)
+    assert.include(wrong.stderr, "Expected number")
+    assert.strictEqual((await it.run(["--session", "s", "--answer", "s.1/?0=7"])).code, 0)
+  })
+
   it("works on an encrypted log in PostgreSQL", async () => {
     await using server = await startPostgres()
     using it = place({ all: [child("a", "plain"), child("b", "room")] })

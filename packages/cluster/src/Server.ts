@@ -77,7 +77,8 @@ const handlers = (tools: Options["tools"]) =>
           (runs, isSame) => runs.length > 0 && !isSame
         )
         if (yield* Effect.orElseSucceed(isOther, () => false)) {
-          const { message } = new Diverged({ run: `${own}.1`, why: "this is another plan" })
+          const diverged = new Diverged({ run: `${own}.1`, why: "this is another plan" })
+          const message = `${diverged.message}. To run this plan, name a new session`
           return yield* new Refused({ faults: [{ pointer: "", _tag: "Diverged", message }] })
         }
       })

@@ -114,6 +114,7 @@ describe("a plan on a server", () => {
     const other = await runOn(server.url, { plan: call("plain") }, ["--session", "trip"])
     assert.strictEqual(other.code, 2, other.stderr)
     assert.notInclude(other.stderr, "this is its report")
+    assert.include(other.stderr, "name a new session")
   })
 
   it("is refused with a journal but no session, because the journal may miss the start of a run", async () => {

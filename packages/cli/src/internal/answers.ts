@@ -75,7 +75,9 @@ const check = ({ schema }: Question.Question, answer: unknown): Result.Result<un
   })
   if (Result.isFailure(decoded) || Result.isSuccess(decoded.success)) return Result.succeed(answer)
   const { issues } = SchemaIssue.makeFormatterStandardSchemaV1()(decoded.success.failure.issue)
-  const lines = issues.map(({ message, path = [] }) => (path.length === 0 ? message : `${path.join(".")}: ${message}`))
+  const lines = issues.map(({ message, path = [] }) =>
+    path.length === 0 ? message : `${(path as ReadonlyArray<PropertyKey>).join(".")}: ${message}`
+  )
   return Result.fail(lines.join("; "))
 }
 

@@ -39,6 +39,9 @@ describe("the check of a plan", () => {
     ["BadId", plan({ all: [child("")] }), "/plan/all/0/id"],
     ["BadId", plan({ all: [child("a/b")] }), "/plan/all/0/id"],
     ["BadId", plan({ all: [child("a\u0007")] }), "/plan/all/0/id"],
+    // with either of these ids, two calls could share an idempotency key
+    ["BadId", plan({ all: [child("\u00000")] }), "/plan/all/0/id"],
+    ["BadId", plan({ all: [child("🙂"), child("\ud800")] }), "/plan/all/1/id"],
     ["BadId", plan({ all: [child("x".repeat(129))] }), "/plan/all/0/id"],
     ["BadId", plan({ all: [child("__proto__")] }), "/plan/all/0/id"],
     ["BadId", plan({ all: [child("constructor")] }), "/plan/all/0/id"],

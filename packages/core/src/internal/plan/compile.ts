@@ -351,24 +351,18 @@ const forbidden = new Set(["__proto__", "constructor", "prototype"])
 const checkIds = (group: Group & Node, pointer: string, faults: Faults): void => {
   const seen = new Set<string>()
   for (const [i, id] of group.ids?.entries() ?? []) {
-    // an id that could not be read has been reported already
-    if (id.startsWith("\u0000")) continue
+    // skip the placeholder for an unreadable id, but only if the plan is refused anyway: a real id may look the same
+    if (id.startsWith("\u0000") && faults.all.length > 0) continue
     const at = `${pointer}${tokensOf(group, i)}/id`
     const text = JSON.stringify(id)
     if (id === "" || id.length > 128) faults.add(at, "BadId", mustBe("id", "1 to 128 characters long", id.length))
     else if (id.includes("/"))
       faults.add(at, "BadId", `id ${text} must not contain "/", which separates the ids of a path`)
-    else if (hasControl(id)) faults.add(at, "BadId", `id ${text} must not contain control characters`)
+    // UTF-8 turns all lone surrogates into the same character, so two calls would send the same idempotency key
+    else if (/[\p{Control}\p{Surrogate}]/u.test(id))
+      faults.add(at, "BadId", `id ${text} must not contain control characters or lone surrogates`)
     else if (forbidden.has(id)) faults.add(at, "BadId", `id ${text} is reserved by JavaScript: rename it`)
     if (seen.has(id)) faults.add(at, "DuplicateId", `two siblings have the id ${text}: rename one`)
     seen.add(id)
   }
-}
-
-const hasControl = (text: string): boolean => {
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i)
-    if (code < 32 || (code >= 127 && code < 160)) return true
-  }
-  return false
 }

@@ -170,7 +170,8 @@ const whole = law(
       if (previous === undefined) return false
       // a handler that was left behind may close its session after the next attempt has opened it again
       const left = whole.leftBehind(previous.inside)
-      if (left !== undefined && whole.place(left) < whole.place(opening)) return false
+      const isSameCall = previous.inside?.call === opening.inside?.call
+      if (isSameCall && left !== undefined && whole.place(left) < whole.place(opening)) return false
       const since = events.slice(events.indexOf(previous), events.indexOf(opening))
       return !since.some(({ type }) => type === "session.closed")
     })

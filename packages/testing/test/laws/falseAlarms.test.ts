@@ -52,6 +52,17 @@ describe("a probe that finds the change of an earlier child run", () => {
       )
     })
   )
+
+  it.effect("lies if it denies that change", () =>
+    Effect.gen(function* () {
+      const { events, ledger } = yield* accepted(scenario)
+      const denied = events.map((event) =>
+        event.type === "effect.probed" && event.run === "session.1@2@1" ? { ...event, happened: "no" as const } : event
+      )
+      const violations = Laws.check(denied, { ledger: ledger.records, laws: ["C1"] })
+      assert.include(violations.map(Laws.show).join(), "answered no")
+    })
+  )
 })
 
 it.effect("a call keeps the timeout of its last attempt if the permit queue has no room for the retry", () =>
@@ -116,16 +127,19 @@ describe("a handler that was left behind at a suspension still has its session o
     })
   )
 
-  it.effect("but G11 rejects the second opening if the handler was not left behind", () =>
+  it.effect("but G11 rejects the second opening if the handler was not left behind, or if another call opens it", () =>
     Effect.gen(function* () {
       const { events } = yield* accepted(scenario)
-      const others = events.filter(({ run, type }) => type !== "attempt.leftBehind" || run !== "session.1")
-      assert.include(
-        Laws.check(others, { laws: ["G11"] })
-          .map(Laws.show)
-          .join(),
-        "two sessions have the same id"
+      const notLeft = events.filter(({ run, type }) => type !== "attempt.leftBehind" || run !== "session.1")
+      const byAnother = events.map((event) =>
+        event.type === "session.opened" && event.inside?.attempt === 2
+          ? { ...event, inside: { ...event.inside, call: "/b" } }
+          : event
       )
+      for (const wrong of [notLeft, byAnother]) {
+        const violations = Laws.check(wrong, { laws: ["G11"] })
+        assert.include(violations.map(Laws.show).join(), "two sessions have the same id")
+      }
     })
   )
 })

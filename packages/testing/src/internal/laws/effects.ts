@@ -190,7 +190,7 @@ const checkWorld = (run: Run, call: CallTrace, { effects, outcome }: CallJson, c
     if (state === "compensated" && holds.has(key))
       complain(`${call.id} is reported as undone (${key}), but was not`, evidence(run, call), of(key))
     if (state !== "committed" || !marks(call) || records.length === 0) continue
-    if (!commits.some((record) => record.key === key) && !isFromAnotherRun(run, key, call.settled[0]))
+    if (!commits.some((record) => record.key === key) && !isInWorld(run, key, call.settled[0], "possibly"))
       complain(`${call.id} is reported as committed (${key}), but did not commit`, evidence(run, call), records)
   }
   if (isExcused(call)) return
@@ -207,11 +207,14 @@ const checkWorld = (run: Run, call: CallTrace, { effects, outcome }: CallJson, c
     )
 }
 
-/** Whether another run had made this change before the event. The child runs of a retry use the same keys as before. */
-const isFromAnotherRun = (run: Run, key: string, event: Event | undefined): boolean => {
-  const until = (event?.time ?? Infinity) + run.tolerance
-  const others = [...run.whole.runs.values()].flatMap((other) => (other === run ? [] : (other.ledger ?? [])))
-  return world(others.filter((record) => record.key === key && record.at <= until)).holds.has(key)
+/** Whether any run had made this change before the event. The child runs of a retry use the same keys as before. */
+const isInWorld = (run: Run, key: string, event: Event | undefined, how: "possibly" | "certainly"): boolean => {
+  const time = event?.time ?? Infinity
+  // a record of the same instant may have come before or after the event
+  const counts = ({ at, what }: Record) =>
+    how === "certainly" && what === "committed" ? at < time - run.tolerance : at <= time + run.tolerance
+  const records = [...run.whole.runs.values()].flatMap(({ ledger }) => ledger ?? [])
+  return world(records.filter((record) => record.key === key && counts(record))).holds.has(key)
 }
 
 /** Does the contract rule out that the tool acted outside the gate? Then the tool broke its contract, and the runtime is not to blame. */
@@ -272,7 +275,8 @@ const checkProbes = (run: Run, call: CallTrace, commits: ReadonlyArray<Record>, 
     const [probed] = events.filter((event) => event.type === "effect.probed" && event.happened !== "unknown")
     if (probed?.type !== "effect.probed") continue
     const happened = commits.filter((record) => record.key === key && record.at <= probed.time + run.tolerance)
-    if (probed.happened === "yes" ? happened.length === 0 && !isFromAnotherRun(run, key, probed) : happened.length > 0)
+    const isYes = probed.happened === "yes"
+    if ((happened.length > 0 || isInWorld(run, key, probed, isYes ? "possibly" : "certainly")) !== isYes)
       complain(`the probe of ${call.id} answered ${probed.happened} for ${key}, but that is false`, [probed], happened)
   }
 }

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Laws, Simulation } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 
-const inside = (does: "fanout" | "session", plan: object, more = {}) => ({
+const inside = (does: "fanout" | "session" | "letsGo", plan: object, more = {}) => ({
   call: "agent",
   params: { does, plan: { toolscope: 1, plan }, ...more }
 })
@@ -103,6 +103,27 @@ it.effect("a run may close while a child run of a call that it left behind holds
     } as never)
     assert.deepStrictEqual(violations.map(Laws.show), [])
     assert.strictEqual(events.find((event) => event.type === "fanout.closed")?.report.budget.attempts?.reserved, 1)
+  })
+)
+
+it.effect("a run's close may count an attempt of a left-behind child run just before the journal charges it", () =>
+  Effect.gen(function* () {
+    const child = { ...inside("fanout", { call: "reads", params: { then: "answer" } }), call: "acting" }
+    const plan = { toolscope: 1, plan: inside("letsGo", child), drain: 0, budget: { attempts: 9, wallClock: 148 } }
+    const { events, violations } = yield* Simulation.runSession({
+      tools: { reads: { contract: "readOnly" } },
+      session: {},
+      planner: [
+        { when: { millis: 40 }, does: "fanout", plan },
+        { when: { outcomes: 3 }, does: "close" }
+      ],
+      schedule: { order: "any", seed: 482637, yields: 5, changes: 4 }
+    } as never)
+    assert.deepStrictEqual(violations.map(Laws.show), [])
+    const close = events.findIndex(
+      (event) => event.type === "fanout.closed" && event.report.budget.attempts?.used === 2
+    )
+    assert.strictEqual(events[close + 1]?.type, "budget.settled")
   })
 )
 

@@ -190,7 +190,7 @@ const checkWorld = (run: Run, call: CallTrace, { effects, outcome }: CallJson, c
     if (state === "compensated" && holds.has(key))
       complain(`${call.id} is reported as undone (${key}), but was not`, evidence(run, call), of(key))
     if (state !== "committed" || !marks(call) || records.length === 0) continue
-    if (!commits.some((record) => record.key === key) && !isInWorld(run, key, call.settled[0], "possibly"))
+    if (!commits.some((record) => record.key === key) && !isFromAnotherRun(run, key, call.settled[0], "possibly"))
       complain(`${call.id} is reported as committed (${key}), but did not commit`, evidence(run, call), records)
   }
   if (isExcused(call)) return
@@ -207,13 +207,15 @@ const checkWorld = (run: Run, call: CallTrace, { effects, outcome }: CallJson, c
     )
 }
 
-/** Whether any run had made this change before the event. The child runs of a retry use the same keys as before. */
-const isInWorld = (run: Run, key: string, event: Event | undefined, how: "possibly" | "certainly"): boolean => {
+/** Whether another run had made this change before the event. The child runs of a retry use the same keys as before. */
+const isFromAnotherRun = (run: Run, key: string, event: Event | undefined, how: "possibly" | "certainly"): boolean => {
   const time = event?.time ?? Infinity
   // a record of the same instant may have come before or after the event
   const counts = ({ at, what }: Record) =>
-    how === "certainly" && what === "committed" ? at < time - run.tolerance : at <= time + run.tolerance
-  const records = [...run.whole.runs.values()].flatMap(({ ledger }) => ledger ?? [])
+    (how === "certainly") === (what === "committed") ? at < time - run.tolerance : at <= time + run.tolerance
+  const records = [...run.whole.runs.values()].flatMap((one) =>
+    (one.ledger ?? []).filter(({ what }) => one !== run || what === "undone")
+  )
   return world(records.filter((record) => record.key === key && counts(record))).holds.has(key)
 }
 
@@ -276,7 +278,7 @@ const checkProbes = (run: Run, call: CallTrace, commits: ReadonlyArray<Record>, 
     if (probed?.type !== "effect.probed") continue
     const happened = commits.filter((record) => record.key === key && record.at <= probed.time + run.tolerance)
     const isYes = probed.happened === "yes"
-    if ((happened.length > 0 || isInWorld(run, key, probed, isYes ? "possibly" : "certainly")) !== isYes)
+    if ((happened.length > 0 || isFromAnotherRun(run, key, probed, isYes ? "possibly" : "certainly")) !== isYes)
       complain(`the probe of ${call.id} answered ${probed.happened} for ${key}, but that is false`, [probed], happened)
   }
 }

@@ -203,6 +203,11 @@ const remove = (
       return yield* refuse(
         `${running.map(({ id }) => id).join(", ")} may be in use by another process: stop that process, or add --force`
       )
+    const unfinished = named.find(({ state }) => state === "unfinished")
+    if (unfinished !== undefined && !force)
+      return yield* refuse(
+        `${unfinished.id} is unfinished, and a server that still has its request would repeat its calls: continue the session until it ends, or add --force`
+      )
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
     // a chat counts as ended after each answer, so keep it if it has an unread message
     const hasNoMail = ({ id }: Summary) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length === 0)

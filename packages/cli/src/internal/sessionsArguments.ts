@@ -139,7 +139,9 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
         `All sessions that have ended, and in which nothing has happened since then: ${time}`
       ),
       force: Flag.Boolean("force").pipe(
-        Flag.withDescription("Delete the named sessions even if another process seems to run them"),
+        Flag.withDescription(
+          "Delete the named sessions even if they are unfinished, or another process seems to run them"
+        ),
         Flag.withDefault(false)
       ),
       ...where

@@ -383,6 +383,11 @@ describe("toolscope sessions", () => {
       unread: "succeeded",
       waits: "running"
     })
+    const { code, stderr } = await it.sessions("delete", "died", "unread", "--log", file)
+    assert.strictEqual(code, 2)
+    assert.match(stderr, /^toolscope: died is unfinished, and a server .* or add --force\n$/)
+    assert.lengthOf(listOf(await it.sessions("list", "--json", "--log", file)), 3)
+    assert.strictEqual((await it.sessions("delete", "died", "--force", "--log", file)).code, 0)
   })
 
   it("refuses to delete a program that runs, even between two fan-outs", async () => {

@@ -37,7 +37,7 @@ describe("an answer on the command line", () => {
     }
   })
 
-  it("is left to its tool if the tool may accept it", () => {
+  it("is passed on to the tool if the JSON Schema cannot rule it out", () => {
     const text = (pattern: string) => ({ type: "string", pattern })
     for (const [schema, answer] of [
       [jsonSchemaOf(Guest), '{"name":"Ada","age":36,"extra":1}'],

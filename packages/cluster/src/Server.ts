@@ -78,7 +78,7 @@ const handlers = (tools: Options["tools"]) =>
         )
         if (yield* Effect.orElseSucceed(isOther, () => false)) {
           const diverged = new Diverged({ run: `${own}.1`, why: "this is another plan" })
-          const message = `${diverged.message}. To run this plan, name a new session`
+          const message = `${diverged.message}. To run this plan instead, use a new session id`
           return yield* new Refused({ faults: [{ pointer: "", _tag: "Diverged", message }] })
         }
       })

@@ -116,16 +116,19 @@ const mailAt = (session: string, question: string, asked: number): string =>
   // the database stores UTF-8, so a lone surrogate comes back as U+FFFD
   JSON.stringify(["mail", session, Buffer.from(question).toString(), asked])
 
+const whyUnreadable = (error: unknown): string =>
+  error instanceof SyntaxError ? "it is encrypted, or damaged" : error instanceof Error ? error.message : String(error)
+
 const parse = (text: () => string) => Result.try((): unknown => JSON.parse(text()))
 
 /**
- * Refuses a key, or the lack of one, that cannot read the log: its rows would be unreadable for everybody else. One
+ * Fails if we cannot read the log, because other processes could not read the rows that we would add. One
  * readable row is enough, so that a damaged row or a retired key locks nobody out.
  */
 const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
   const sql = yield* SqlClient.SqlClient
   let refusal: Unreadable | undefined
-  // finding the newest rows scans the table, so we try any rows first
+  // finding the newest rows scans the table, so we try an unordered sample first
   for (const order of [sql``, sql`ORDER BY time DESC`]) {
     const rows = yield* persist(sql<{ readonly session: string; readonly seq: number; readonly body: string }>`
       SELECT session, seq, body FROM toolscope_ticks ${order} LIMIT 10`)
@@ -137,7 +140,7 @@ const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
           ? "the log is encrypted: open it with its key"
           : Result.isSuccess(parse(() => body))
             ? "the log is not encrypted: open it without a key, or start a new log"
-            : `${(read.failure as Error).message}. Open the log with the key that wrote it, and put any new key in front of that one`
+            : `${whyUnreadable(read.failure)}. If another key wrote the log, add that key after the new one`
       refusal ??= new Unreadable({ session, row: `tick ${seq}`, why })
     }
   }
@@ -146,7 +149,7 @@ const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
 
 /**
  * A log in the database of the `SqlClient`. Creates its tables (`toolscope_…`) if they are missing. Fails as
- * `Unreadable` if you give a key to a log with plain rows, or a wrong key or none to an encrypted log.
+ * `Unreadable` if you open a plain log with a key, or an encrypted log without the right key.
  *
  * Give the log a client of its own: a transaction of yours would hold its ticks back, or roll them back.
  *
@@ -173,10 +176,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
     const decode = <A>(session: string, row: string, place: string, body: string) =>
       Effect.try({
         try: () => JSON.parse(encryption.decode(body, place)) as A,
-        catch: (error) => {
-          const why = error instanceof SyntaxError ? "it is encrypted, or damaged" : (error as Error).message
-          return new LogError({ reason: new Unreadable({ session, row, why }) })
-        }
+        catch: (error) => new LogError({ reason: new Unreadable({ session, row, why: whyUnreadable(error) }) })
       })
 
     /** One statement checks who owns the sessions, and stores the ticks of these owners. */

@@ -96,11 +96,11 @@ describe("an encrypted log", () => {
     Effect.gen(function* () {
       const { open } = yield* stored
       const { message } = yield* Effect.flip(open(second))
-      assert.match(message, /needs the key \w{8}; given: \w{8}\. Open the log with the key that wrote it/)
+      assert.match(message, /needs the key \w{8}; given: \w{8}\. If another key wrote the log/)
     }).pipe(database)
   )
 
-  it.effect("opens with its new key alone, even if many rows of the old key remain", () =>
+  it.effect("opens with its new key alone, even if many rows still use the old key", () =>
     Effect.gen(function* () {
       const { log, open } = yield* stored
       const old = yield* log.open("old")

@@ -206,7 +206,7 @@ const remove = (
     const unfinished = named.find(({ state }) => state === "unfinished")
     if (unfinished !== undefined && !force)
       return yield* refuse(
-        `${unfinished.id} is unfinished, and a server that still has its request would repeat its calls: continue the session until it ends, or add --force`
+        `${unfinished.id} is unfinished, and a server may run it again from the start if you delete it: finish or stop the session, or add --force`
       )
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
     // a chat counts as ended after each answer, so keep it if it has an unread message

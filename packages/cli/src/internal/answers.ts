@@ -59,14 +59,14 @@ export const readAnswers = (
 }
 
 /**
- * Checks an answer before it is stored, because the tool drops a wrong one later without saying why. The tool still
- * decides, so an answer passes if Effect cannot import the JSON Schema.
+ * Checks an answer before it is stored, because the tool drops a wrong one later without saying why. If Effect
+ * cannot import the JSON Schema, we accept the answer and leave the check to the tool.
  */
 const check = ({ schema }: Question.Question, answer: unknown): Result.Result<unknown, string> => {
   const decoded = Result.try(() => {
     const document = JsonSchema.fromSchemaDraft2020_12(schema as JsonSchema.JsonSchema)
     const imported = SchemaRepresentation.fromJsonSchemaDocument(document, {
-      // a pattern has lost its flags, and one from an MCP server may take forever
+      // JSON Schema drops a pattern's flags, and a pattern from an MCP server may take forever to match
       patterns: "ignore",
       // without their patterns, several alternatives may match
       onEnter: ({ oneOf, ...rest }) => (oneOf === undefined ? rest : { anyOf: oneOf, ...rest })

@@ -91,7 +91,9 @@ const continued = (summary: Summary, flags: RunFlags, isSamePlan: boolean): Effe
   // refuse now, before the command stores its answers and takes the session over
   if (run !== undefined && !isSamePlan) {
     const { message } = new SessionError.Diverged({ run: run.report.runId, why: "this is another plan" })
-    return new Refusal({ faults: [fault(`${message}. To run this plan, name a new --session`, "Diverged")] })
+    return new Refusal({
+      faults: [fault(`${message}. To run this plan instead, pass a new name to --session`, "Diverged")]
+    })
   }
   const hasEnded = run !== undefined && runs.every(({ state }) => state === "ended")
   return Effect.succeed({ id, isContinued: true, hasEnded, lastOwner: { host, pid } })

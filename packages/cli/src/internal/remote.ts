@@ -57,7 +57,7 @@ export const misplaced = (flags: RunFlags): ReadonlyArray<Fault> => [
     ? []
     : [
         fault(
-          "with --remote, replace --trace by --journal FILE and --session NAME, then run `toolscope trace FILE`",
+          "with --remote, replace --trace with --journal FILE and --session NAME, then run `toolscope trace FILE`",
           "BadUsage"
         )
       ])

@@ -159,7 +159,7 @@ describe("the same line again", () => {
     const done = await it.run(["--json", "--log", it.log])
     assert.strictEqual(done.code, 2, done.stderr)
     assert.deepStrictEqual(faults(reportOf(done)), ["Diverged"])
-    assert.include(done.stdout, "name a new --session")
+    assert.include(done.stdout, "pass a new name to --session")
     assert.deepStrictEqual(it.marks(), ["plain"])
   })
 

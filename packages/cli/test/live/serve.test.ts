@@ -114,10 +114,10 @@ describe("a plan on a server", () => {
     const other = await runOn(server.url, { plan: call("plain") }, ["--session", "trip"])
     assert.strictEqual(other.code, 2, other.stderr)
     assert.notInclude(other.stderr, "this is its report")
-    assert.include(other.stderr, "name a new session")
+    assert.include(other.stderr, "use a new session id")
   })
 
-  it("is refused with a journal but no session, because the journal may miss the start of a run", async () => {
+  it("is refused if --journal is given without --session, because the journal may miss the start of a run", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())
     const plan = { plan: call("mail", { to: "Ada" }) }

@@ -238,7 +238,7 @@ describe("fanout", () => {
     })
   )
 
-  it.live("lets the model neither choose an idempotency key nor override a tool's totalTimeout", () =>
+  it.live("does not let the model choose an idempotency key or override a tool's totalTimeout", () =>
     Effect.gen(function* () {
       const { fanout, journal, list } = yield* connect([Double, Act])
       yield* list

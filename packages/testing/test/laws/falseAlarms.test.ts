@@ -106,7 +106,7 @@ it.effect("a run may close while a child run of a call that it left behind holds
   })
 )
 
-it.effect("a run's close may count an attempt of a left-behind child run just before the journal charges it", () =>
+it.effect("a run's report may count a left-behind attempt before the journal records its charge", () =>
   Effect.gen(function* () {
     const child = { ...inside("fanout", { call: "reads", params: { then: "answer" } }), call: "acting" }
     const plan = { toolscope: 1, plan: inside("letsGo", child), drain: 0, budget: { attempts: 9, wallClock: 148 } }

@@ -351,7 +351,7 @@ const forbidden = new Set(["__proto__", "constructor", "prototype"])
 const checkIds = (group: Group & Node, pointer: string, faults: Faults): void => {
   const seen = new Set<string>()
   for (const [i, id] of group.ids?.entries() ?? []) {
-    // skip the placeholder for an unreadable id, but only if the plan is refused anyway: a real id may look the same
+    // a real id can look like the placeholder for an unreadable one, so skip it only if the plan already has a fault
     if (id.startsWith("\u0000") && faults.all.length > 0) continue
     const at = `${pointer}${tokensOf(group, i)}/id`
     const text = JSON.stringify(id)

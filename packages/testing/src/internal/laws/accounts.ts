@@ -14,7 +14,7 @@ export interface Owner {
 
 export interface Ledger {
   readonly used: ReadonlyMap<string, number>
-  /** The maximum cost of attempts without a charge so far, because their run was suspended or left behind, or their process ended. */
+  /** The maximum cost of attempts that have not been charged yet: their run was suspended or left behind, or their process ended. */
   readonly owed: ReadonlyMap<string, number>
   /** Events after which more was used and reserved than the limit allows. */
   readonly excesses: ReadonlyArray<{ readonly event: Event; readonly at: string; readonly amount: number }>
@@ -106,7 +106,7 @@ export const ledgerOf = ({ limits, runs }: Owner, until: Event | undefined): Led
     return isUncharged(run.index.call(event.call)!, event.attempt) || (run.index.closed === undefined && wasCutOff(run))
   }
   const owed = new Map<string, number>()
-  // a late attempt is charged when it ends, which may be just before the close, and journaled just after it
+  // a late attempt may be charged just before the run closes, while the journal records the charge just after
   for (const { amounts } of all.filter((event) => isOwed(event) || isLate(event.run)))
     for (const [name, amount] of Object.entries(amounts)) add(owed, name, amount)
   // a run reserves for its essential calls when it opens, and the journal has no event for that

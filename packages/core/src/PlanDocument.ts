@@ -33,7 +33,7 @@ export interface Decoded<R> {
  */
 export interface Options {
   /**
-   * Who writes the document. Default `"application"`. A `"model"` may not set a call's `idempotencyKey` or
+   * The author of the document. Default `"application"`. A `"model"` may not set a call's `idempotencyKey` or
    * `totalTimeout`, because it could give two changes the same key, or override a tool's time limit.
    */
   readonly author?: "application" | "model"

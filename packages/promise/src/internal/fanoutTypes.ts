@@ -32,7 +32,7 @@ export interface FanoutOptions {
   readonly budget?: Budget
   /** Says which calls a person must approve before they start, in addition to the rules of their tools. Default `"never"`. */
   readonly approval?: Approval<any>
-  /** Who wrote the plan. Default `"application"`. A `"model"` may not set a call's `idempotencyKey` or `totalTimeout`. */
+  /** The author of the plan. Default `"application"`. A `"model"` may not set a call's `idempotencyKey` or `totalTimeout`. */
   readonly author?: "application" | "model"
 }
 

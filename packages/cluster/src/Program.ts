@@ -4,6 +4,7 @@
  * @since 0.1.0
  */
 import type * as Journal from "@toolscope/core/Journal"
+import { LogError } from "@toolscope/core/Log"
 import type * as Tool from "@toolscope/core/Tool"
 import * as Cause from "effect/Cause"
 import * as ClusterError from "effect/cluster/ClusterError"
@@ -69,20 +70,26 @@ export const make = <I, A = void, E = never>(
     Effect.flatMap(Runner, ({ cluster }) =>
       Effect.map(Context.get(cluster, Sharding).makeClient(entity), (client) => client(id))
     )
+  const requestOf = Effect.fnUntraced(function* (id: string, input: I) {
+    const { log } = yield* Runner
+    const request = yield* messages.request.encode(id, input)
+    const incarnation = yield* reached(id, log.incarnation(id))
+    return { request, incarnation }
+  })
   return {
     name,
     run: (id, input) =>
       Effect.gen(function* () {
         const { cluster, lease } = yield* Runner
         const session = yield* sessionOf(id)
-        const request = yield* messages.request.encode(id, input)
-        const ask = reached(id, answered(session.Run({ request }), session.IsRunning(), lease))
+        const request = yield* requestOf(id, input)
+        const ask = reached(id, answered(session.Run(request), session.IsRunning(), lease))
         const reply = yield* acrossShutdowns(ask, Context.get(cluster, Sharding).isShutdown)
         return yield* Effect.flatten(messages.reply.decode(id, reply))
       }),
     start: (id, input) =>
-      Effect.flatMap(Effect.all([sessionOf(id), messages.request.encode(id, input)]), ([session, request]) =>
-        reached(id, session.Run({ request }, { discard: true }))
+      Effect.flatMap(Effect.all([sessionOf(id), requestOf(id, input)]), ([session, request]) =>
+        reached(id, session.Run(request, { discard: true }))
       ),
     stop: (id) => Effect.flatMap(sessionOf(id), (session) => reached(id, session.Stop())),
     events: (id) =>
@@ -159,12 +166,14 @@ const acrossShutdowns = <A, E, R>(
   )
 
 type Lost =
+  | LogError
   | ClusterError.MailboxFull
   | ClusterError.AlreadyProcessingMessage
   | ClusterError.PersistenceError
   | ClusterError.EntityNotAssignedToRunner
 
 const isLost = (error: unknown): error is Lost =>
+  error instanceof LogError ||
   error instanceof ClusterError.MailboxFull ||
   error instanceof ClusterError.AlreadyProcessingMessage ||
   error instanceof ClusterError.PersistenceError ||

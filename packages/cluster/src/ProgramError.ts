@@ -31,6 +31,17 @@ export class Stopped extends Schema.TaggedClass<Stopped>()("Stopped", {}) {
 }
 
 /**
+ * Somebody deleted the session after this request was made. Its effects were not undone. A new request starts a new session.
+ *
+ * @since 0.1.0
+ */
+export class Deleted extends Schema.TaggedClass<Deleted>()("Deleted", {}) {
+  get message(): string {
+    return "it was deleted"
+  }
+}
+
+/**
  * The program runs other plans or steps than its log has; see `SessionError.Diverged` of `@toolscope/core`.
  *
  * @since 0.1.0
@@ -66,7 +77,7 @@ export class Unreachable extends Schema.TaggedClass<Unreachable>()("Unreachable"
 /**
  * @since 0.1.0
  */
-export const Reason = Schema.Union([Suspended, Stopped, Diverged, Unreadable, Unreachable])
+export const Reason = Schema.Union([Suspended, Stopped, Deleted, Diverged, Unreadable, Unreachable])
 
 /**
  * Match on `reason._tag`.

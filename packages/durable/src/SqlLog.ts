@@ -14,7 +14,9 @@
 import { type Log, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type { Option } from "effect/Option"
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
@@ -78,6 +80,20 @@ export interface SqlLog extends Log {
   readonly release: (session: string) => Effect.Effect<void, LogError>
   /** Deletes a session. A process that still runs it can store nothing more. */
   readonly remove: (session: string) => Effect.Effect<void, LogError>
+  /**
+   * Returns the session's _incarnation_: a number that distinguishes it from a later session that reuses its id after
+   * a deletion. The session need not have started. Store the number with a queued request, and pass it to `unlessDeleted`.
+   */
+  readonly incarnation: (session: string) => Effect.Effect<number, LogError>
+  /**
+   * Runs an effect that opens the session, such as `Session.run`. Returns `None` if that incarnation was deleted, either
+   * before the effect started or in time to make it fail. Without this check, the program would run again from the top.
+   */
+  readonly unlessDeleted: <A, E, R>(
+    session: string,
+    incarnation: number,
+    effect: Effect.Effect<A, E, R>
+  ) => Effect.Effect<Option<A>, E | LogError, R>
   /** Gives the space of deleted sessions back to the disk. PostgreSQL does that by itself. */
   readonly compact: Effect.Effect<void, LogError>
 }
@@ -94,6 +110,17 @@ interface Owner {
   /** Set if the database had no space for one of its ticks. Its later ticks are dropped, because they would leave a gap. */
   refusal?: LogError
 }
+
+/** A check that `open` runs after it has taken a session over. A deletion after the check replaces the owner. */
+const AfterOpen = Context.Reference<(session: string) => Effect.Effect<void, LogError>>(
+  "@toolscope/durable/AfterOpen",
+  {
+    defaultValue: () => () => Effect.void
+  }
+)
+
+/** An incarnation is stored as a used reply to this question, so `mail` skips it and `remove` deletes it. */
+const incarnationKey = ""
 
 /** How long a check of the token counts. Far shorter than any useful lease. */
 const freshMillis = 250
@@ -323,6 +350,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
           ON CONFLICT (id) DO UPDATE SET owner = toolscope_sessions.owner + 1, host = excluded.host, pid = excluded.pid
           RETURNING owner`)
         const owner: Owner = { session, token: taken!.owner, isReplaced: false, checkedAt: -Infinity }
+        yield* (yield* AfterOpen)(session)
         const ticks = yield* read(session)
         let seq = ticks.length
         return {
@@ -346,6 +374,19 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
           drop: (mail, isUsed) => drop(session, mail, isUsed)
         }
       })
+
+    /** Two processes may both create an incarnation of a new session. Both numbers are then valid. */
+    const incarnationsOf = (session: string) =>
+      Effect.map(
+        persist(sql<{ readonly asked: number | string }>`
+          SELECT asked FROM toolscope_mail WHERE session = ${session} AND question = ${incarnationKey}`),
+        Arr.map(({ asked }) => Number(asked))
+      )
+
+    const incarnate = (session: string) => {
+      const row = { session, question: incarnationKey, asked: randomInt(2 ** 47) }
+      return Effect.as(persist(sql`INSERT INTO toolscope_mail ${sql.insert(row)} ON CONFLICT DO NOTHING`), row.asked)
+    }
 
     const log: SqlLog = {
       sessions: use(
@@ -391,6 +432,25 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
             )
           )
         ),
+      incarnation: (session) =>
+        use(
+          Effect.flatMap(incarnationsOf(session), ([known]) =>
+            known === undefined ? incarnate(session) : Effect.succeed(known)
+          )
+        ),
+      unlessDeleted: <A, E, R>(session: string, incarnation: number, effect: Effect.Effect<A, E, R>) => {
+        const exists = use(Effect.map(incarnationsOf(session), (all) => all.includes(incarnation)))
+        const replaced = Effect.fail(new LogError({ reason: new Replaced({ session }) }))
+        const mustExist = Effect.flatMap(exists, (exists) => (exists ? Effect.void : replaced))
+        return effect.pipe(
+          Effect.provideService(AfterOpen, (opened) => (opened === session ? mustExist : Effect.void)),
+          // check first as well, because `open` would create the session again
+          Effect.when(exists),
+          Effect.catch((error): Effect.Effect<Option<never>, E | LogError> =>
+            error instanceof LogError ? Effect.when(Effect.fail(error), exists) : Effect.fail(error)
+          )
+        )
+      },
       compact: use(sql.onDialectOrElse({ pg: () => Effect.void, orElse: () => whenFree(Effect.asVoid(sql`VACUUM`)) })),
       open: (session) => use(open(session)),
       read: (session) => use(read(session)),

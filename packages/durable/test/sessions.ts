@@ -69,6 +69,31 @@ export const listsAndDeletes = (name: string, make: Effect.Effect<SqlLog.SqlLog,
       })
     )
 
+    for (const moment of ["never", "before the check", "before the session opens", "after it has opened"] as const)
+      it.effect(`runs a request only in the incarnation that it was made for (deleted ${moment})`, () =>
+        Effect.gen(function* () {
+          const log = yield* make
+          const incarnation = yield* log.incarnation("trip")
+          assert.deepStrictEqual([yield* log.incarnation("trip"), yield* log.mail("trip")], [incarnation, []])
+          const deleteIf = (now: typeof moment) =>
+            now === moment ? Effect.andThen(log.remove("trip"), log.incarnation("trip")) : Effect.void
+          const request = Effect.gen(function* () {
+            yield* deleteIf("before the session opens")
+            const opened = yield* log.open("trip")
+            yield* deleteIf("after it has opened")
+            yield* store(log, "other", "a tick")
+            opened.append("paid")
+            yield* opened.flush
+          })
+          yield* deleteIf("before the check")
+          const { _tag } = yield* log.unlessDeleted("trip", incarnation, request)
+          assert.deepStrictEqual(
+            [_tag, yield* log.read("trip")],
+            moment === "never" ? ["Some", ["paid"]] : ["None", []]
+          )
+        })
+      )
+
     it.live("lets no effect of a replaced process pass the gate", () =>
       Effect.gen(function* () {
         const log = yield* make

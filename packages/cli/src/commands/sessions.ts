@@ -203,10 +203,10 @@ const remove = (
       return yield* refuse(
         `${running.map(({ id }) => id).join(", ")} may be in use by another process: stop that process, or add --force`
       )
-    const unfinished = named.find(({ state }) => state === "unfinished")
-    if (unfinished !== undefined && !force)
+    const unfinished = named.flatMap(({ id, state }) => (state === "unfinished" ? [id] : []))
+    if (unfinished.length > 0 && !force)
       return yield* refuse(
-        `${unfinished.id} is unfinished, and a server may run it again from the start if you delete it: finish or stop the session, or add --force`
+        `${unfinished.join(", ")} did not finish, and only the log records what was done: finish or stop each session, or add --force`
       )
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
     // a chat counts as ended after each answer, so keep it if it has an unread message

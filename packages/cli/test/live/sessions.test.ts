@@ -385,7 +385,7 @@ describe("toolscope sessions", () => {
     })
     const { code, stderr } = await it.sessions("delete", "died", "unread", "--log", file)
     assert.strictEqual(code, 2)
-    assert.match(stderr, /^toolscope: died is unfinished, and a server .* or add --force\n$/)
+    assert.match(stderr, /^toolscope: died did not finish, .* or add --force\n$/)
     assert.lengthOf(listOf(await it.sessions("list", "--json", "--log", file)), 3)
     assert.strictEqual((await it.sessions("delete", "died", "--force", "--log", file)).code, 0)
   })

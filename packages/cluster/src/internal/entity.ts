@@ -9,6 +9,7 @@
  *   unread message, because a chat must continue after a stop.
  * - **A stop is marked before it begins.** The log stores a stop only after the replay and the undos. Until then, a mark
  *   in the mailbox tells every owner to replay the program only to stop it.
+ * - **A request belongs to one incarnation of its session.** After a deletion the log is empty, so the program would repeat its effects.
  * - **A runner that lost the log gives no answer.** Its failure would be stored as the result of a session that continues elsewhere.
  */
 import * as Journal from "@toolscope/core/Journal"
@@ -35,9 +36,12 @@ import * as Errors from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
 import type { Messages } from "./messages.ts"
 
+/** A request that an earlier version stored has no `incarnation`. */
+const Request = Schema.Struct({ request: Schema.String, incarnation: Schema.optionalKey(Schema.Int) })
+
 export const entityOf = (name: string) =>
   Entity.make(name, [
-    Rpc.make("Run", { payload: { request: Schema.String }, success: Schema.String })
+    Rpc.make("Run", { payload: Request, success: Schema.String })
       .annotate(ClusterSchema.Persisted, true)
       // the session continues even if nobody waits for it
       .annotate(ClusterSchema.Uninterruptible, "client")
@@ -60,7 +64,8 @@ const isStopMark = ({ question }: Mail): boolean => question === stopMark.questi
 
 const toProgramError =
   (session: string) =>
-  (error: Suspended | Diverged | LogError): Errors.ProgramError => {
+  (error: Suspended | Diverged | LogError | Errors.ProgramError): Errors.ProgramError => {
+    if (error._tag === "ProgramError") return error
     const reason = (): typeof Errors.Reason.Type => {
       switch (error._tag) {
         case "Suspended":
@@ -101,7 +106,9 @@ export const ownerOf = <I, A, E, R>(
       Effect.retry(effect, { while: mayPass, schedule: Schedule.spaced(lease) })
     const failAsStopped = Effect.fail(new Errors.ProgramError({ session: id, reason: new Errors.Stopped() }))
 
-    const run = (input: I): Effect.Effect<A, E | Errors.ProgramError> =>
+    const failAsDeleted = Effect.fail(new Errors.ProgramError({ session: id, reason: new Errors.Deleted() }))
+
+    const run = (input: I, incarnation: number | undefined): Effect.Effect<A, E | Errors.ProgramError> =>
       Effect.suspend(() => {
         const stopped = (stopping = Deferred.makeUnsafe<void>())
         // an error of the program must not be mistaken for one of the session
@@ -130,13 +137,17 @@ export const ownerOf = <I, A, E, R>(
         const ran = Effect.flatMap(isStopped, (isStopped) =>
           isStopped ? Effect.succeedNone : Effect.asSome(continued)
         )
+        const ranOnce = incarnation === undefined ? Effect.asSome(ran) : log.unlessDeleted(id, incarnation, ran)
         /** The stop may have come too late, or during the replay of a session that had ended. */
         const afterStop = Effect.fnUntraced(function* (result: Option.Option<A>) {
           yield* isStopped
           if (Option.isSome(result) || !["succeeded", "failed"].includes(yield* status)) return result
           return yield* Effect.catchCauseIf(Effect.asSome(replayed), Cause.hasInterruptsOnly, () => Effect.succeedNone)
         })
-        return Effect.raceFirst(patiently(ran), Effect.as(Deferred.await(stopped), Option.none<A>())).pipe(
+        return Effect.raceFirst(
+          Effect.flatMap(patiently(ranOnce), Option.match({ onNone: () => failAsDeleted, onSome: Effect.succeed })),
+          Effect.as(Deferred.await(stopped), Option.none<A>())
+        ).pipe(
           Effect.flatMap((result) =>
             Deferred.isDoneUnsafe(stopped) ? patiently(afterStop(result)) : Effect.succeed(result)
           ),
@@ -161,9 +172,11 @@ export const ownerOf = <I, A, E, R>(
       yield* Effect.suspend(() => (stopping === undefined ? Effect.void : Deferred.succeed(stopping, undefined)))
     })
 
-    const replyTo = (request: string) =>
+    const replyTo = ({ incarnation, request }: typeof Request.Type) =>
       Effect.gen(function* () {
-        const exit = yield* Effect.exit(Effect.flatMap(messages.request.decode(id, request), run))
+        const exit = yield* Effect.exit(
+          Effect.flatMap(messages.request.decode(id, request), (input) => run(input, incarnation))
+        )
         if (Exit.isFailure(exit)) {
           // an interruption is not a result: the cluster decides whether to deliver the request again
           if (Cause.hasInterruptsOnly(exit.cause)) return yield* Effect.failCause(exit.cause as Cause.Cause<never>)
@@ -186,7 +199,7 @@ export const ownerOf = <I, A, E, R>(
       )
     )
     return {
-      Run: ({ payload }: { readonly payload: { readonly request: string } }) => replyTo(payload.request),
+      Run: ({ payload }: { readonly payload: typeof Request.Type }) => replyTo(payload),
       Stop: () => Rpc.fork(stop),
       IsRunning: () => Rpc.fork(Effect.sync(() => stopping !== undefined)),
       Events: () => Rpc.fork(events)

@@ -18,10 +18,10 @@ import * as Schema from "effect/Schema"
 import { SqlClient } from "effect/sql/SqlClient"
 import * as Stream from "effect/Stream"
 import { randomBytes } from "node:crypto"
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { readdirSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { Program, Runner } from "../../src/index.ts"
+import { newFile } from "./files.ts"
 
 const Trip = Program.make("Trip", {
   input: Schema.Struct({ city: Schema.String }),
@@ -29,17 +29,6 @@ const Trip = Program.make("Trip", {
   failure: Schema.Literal("no hotel")
 })
 const oslo = { city: "Oslo" }
-
-const newFile = Effect.map(
-  Effect.acquireRelease(
-    Effect.sync(() => mkdtempSync(join(tmpdir(), "toolscope-cluster-"))),
-    (path) =>
-      Effect.sync(() => {
-        rmSync(path, { recursive: true })
-      })
-  ),
-  (folder) => join(folder, "trips.db")
-)
 
 type Body = Parameters<typeof Trip.layer<never>>[0]
 

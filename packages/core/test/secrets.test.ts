@@ -78,6 +78,18 @@ describe("secrets", () => {
     })
   )
 
+  /** Suspends a session on a question, answers it, and continues the session. */
+  const answered = Effect.fnUntraced(function* (schema: Schema.ConstraintCodec<unknown>, answer: Schema.Json) {
+    const log = Log.memory()
+    const ask = Effect.asVoid(Question.ask({ prompt: "Your code?", schema }))
+    const run = Session.run(Fanout.run(Plan.effect(ask, Contract.readOnly)), { id: "s", log })
+    yield* Effect.flip(run)
+    const [question] = yield* Session.questions(log, "s")
+    yield* Session.answer(log, "s", question!.id, answer)
+    yield* run
+    return { question: question!, report: (yield* Session.runs(log, "s"))[0]!.report }
+  })
+
   const writeOnly = { writeOnly: true }
   const Trimmed = Schema.Trim.annotate(writeOnly)
   const answers = {
@@ -91,17 +103,34 @@ describe("secrets", () => {
   for (const [what, schema] of Object.entries(answers))
     it.effect(`include an answer if writeOnly marks ${what}`, () =>
       Effect.gen(function* () {
-        const log = Log.memory()
-        const ask = Effect.asVoid(Question.ask({ prompt: "Your code?", schema }))
-        const run = Session.run(Fanout.run(Plan.effect(ask, Contract.readOnly)), { id: "s", log })
-        yield* Effect.flip(run)
-        const [question] = yield* Session.questions(log, "s")
-        assert.deepInclude(question!.schema, writeOnly)
-        yield* Session.answer(log, "s", question!.id, "73910")
-        yield* run
-        assert.strictEqual((yield* Session.runs(log, "s"))[0]!.report.questions[0]!.answer, "<redacted>")
+        const { question, report } = yield* answered(schema, "73910")
+        assert.deepInclude(question.schema, writeOnly)
+        assert.strictEqual(report.questions[0]!.answer, "<redacted>")
       })
     )
+
+  class Account extends Schema.Class<Account>("Account")({ password: Trimmed }) {}
+  const forms = {
+    "a field": Schema.Struct({ password: Schema.String.annotate(writeOnly) }),
+    "a key": Schema.Struct({ password: Schema.String.annotateKey(writeOnly) }),
+    "a transformed field of a class": Account,
+    "the values of a record": Schema.Record(Schema.String, Trimmed)
+  }
+  for (const [what, schema] of Object.entries(forms))
+    it.effect(`include a whole answer if writeOnly marks ${what}`, () =>
+      Effect.gen(function* () {
+        const { question, report } = yield* answered(schema, { password: "73910" })
+        assert.deepInclude(question.schema, writeOnly)
+        assert.strictEqual(report.questions[0]!.answer, "<redacted>")
+      })
+    )
+
+  it.effect("do not include an answer that only has a field named writeOnly", () =>
+    Effect.gen(function* () {
+      const { report } = yield* answered(Schema.Struct({ writeOnly: Schema.Boolean }), writeOnly)
+      assert.deepStrictEqual(report.questions[0]!.answer, writeOnly)
+    })
+  )
 
   it.effect("reach their handlers, also in a later process, and no report, journal, question or span", () =>
     Effect.gen(function* () {

@@ -436,4 +436,20 @@ describe("a secret answer", () => {
       assert.strictEqual(report.questions[0]!.answer, "<redacted>")
       assert.notInclude(JSON.stringify(report), "hunter2")
     })
+
+  const forms = {
+    zod: z.object({ password: schemas.zod }),
+    "zod, after a pipe": z.object({ password: schemas["zod, after a pipe"] }),
+    "JSON Schema": { type: "object", additionalProperties: password }
+  }
+  for (const [name, schema] of Object.entries(forms))
+    it(`may be one field of a form (${name})`, async () => {
+      const login = agent(async ({ ask }) => JSON.stringify(await ask({ prompt: "Login?", schema })).length)
+      const report = await run(call(login), {
+        tools: [login],
+        onQuestion: ({ id }, { answer }) => answer(id, { password: "hunter2" })
+      })
+      assert.strictEqual(report.value, '{"password":"hunter2"}'.length)
+      assert.notInclude(JSON.stringify(report), "hunter2")
+    })
 })

@@ -368,7 +368,8 @@ const maxSuspended = 2_000
 const mayHaveSecrets = (parts: ReadonlySet<AST.AST> | "endless"): boolean =>
   parts === "endless" || [...parts].some(isSecret)
 
-const partsOf = (codec: AST.AST): ReadonlySet<AST.AST> | "endless" => {
+/** Returns every schema inside a schema, on both sides of its transformations. */
+export const partsOf = (codec: AST.AST): ReadonlySet<AST.AST> | "endless" => {
   const seen = new Set([codec])
   let suspended = 0
   for (const ast of seen) {

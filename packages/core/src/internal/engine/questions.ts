@@ -6,7 +6,7 @@ import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
-import * as JsonPointer from "effect/JsonPointer"
+import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "effect/StandardSchema"
@@ -87,25 +87,14 @@ const askAt = (
 /** Is every answer a secret? `writeOnly` says so in JSON Schema, and a terminal then does not show what is typed. */
 const isSecret = ({ mask }: codec.Codec): boolean => mask("") !== ""
 
-interface JsonSchema {
-  readonly writeOnly?: unknown
-  readonly $ref?: unknown
-  readonly $defs?: Readonly<Record<string, JsonSchema | undefined>>
-  /** The name of `$defs` in draft-07. */
-  readonly definitions?: JsonSchema["$defs"]
-  readonly anyOf?: unknown
-  readonly oneOf?: unknown
-  readonly allOf?: unknown
-}
-
-/** Schema libraries move `writeOnly` into a definition if the schema has a name, and into a union if it is nullable. */
-const isWriteOnly = (root: JsonSchema): boolean => {
-  // a set visits each schema once, even if definitions refer to each other
-  const schemas = new Set<JsonSchema | null | undefined>([root])
-  for (const schema of schemas) {
-    if (schema?.writeOnly === true) return true
-    if (typeof schema?.$ref === "string") schemas.add(definitionIn(root, schema.$ref))
-    for (const member of [schema?.anyOf, schema?.oneOf, schema?.allOf].flat()) schemas.add(member as JsonSchema)
+/** Finds `writeOnly` at any depth. A mark that only looks like one, such as in an example, hides too much, which is safe. */
+const isWriteOnly = (jsonSchema: object): boolean => {
+  // a set visits each part once, even if the schema contains itself
+  const parts = new Set<unknown>([jsonSchema])
+  for (const part of parts) {
+    if (!Predicate.isObjectKeyword(part)) continue
+    if ("writeOnly" in part && part.writeOnly === true) return true
+    for (const child of Object.values(part)) parts.add(child)
   }
   return false
 }
@@ -121,23 +110,9 @@ const hasWriteOnlyValue = (schema: Schema.ConstraintCodec<unknown> | StandardSch
       () => false
     )
   }
-  const parts = new Set([schema.ast])
-  for (const ast of parts) {
-    if ([ast, ...(ast.checks ?? [])].some(({ annotations }) => annotations?.["writeOnly"] === true)) return true
-    const members = ast._tag === "Union" ? ast.types : ast._tag === "Suspend" ? [ast.thunk()] : []
-    for (const part of [...members, ...(ast.encoding ?? []).map(({ to }) => to)]) parts.add(part)
-  }
-  return false
-}
-
-/** A reference escapes the name of its definition as a JSON Pointer, and usually also as a URI. */
-const definitionIn = (root: JsonSchema, ref: string): JsonSchema | undefined => {
-  const pointer = Result.getOrElse(
-    Result.try(() => decodeURIComponent(ref)),
-    () => ref
-  )
-  const definitions = pointer.startsWith("#/definitions/") ? root.definitions : root.$defs
-  return definitions?.[JsonPointer.unescapeToken(pointer.replace(/^#\/(\$defs|definitions)\//, ""))]
+  const parts = codec.partsOf(schema.ast)
+  const marks = parts === "endless" ? [] : [...parts].flatMap((ast) => [ast, ast.context, ...(ast.checks ?? [])])
+  return marks.some((mark) => mark?.annotations?.["writeOnly"] === true)
 }
 
 const waitFor = (

@@ -65,6 +65,22 @@ describe("a probe that finds the change of an earlier child run", () => {
   )
 })
 
+it.effect("G6 does not credit a call with a change that its sibling made under the same key", () =>
+  Effect.gen(function* () {
+    const sets = (id: string, after: number) => ({ id, call: "sets", params: { after, then: "gate" } })
+    const { events, ledger } = yield* accepted({
+      tools: { sets: { contract: { effect: "mutating", commit: "marked" } } },
+      plan: { toolscope: 1, plan: { all: [sets("a", 10), sets("b", 20)] } },
+      schedule: { order: "any", seed: 1 }
+    })
+    const records = ledger.records.map((record) =>
+      record.call === "/b" && record.what === "committed" ? { ...record, call: "/a" } : record
+    )
+    const violations = Laws.check(events, { ledger: records, laws: ["G6"] })
+    assert.include(violations.map(Laws.show).join(), "b is reported as committed")
+  })
+)
+
 it.effect("a call keeps the timeout of its last attempt if the permit queue has no room for the retry", () =>
   Effect.gen(function* () {
     const dies = { id: "a", call: "reads", params: { after: 10, then: "die" }, timeout: 10, retry: 2 }

@@ -3,11 +3,13 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
+import * as Cache from "effect/Cache"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import { dyingLog, runProcess } from "./process.ts"
 
 /** Runs a call that takes 10 ms, and returns its name. */
@@ -39,6 +41,17 @@ const programs: Record<string, (call: Call) => Effect.Effect<unknown, unknown>> 
   "caches a result in one branch, and needs it after a longer one": (call) =>
     Effect.flatMap(Effect.cachedWithTTL(call("token"), 150), (token) =>
       Effect.all([Effect.all([token, Effect.sleep(300)], { concurrency: 2 }), token, call("use")])
+    ),
+  "looks up a key again after its entry in a `Cache` has expired": (call) =>
+    Effect.flatMap(Cache.make({ capacity: 1, timeToLive: 150, lookup: call }), (cache) =>
+      Effect.forEach([1, 2, 3], (n) => Effect.andThen(Cache.get(cache, "token"), Effect.delay(call(`use ${n}`), 90)))
+    ),
+  "throttles a stream whose calls are sometimes slow enough": (call) =>
+    Stream.make(1, 2, 4).pipe(
+      Stream.flatMap((n) => Stream.make(n, n)),
+      Stream.rechunk(1),
+      Stream.throttle({ cost: () => 1, units: 1, duration: 25 }),
+      Stream.runForEach((n) => Effect.replicateEffect(call(`mail ${n}`), n))
     )
 }
 
@@ -147,4 +160,28 @@ it("every replay sees the same time after a result that came during a handover",
   await runProcess(Effect.timeoutOption(run, 50))
   const { exit } = await runProcess(run, undefined, 100)
   assert.deepStrictEqual([exit?._tag, (await runProcess(run, undefined, 100)).exit], ["Success", exit])
+})
+
+it("a replay does not sleep twice for a deadline that it has computed a moment later", async () => {
+  const log = Log.memory()
+  const program = (late: { millis: number }) =>
+    Effect.gen(function* () {
+      // `Stream.timeout` and `RcMap` have such a loop
+      const deadline = 100 + (yield* Clock.currentTimeMillis)
+      late.millis = 2
+      let pauses = 0
+      for (let left; (left = deadline - (yield* Clock.currentTimeMillis)) > 0; pauses++) yield* Effect.sleep(left)
+      yield* Fanout.run(Plan.effect(Effect.void, Contract.readOnly))
+      return pauses
+    })
+  const run = Effect.clockWith((clock) => {
+    const late = { millis: 0 }
+    const computing: Clock.Clock = Object.assign(Object.create(clock) as Clock.Clock, {
+      currentTimeMillisUnsafe: () => clock.currentTimeMillisUnsafe() + late.millis,
+      monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe() + BigInt(late.millis * 1e6)
+    })
+    return Effect.provideService(Session.run(program(late), { id: "s", log }), Clock.Clock, computing)
+  })
+  for (const name of ["the first run", "the replay"])
+    assert.deepStrictEqual((await runProcess(run, undefined, 100)).exit, Exit.succeed(1), name)
 })

@@ -223,6 +223,14 @@ export const step = <A, E, R>(
   })
 
 /**
+ * If a pause ends up to this many milliseconds early, the program's clock shows its full length anyway. Otherwise a loop
+ * that sleeps until a deadline, as in `Stream.timeout`, would pause once more in some runs than in others.
+ */
+const clockError = 10
+
+const nanosOf = (millis: number): bigint => BigInt(Math.round(millis * 1e6))
+
+/**
  * Runs a program with a clock that stores its pauses, so that a replay wakes parallel branches in the same order. During
  * a replay, the clock lags by the time that the rest of the log covers, so that a schedule sees the same elapsed time as
  * before. Handlers, steps and spans get the real time.
@@ -232,21 +240,36 @@ const withPauses = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, 
     const clock = fiber.getRef(Clock.Clock)
     const { engine } = fiber.getRef(CurrentProgram)!
     const origin = clock.currentTimeMillisUnsafe() - engine.age()
-    const now = (): number => {
-      const age = engine.storage!.turnsOf(undefined).replayedAge
-      // a handler may use a service that has captured this clock
-      const reader = Fiber.getCurrent()
-      const isReplay = age !== undefined && reader !== undefined && programOf(reader)?.engine === engine
-      return isReplay ? Math.floor(origin + age) : clock.currentTimeMillisUnsafe()
+    const monotonicOrigin = clock.monotonicTimeNanosUnsafe() - nanosOf(engine.age())
+    // a handler may use a service that has captured this clock
+    const replayedAge = (reader: Fiber.Fiber<unknown, unknown> | undefined): number | undefined =>
+      reader && programOf(reader)?.engine === engine ? engine.storage!.turnsOf(undefined).replayedAge : undefined
+    const millis = (): number => {
+      // `Cache` reads the clock outside any fiber, when a lookup has ended
+      const age = replayedAge(Fiber.getCurrent() ?? fiber)
+      return age === undefined ? clock.currentTimeMillisUnsafe() : Math.floor(origin + age)
     }
+    const monotonic = (): bigint => {
+      const age = replayedAge(Fiber.getCurrent())
+      return age === undefined ? clock.monotonicTimeNanosUnsafe() : monotonicOrigin + nanosOf(age)
+    }
+    let sleptUntil = -Infinity
+    const now = (): number => Math.max(sleptUntil, millis())
+    const sleep = (duration: Duration.Duration) =>
+      Effect.suspend(() => {
+        const end = Math.floor(now() + Duration.toMillis(duration))
+        return Effect.map(pause(clock, duration), () => {
+          if (end - millis() <= clockError) sleptUntil = Math.max(sleptUntil, end)
+        })
+      })
     const stored: Clock.Clock = {
       currentTimeMillisUnsafe: now,
       currentTimeMillis: Effect.sync(now),
       currentTimeNanosUnsafe: () => clock.currentTimeNanosUnsafe(),
       currentTimeNanos: clock.currentTimeNanos,
-      monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe(),
-      monotonicTimeNanos: clock.monotonicTimeNanos,
-      sleep: (duration) => pause(clock, duration)
+      monotonicTimeNanosUnsafe: monotonic,
+      monotonicTimeNanos: Effect.sync(monotonic),
+      sleep
     }
     return Effect.provideService(program, Clock.Clock, stored)
   })

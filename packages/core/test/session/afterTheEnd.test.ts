@@ -5,9 +5,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Fanout, Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import type { Json } from "effect/Schema"
 import type { Scope } from "effect/Scope"
-import { runProcess } from "./process.ts"
-import { act, step } from "./replays.ts"
+import { runProcess, wrapLog } from "./process.ts"
+import { act, ask, step } from "./replays.ts"
 
 type Task = Effect.Effect<unknown>
 
@@ -38,4 +40,32 @@ it("the log stores no pause that begins after its program has ended", async () =
   const { exit } = await runProcess(Effect.scoped(sizes))
   assert(exit?._tag === "Success")
   assert.strictEqual(exit.value[1], exit.value[0])
+})
+
+describe("if a detached fiber asks a question", () => {
+  const program = Effect.flatMap(Effect.forkDetach(Fanout.run(ask("sure?"))), Fiber.await)
+  /** Runs the program on a log that stores its ticks only in a slow flush. */
+  const runWith = async (store: (hasQuestion: boolean) => Effect.Effect<void, Log.LogError>) => {
+    const memory = Log.memory()
+    const ticks: Array<Json> = []
+    const log = wrapLog(memory, (opened) => ({
+      append: (tick) => void ticks.push(tick),
+      flush: Effect.suspend(() => store(JSON.stringify(ticks).includes("sure?"))).pipe(
+        Effect.map(() => ticks.splice(0).forEach(opened.append)),
+        Effect.delay(10)
+      )
+    }))
+    const ended = Effect.all([Effect.flip(Session.run(program, { id: "s", log })), Session.questions(log, "s")])
+    return (await runProcess(Effect.map(ended, ([{ _tag }, { length }]) => [_tag, length]))).exit
+  }
+
+  it("the log holds the question before the program is suspended", async () => {
+    assert.deepStrictEqual(await runWith(() => Effect.void), Exit.succeed(["Suspended", 1]))
+  })
+
+  it("the program fails if the log cannot store the question", async () => {
+    const full = Effect.fail(new Log.LogError({ reason: new Log.Full({ cause: undefined }) }))
+    const exit = await runWith((hasQuestion) => (hasQuestion ? full : Effect.void))
+    assert.deepStrictEqual(exit, Exit.succeed(["LogError", 0]))
+  })
 })

@@ -106,9 +106,10 @@ const runNow = <A, E, R>(
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
           // a stop ended the last run that waited for an answer; only pauses are still suspended, so run the program again
           if (end?._tag === "Suspended" && !host.hasSuspended) return resume(Effect.andThen(stored, again(isStopped)))
-          resume(
-            end === undefined ? Effect.andThen(stored, exit) : Effect.andThen(host.overtaken.ended, Effect.fail(end))
-          )
+          if (end === undefined) return resume(Effect.andThen(stored, exit))
+          // the program does not wait for a detached fiber, so that fiber's questions may not be stored yet
+          const saved = end._tag === "Suspended" ? Effect.ignore(stored) : Effect.void
+          resume(Effect.andThen(saved, () => Effect.andThen(host.overtaken.ended, Effect.fail(end!))))
         })
         const interrupted = Effect.suspend(() => {
           // the enclosing handler or program will run this one again when it resumes

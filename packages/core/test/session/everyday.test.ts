@@ -2,10 +2,11 @@
  * Ordinary Effect code around fan-outs behaves the same alone, in a handler and in a stored program.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Questions, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Questions, Session } from "@toolscope/core"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { TestClock } from "effect/testing"
@@ -208,3 +209,11 @@ for (const part of ["value", "result", "report"] as const)
       assert.deepStrictEqual(done, ["clean up"])
     })
   )
+
+it.effect("a commit inside a step blames the step, not the contract of its tool", () =>
+  Effect.gen(function* () {
+    const inStep = Session.step("pay", Commit.run(Effect.void), { success: Schema.Void })
+    const program = Effect.map(Effect.flip(Fanout.run(Plan.effect(inStep, marked))), ({ message }) => message)
+    for (const message of yield* twice(program)) assert.include(message, "move the commit out of the step")
+  })
+)

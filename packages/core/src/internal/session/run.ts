@@ -194,9 +194,14 @@ const runAlone = (
 
 /** A replay dies with the stored defect too. Without this hint, the user would debug code that no longer runs. */
 const died = (step: string, error: CallError): Effect.Effect<never> => {
-  const why = error.reason._tag === "Defect" ? describe(error.reason.defect) : error.message
-  const message = `step "${step}" died: ${why}; the log stores this, so the step does not run again: catch the defect, or start a new session`
+  const message = `step "${step}" died: ${whyDied(error)}; the log stores this, so the step does not run again: catch the defect, or start a new session`
   return Effect.die(new Error(message, { cause: error.cause ?? error }))
+}
+
+const whyDied = ({ message, reason }: CallError): string => {
+  if (reason._tag === "Defect") return describe(reason.defect)
+  const hasCommitted = reason._tag === "ContractViolation" && reason.rule === "readsOnly"
+  return hasCommitted ? "a step cannot use Commit.run, so move the commit out of the step" : message
 }
 
 const cannotContinue = (where: string, cause: FanoutError<unknown>): Effect.Effect<never> =>

@@ -247,6 +247,8 @@ const noOptions = {}
  * Turns any Effect into a call, without a schema or a layer. `name` is the name of the tool in reports. A plan document
  * cannot hold such a call; a journal shows it as `"custom"`.
  *
+ * Under `Session.run`, return plain JSON: a replay cannot restore an `Option` or any other class without a schema.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Plan } from "@toolscope/core"

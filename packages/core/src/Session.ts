@@ -121,7 +121,8 @@ export const run = <A, E, R>(
  * anything that can differ between runs, such as a model call, the clock or random numbers. If the process dies during
  * a step, the step runs again. Outside {@link run}, `step` only runs the effect.
  *
- * A step needs no approval, and a budget does not count it as a call.
+ * A step needs no approval, and a budget does not count it as a call. Under {@link run}, a step has its own
+ * scope, which closes when the step ends.
  *
  * The log stores an error too. Without a `failure` schema, the error loses its class, and any field that is neither JSON
  * nor an error. The log stores defects as well: the step dies with an error that names the step, and never runs again.

@@ -32,7 +32,10 @@ export interface CommitOptions<A, RUndo = never, RProbe = never> {
    * Undoes this effect, by its key. Must also work if nothing had happened. Default: the `compensate` of the contract.
    */
   readonly compensate?: (done: Done<A>) => Effect.Effect<unknown, unknown, RUndo>
-  /** Finds out whether the effect happened, if its end leaves that in doubt. Default: the `probe` of the contract. */
+  /**
+   * Finds out whether the effect happened, if its end leaves that in doubt. Default: the `probe` of the contract. After
+   * a crash, Toolscope calls only the probe of the contract.
+   */
   readonly probe?: (done: Done<A>) => Effect.Effect<boolean, unknown, RProbe>
   /**
    * Interrupts the effect after this time; whether it happened is then in doubt. Default: no limit of its own.

@@ -18,8 +18,9 @@ import { dual } from "effect/Function"
 import type * as Option from "effect/Option"
 import { Class, type Pipeable } from "effect/Pipeable"
 import { hasProperty } from "effect/Predicate"
+import type * as Schema from "effect/Schema"
 import type { Contract } from "./Contract.ts"
-import { show } from "./internal/data/json.ts"
+import { defined, show } from "./internal/data/json.ts"
 import { type CallNode, type Group, type Node, outline, type Place } from "./internal/plan/node.ts"
 import type { Outcome } from "./Outcome.ts"
 import * as Tool from "./Tool.ts"
@@ -244,10 +245,11 @@ export const call = <Name extends string, I, A, E, R>(
 const noOptions = {}
 
 /**
- * Turns any Effect into a call, without a schema or a layer. `name` is the name of the tool in reports. A plan document
+ * Turns any Effect into a call, without defining a tool. `name` is the name of the tool in reports. A plan document
  * cannot hold such a call; a journal shows it as `"custom"`.
  *
- * Under `Session.run`, return plain JSON: a replay cannot restore an `Option` or any other class without a schema.
+ * Under `Session.run`, the log stores the value and the error as JSON. Pass `success` and `failure` schemas if they are
+ * not plain JSON, or a replay cannot restore an `Option`, a `Date` or an instance of your own class.
  *
  * @example
  * ```ts
@@ -266,10 +268,18 @@ const noOptions = {}
 export const effect = <A, E, R>(
   self: Effect.Effect<A, E, R>,
   contract: Contract,
-  options?: CallOptions<E> & { readonly name?: string }
+  options?: CallOptions<E> & {
+    readonly name?: string
+    readonly success?: Schema.ConstraintCodec<A, any>
+    readonly failure?: Schema.ConstraintCodec<E, any>
+  }
 ): Plan<A, E, R, Outcome<A, E>> => {
-  const { name = "custom", ...rest } = options ?? {}
-  const tool = Tool.make(name, { contract, handler: () => self as Effect.Effect<any, never, any> })
+  const { failure, name = "custom", success, ...rest } = options ?? {}
+  const tool = Tool.make(name, {
+    ...defined({ success, failure }),
+    contract,
+    handler: () => self as Effect.Effect<any, never, any>
+  })
   return fromNode({
     policy: "call",
     tool: tool as never,

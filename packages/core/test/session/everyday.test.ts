@@ -6,6 +6,8 @@ import { Commit, Contract, Fanout, Log, Plan, Questions, Session } from "@toolsc
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
+import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
@@ -217,3 +219,29 @@ it.effect("a commit inside a step blames the step, not the contract of its tool"
     for (const message of yield* twice(program)) assert.include(message, "move the commit out of the step")
   })
 )
+
+describe("a replay restores what an inline Effect returned, if its call has schemas", () => {
+  it.effect("a value, whose secrets stay out of the report", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const success = Schema.Option(Schema.Redacted(Schema.String))
+      const plan = Plan.effect(Effect.succeedSome(Redacted.make("hunter2")), Contract.readOnly, { success })
+      const run = Session.run(Effect.map(Fanout.run(plan), Option.map(Redacted.value)), { id: "s", log })
+      assert.deepStrictEqual([yield* run, yield* run], [Option.some("hunter2"), Option.some("hunter2")])
+      assert.notInclude(JSON.stringify(yield* Session.runs(log, "s")), "hunter2")
+    })
+  )
+
+  it.effect("an error", () =>
+    Effect.gen(function* () {
+      class SoldOut extends Schema.TaggedError<SoldOut>()("SoldOut", { until: Schema.Date }) {}
+      const error = new SoldOut({ until: new Date(7) })
+      const plan = Plan.settled(Plan.effect(Effect.fail(error), Contract.readOnly, { failure: SoldOut }))
+      const program = Effect.map(
+        Fanout.run(plan),
+        (outcome) => outcome._tag === "Failed" && outcome.error instanceof SoldOut && outcome.error.until
+      )
+      assert.deepStrictEqual(yield* twice(program), [error.until, error.until])
+    })
+  )
+})

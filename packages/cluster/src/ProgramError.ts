@@ -31,13 +31,13 @@ export class Stopped extends Schema.TaggedClass<Stopped>()("Stopped", {}) {
 }
 
 /**
- * Somebody deleted the session after this request was made. Its effects were not undone. A new request starts a new session.
+ * Somebody deleted the session after this request was made. The session's effects were not undone.
  *
  * @since 0.1.0
  */
 export class Deleted extends Schema.TaggedClass<Deleted>()("Deleted", {}) {
   get message(): string {
-    return "it was deleted"
+    return "it was deleted. A new request would run it again from the top"
   }
 }
 

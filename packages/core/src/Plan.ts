@@ -248,8 +248,8 @@ const noOptions = {}
  * Turns any Effect into a call, without defining a tool. `name` is the name of the tool in reports. A plan document
  * cannot hold such a call; a journal shows it as `"custom"`.
  *
- * Under `Session.run`, the log stores the value and the error as JSON. Pass `success` and `failure` schemas if they are
- * not plain JSON, or a replay cannot restore an `Option`, a `Date` or an instance of your own class.
+ * Under `Session.run`, the log stores the value and the error as JSON. If either is not plain JSON, pass a `success`
+ * or `failure` schema. Without one, a replay cannot restore an `Option`, a `Date` or an instance of your own class.
  *
  * @example
  * ```ts

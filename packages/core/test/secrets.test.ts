@@ -125,7 +125,7 @@ describe("secrets", () => {
       })
     )
 
-  it.effect("do not include an answer that only has a field named writeOnly", () =>
+  it.effect("do not include an answer just because it has a field named writeOnly", () =>
     Effect.gen(function* () {
       const { report } = yield* answered(Schema.Struct({ writeOnly: Schema.Boolean }), writeOnly)
       assert.deepStrictEqual(report.questions[0]!.answer, writeOnly)

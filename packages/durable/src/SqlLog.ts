@@ -86,8 +86,9 @@ export interface SqlLog extends Log {
    */
   readonly incarnation: (session: string) => Effect.Effect<number, LogError>
   /**
-   * Runs an effect that opens the session, such as `Session.run`. Returns `None` if that incarnation was deleted, either
-   * before the effect started or in time to make it fail. Without this check, the program would run again from the top.
+   * Runs an effect that opens the session, such as `Session.run`. Returns `None` if the given incarnation is already
+   * deleted, or if a deletion makes the effect fail with a `LogError`. Without this check, the
+   * program would run again from the top.
    */
   readonly unlessDeleted: <A, E, R>(
     session: string,
@@ -111,7 +112,7 @@ interface Owner {
   refusal?: LogError
 }
 
-/** A check that `open` runs after it has taken a session over. A deletion after the check replaces the owner. */
+/** A check that `open` runs after it has taken a session over. After a later deletion, the owner's next write fails as `Replaced`. */
 const AfterOpen = Context.Reference<(session: string) => Effect.Effect<void, LogError>>(
   "@toolscope/durable/AfterOpen",
   {
@@ -119,7 +120,7 @@ const AfterOpen = Context.Reference<(session: string) => Effect.Effect<void, Log
   }
 )
 
-/** An incarnation is stored as a used reply to this question, so `mail` skips it and `remove` deletes it. */
+/** The `question` of the mailbox row that stores an incarnation. The row has no body, so `mail` skips it. */
 const incarnationKey = ""
 
 /** How long a check of the token counts. Far shorter than any useful lease. */

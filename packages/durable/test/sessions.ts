@@ -70,7 +70,7 @@ export const listsAndDeletes = (name: string, make: Effect.Effect<SqlLog.SqlLog,
     )
 
     for (const moment of ["never", "before the check", "before the session opens", "after it has opened"] as const)
-      it.effect(`runs a request only in the incarnation that it was made for (deleted ${moment})`, () =>
+      it.effect(`runs a request only in the incarnation that it was made for (deletion: ${moment})`, () =>
         Effect.gen(function* () {
           const log = yield* make
           const incarnation = yield* log.incarnation("trip")

@@ -206,7 +206,7 @@ const remove = (
     const unfinished = named.flatMap(({ id, state }) => (state === "unfinished" ? [id] : []))
     if (unfinished.length > 0 && !force)
       return yield* refuse(
-        `${unfinished.join(", ")} did not finish, and only the log records what was done: finish or stop each session, or add --force`
+        `${unfinished.join(", ")} did not finish, and deleting a session erases the only record of its effects: finish or stop each session, or add --force`
       )
     const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
     // a chat counts as ended after each answer, so keep it if it has an unread message

@@ -9,7 +9,8 @@
  *   unread message, because a chat must continue after a stop.
  * - **A stop is marked before it begins.** The log stores a stop only after the replay and the undos. Until then, a mark
  *   in the mailbox tells every owner to replay the program only to stop it.
- * - **A request belongs to one incarnation of its session.** After a deletion the log is empty, so the program would repeat its effects.
+ * - **A request belongs to one incarnation of its session.** Deleting a session ends its incarnation, and older requests fail as
+ *   `Deleted`. Otherwise they would find an empty log and repeat the program's effects.
  * - **A runner that lost the log gives no answer.** Its failure would be stored as the result of a session that continues elsewhere.
  */
 import * as Journal from "@toolscope/core/Journal"
@@ -36,7 +37,7 @@ import * as Errors from "../ProgramError.ts"
 import { Runner } from "../Runner.ts"
 import type { Messages } from "./messages.ts"
 
-/** A request that an earlier version stored has no `incarnation`. */
+/** `incarnation` is optional because earlier versions stored requests without it. */
 const Request = Schema.Struct({ request: Schema.String, incarnation: Schema.optionalKey(Schema.Int) })
 
 export const entityOf = (name: string) =>

@@ -43,7 +43,10 @@ describe("a deleted session does not run again", () => {
       const waiting = yield* Effect.forkChild(Effect.flip(Trip.run(id, "old")))
       yield* Effect.all([hasPaid.await, log.remove(id), mayEnd.open])
       const { message, reason } = yield* Fiber.join(waiting)
-      assert.deepStrictEqual([reason._tag, message], ["Deleted", "session trip has no result: it was deleted"])
+      assert.deepStrictEqual(
+        [reason._tag, message],
+        ["Deleted", "session trip has no result: it was deleted. A new request would run it again from the top"]
+      )
       assert.deepStrictEqual(ledger, ["pay old"])
       assert.isEmpty(yield* log.sessions)
     }).pipe(runner(":memory:"))

@@ -46,7 +46,7 @@ const programs: Record<string, (call: Call) => Effect.Effect<unknown, unknown>> 
     Effect.flatMap(Cache.make({ capacity: 1, timeToLive: 150, lookup: call }), (cache) =>
       Effect.forEach([1, 2, 3], (n) => Effect.andThen(Cache.get(cache, "token"), Effect.delay(call(`use ${n}`), 90)))
     ),
-  "throttles a stream whose calls are sometimes slow enough": (call) =>
+  "throttles a stream that only sometimes exceeds the rate": (call) =>
     Stream.make(1, 2, 4).pipe(
       Stream.flatMap((n) => Stream.make(n, n)),
       Stream.rechunk(1),
@@ -162,7 +162,7 @@ it("every replay sees the same time after a result that came during a handover",
   assert.deepStrictEqual([exit?._tag, (await runProcess(run, undefined, 100)).exit], ["Success", exit])
 })
 
-it("a replay does not sleep twice for a deadline that it has computed a moment later", async () => {
+it("a loop that sleeps until a deadline pauses only once on replay, despite a small clock difference", async () => {
   const log = Log.memory()
   const program = (late: { millis: number }) =>
     Effect.gen(function* () {

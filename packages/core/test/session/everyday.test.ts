@@ -212,7 +212,7 @@ for (const part of ["value", "result", "report"] as const)
     })
   )
 
-it.effect("a commit inside a step blames the step, not the contract of its tool", () =>
+it.effect("the error for a commit inside a step says to move the commit out of the step", () =>
   Effect.gen(function* () {
     const inStep = Session.step("pay", Commit.run(Effect.void), { success: Schema.Void })
     const program = Effect.map(Effect.flip(Fanout.run(Plan.effect(inStep, marked))), ({ message }) => message)
@@ -220,8 +220,8 @@ it.effect("a commit inside a step blames the step, not the contract of its tool"
   })
 )
 
-describe("a replay restores what an inline Effect returned, if its call has schemas", () => {
-  it.effect("a value, whose secrets stay out of the report", () =>
+describe("a replay of a `Plan.effect` with schemas", () => {
+  it.effect("restores the value and keeps its secrets out of the report", () =>
     Effect.gen(function* () {
       const log = Log.memory()
       const success = Schema.Option(Schema.Redacted(Schema.String))
@@ -232,7 +232,7 @@ describe("a replay restores what an inline Effect returned, if its call has sche
     })
   )
 
-  it.effect("an error", () =>
+  it.effect("restores the error", () =>
     Effect.gen(function* () {
       class SoldOut extends Schema.TaggedError<SoldOut>()("SoldOut", { until: Schema.Date }) {}
       const error = new SoldOut({ until: new Date(7) })

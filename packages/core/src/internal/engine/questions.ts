@@ -87,7 +87,7 @@ const askAt = (
 /** Is every answer a secret? `writeOnly` says so in JSON Schema, and a terminal then does not show what is typed. */
 const isSecret = ({ mask }: codec.Codec): boolean => mask("") !== ""
 
-/** Finds `writeOnly` at any depth. A mark that only looks like one, such as in an example, hides too much, which is safe. */
+/** Finds `writeOnly` at any depth. A false match, such as one inside `examples`, only hides an answer that is not secret. */
 const isWriteOnly = (jsonSchema: object): boolean => {
   // a set visits each part once, even if the schema contains itself
   const parts = new Set<unknown>([jsonSchema])

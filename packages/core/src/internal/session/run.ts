@@ -230,7 +230,7 @@ export const step = <A, E, R>(
 
 /**
  * If a pause ends up to this many milliseconds early, the program's clock shows its full length anyway. Otherwise a loop
- * that sleeps until a deadline, as in `Stream.timeout`, would pause once more in some runs than in others.
+ * that sleeps until a deadline, as in `Stream.timeout`, would take an extra pause in some runs.
  */
 const clockError = 10
 

@@ -34,7 +34,7 @@ export interface CommitOptions<A, RUndo = never, RProbe = never> {
   readonly compensate?: (done: Done<A>) => Effect.Effect<unknown, unknown, RUndo>
   /**
    * Finds out whether the effect happened, if its end leaves that in doubt. Default: the `probe` of the contract. After
-   * a crash, Toolscope calls only the probe of the contract.
+   * a crash, Toolscope calls only the contract's probe.
    */
   readonly probe?: (done: Done<A>) => Effect.Effect<boolean, unknown, RProbe>
   /**

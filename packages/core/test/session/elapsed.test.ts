@@ -5,6 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Cache from "effect/Cache"
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
@@ -184,4 +186,39 @@ it("a loop that sleeps until a deadline pauses only once on replay, despite a sm
   })
   for (const name of ["the first run", "the replay"])
     assert.deepStrictEqual((await runProcess(run, undefined, 100)).exit, Exit.succeed(1), name)
+})
+
+it("a program's clock keeps running after the system clock is set back", async () => {
+  const run = Effect.clockWith((clock) => {
+    let correction = 0
+    const corrected: Clock.Clock = Object.assign(Object.create(clock) as Clock.Clock, {
+      currentTimeMillisUnsafe: () => clock.currentTimeMillisUnsafe() + correction
+    })
+    const program = Effect.andThen(Effect.sleep(100), () => {
+      correction = -60_000
+      const timedOut = Effect.timed(Stream.runDrain(Stream.timeout(Stream.never, 1_000)))
+      return Effect.map(timedOut, ([duration]) => Duration.toMillis(duration))
+    })
+    return Effect.provideService(Session.run(program, { id: "s" }), Clock.Clock, corrected)
+  })
+  assert.deepStrictEqual((await runProcess(run, undefined, 100)).exit, Exit.succeed(1_000))
+})
+
+it("a sleep that the log does not store leaves the replay's clock alone", async () => {
+  const log = Log.memory()
+  const program = Effect.gen(function* () {
+    const clock = yield* Clock.clockWith(Effect.succeed)
+    const start = yield* Clock.currentTimeMillis
+    // an agent sleeps like this while it lists its tools
+    yield* Effect.setContext(clock.sleep(Duration.millis(5)), Context.empty())
+    yield* Effect.sleep(100)
+    const elapsed = (yield* Clock.currentTimeMillis) - start
+    yield* Effect.replicateEffect(Effect.sleep(500), 2)
+    return elapsed
+  })
+  const run = Session.run(program, { id: "s", log })
+  for (const name of ["the first run", "the replay"]) {
+    const { exit } = await runProcess(run, undefined, 100)
+    assert.closeTo(Effect.runSync(exit!), 105, 5, name)
+  }
 })

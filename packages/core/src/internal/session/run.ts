@@ -260,12 +260,17 @@ const withPauses = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, 
       return age === undefined ? clock.monotonicTimeNanosUnsafe() : monotonicOrigin + nanosOf(age)
     }
     let sleptUntil = -Infinity
-    const now = (): number => Math.max(sleptUntil, millis())
+    const now = (): number => {
+      const time = millis()
+      // a larger gap means that somebody has set the system clock back
+      return sleptUntil - time <= clockError ? Math.max(sleptUntil, time) : time
+    }
     const sleep = (duration: Duration.Duration) =>
-      Effect.suspend(() => {
+      Effect.withFiber((sleeper) => {
+        if (programOf(sleeper) === undefined) return clock.sleep(duration)
         const end = Math.floor(now() + Duration.toMillis(duration))
         return Effect.map(pause(clock, duration), () => {
-          if (end - millis() <= clockError) sleptUntil = Math.max(sleptUntil, end)
+          if (end - millis() <= clockError) sleptUntil = Math.max(now(), end)
         })
       })
     const stored: Clock.Clock = {

@@ -138,19 +138,20 @@ export const ownerOf = <I, A, E, R>(
         const ran = Effect.flatMap(isStopped, (isStopped) =>
           isStopped ? Effect.succeedNone : Effect.asSome(continued)
         )
-        const ranOnce = incarnation === undefined ? Effect.asSome(ran) : log.unlessDeleted(id, incarnation, ran)
+        const unlessDeleted = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+          Effect.flatMap(
+            patiently(incarnation === undefined ? Effect.asSome(effect) : log.unlessDeleted(id, incarnation, effect)),
+            Option.match({ onNone: () => failAsDeleted, onSome: Effect.succeed })
+          )
         /** The stop may have come too late, or during the replay of a session that had ended. */
         const afterStop = Effect.fnUntraced(function* (result: Option.Option<A>) {
           yield* isStopped
           if (Option.isSome(result) || !["succeeded", "failed"].includes(yield* status)) return result
           return yield* Effect.catchCauseIf(Effect.asSome(replayed), Cause.hasInterruptsOnly, () => Effect.succeedNone)
         })
-        return Effect.raceFirst(
-          Effect.flatMap(patiently(ranOnce), Option.match({ onNone: () => failAsDeleted, onSome: Effect.succeed })),
-          Effect.as(Deferred.await(stopped), Option.none<A>())
-        ).pipe(
+        return Effect.raceFirst(unlessDeleted(ran), Effect.as(Deferred.await(stopped), Option.none<A>())).pipe(
           Effect.flatMap((result) =>
-            Deferred.isDoneUnsafe(stopped) ? patiently(afterStop(result)) : Effect.succeed(result)
+            Deferred.isDoneUnsafe(stopped) ? unlessDeleted(afterStop(result)) : Effect.succeed(result)
           ),
           Effect.mapError((error) => (error._tag === "Own" ? error.error : toProgramError(id)(error))),
           Effect.flatMap(Option.match({ onNone: () => failAsStopped, onSome: Effect.succeed })),

@@ -1,6 +1,7 @@
 /**
  * Runs a plan on the cluster, and streams what happens, until there is a result. The session may move between runners meanwhile.
  */
+import type { LogError } from "@toolscope/core/Log"
 import * as Session from "@toolscope/core/Session"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -22,8 +23,10 @@ const pulse = "15 seconds"
 export const follow = (
   id: string,
   request: typeof PlanRequest.Type
-): Effect.Effect<Stream.Stream<Line>, ProgramError, Runner | Scope> =>
+): Effect.Effect<Stream.Stream<Line>, ProgramError | LogError, Runner | Scope> =>
   Effect.gen(function* () {
+    const { log } = yield* Runner
+    const incarnation = yield* log.incarnation(id)
     const hasBegun = Deferred.makeUnsafe<void>()
     const lines = Stream.tap(linesOf(id, request), ({ end, event }) =>
       (end ?? event) === undefined ? Effect.void : Deferred.succeed(hasBegun, undefined)
@@ -32,7 +35,8 @@ export const follow = (
     // a session without an owner, or one whose calls are silent, gives no sign that it has our request
     yield* Effect.timeoutOrElse(Deferred.await(hasBegun), {
       duration: "2 seconds",
-      orElse: () => Plans.start(id, request)
+      // after a deletion, this second request would start a new session
+      orElse: () => log.unlessDeleted(id, incarnation, Plans.start(id, request))
     })
     return Stream.fromQueue(queue)
   })

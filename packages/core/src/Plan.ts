@@ -250,6 +250,7 @@ const noOptions = {}
  *
  * Under `Session.run`, the log stores the value and the error as JSON. If either is not plain JSON, pass a `success`
  * or `failure` schema. Without one, a replay cannot restore an `Option`, a `Date` or an instance of your own class.
+ * As with a tool, the call fails if `success` rejects its value, even outside a session.
  *
  * @example
  * ```ts

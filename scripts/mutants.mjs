@@ -47,6 +47,7 @@ const mutantsOf = async (files) => {
     return {
       file: fileName,
       line: location.start.line + 1,
+      column: location.start.column,
       code: lines[location.start.line].trim(),
       mutator: mutatorName,
       original: text.slice(from, to),
@@ -131,7 +132,8 @@ const main = async () => {
   }
   const mutants = all.filter((one, i) => i % every === 0 && `${one.file}:${one.line} ${one.code}`.includes(only ?? ""))
   const record = openRecord("mutants", args.includes("--resume"))
-  const keyOf = (one) => [one.sources, one.line, one.mutator, idOf(one)].join(" ")
+  // a line may contain the same expression twice
+  const keyOf = (one) => [one.sources, one.line, one.column, one.mutator, idOf(one)].join(" ")
   const copies = Array.from({ length: jobs }, () => makeCopy("mutants"))
   const started = performance.now()
   try {

@@ -158,6 +158,13 @@ describe("quorum", () => {
     assert.deepStrictEqual(run.decided(0), ["failed", [1, 2, 3]])
   })
 
+  it("with agree, fails at once if agree throws, although n answers could still agree", () => {
+    const run = open({ quorum: 2, of: ["call", "call", "call"], agree: true }, { agrees: () => undefined })
+    run.step(success(1))
+    assert.deepStrictEqual(run.step(success(2)), ["decided 0", "stop 3 by 0"])
+    assert.deepStrictEqual(run.decided(0), ["failed", [1, 2]])
+  })
+
   it("with agree, takes the group that comes first in the plan if two are complete in one instant", () => {
     const votes = [0, 7, 8, 8, 7]
     const run = open(
@@ -177,6 +184,15 @@ describe("firstSuccess", () => {
     run.step(failure(1))
     assert.deepStrictEqual(run.step(success(3)), ["decided 0", "stop 2 by 0"])
     assert.deepStrictEqual(run.decided(0), ["succeeded", [3]])
+  })
+
+  it("continues after a failure if a retry has found that an effect in doubt never happened", () => {
+    const run = open({ first: ["call", "call"] })
+    run.step(retry(1, "stuck"))
+    run.step(timer("retryDue", 1))
+    run.step(failure(1, "no"))
+    run.step(success(2))
+    assert.deepStrictEqual(run.decided(0), ["succeeded", [2]])
   })
 
   it("succeeds if one child succeeds and another fails in the same instant, even with an effect that cannot be undone", () => {
@@ -338,6 +354,14 @@ describe("permits, retries and stops", () => {
     assert.deepStrictEqual(run.step(gaveUp(1)), [])
     assert.deepStrictEqual(run.step(gaveUp(2)), ["decided 0", "stop 1 by 0"])
     assert.deepStrictEqual([Decision.verdict(run.state, 2), Decision.phase(run.state, 2)], ["failed", "ended"])
+  })
+
+  it("a plan is abandoned once its owner is gone, but not after a mere stop", () => {
+    const run = open("call")
+    run.step(stop)
+    assert.isFalse(Decision.isAbandoned(run.state))
+    run.step({ type: "abandoned", node: 0 })
+    assert.isTrue(Decision.isAbandoned(run.state))
   })
 
   it("a plan that opens without starts leaves them to the next instant", () => {

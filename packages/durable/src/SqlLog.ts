@@ -83,12 +83,28 @@ export interface SqlLog extends Log {
   /**
    * Returns the session's _incarnation_: a number that distinguishes it from a later session that reuses its id after
    * a deletion. The session need not have started. Store the number with a queued request, and pass it to `unlessDeleted`.
+   * Fails with a `LogError` if the database cannot be used, or has no space for a new incarnation.
    */
   readonly incarnation: (session: string) => Effect.Effect<number, LogError>
   /**
    * Runs an effect that opens the session, such as `Session.run`. Returns `None` if the given incarnation is already
-   * deleted, or if a deletion makes the effect fail with a `LogError`. Without this check, the
-   * program would run again from the top.
+   * deleted, or if a deletion makes the effect fail with a `LogError`. Without this check, the program would run again
+   * from the top. Fails with the effect's own errors, or with a `LogError` if the database cannot be used.
+   *
+   * @example
+   * ```ts
+   * import { Session } from "@toolscope/core"
+   * import { SqliteLog } from "@toolscope/durable"
+   * import * as Effect from "effect/Effect"
+   *
+   * const lateRequest = Effect.gen(function* () {
+   *   const log = yield* SqliteLog.make(":memory:")
+   *   const incarnation = yield* log.incarnation("trip")
+   *   yield* log.remove("trip")
+   *   return yield* log.unlessDeleted("trip", incarnation, Session.run(Effect.succeed("paid"), { id: "trip", log }))
+   * })
+   * console.log((await Effect.runPromise(Effect.scoped(lateRequest)))._tag) // => None
+   * ```
    */
   readonly unlessDeleted: <A, E, R>(
     session: string,

@@ -11,10 +11,10 @@ const inside = (does: "fanout" | "session" | "letsGo", plan: object, more = {}) 
 })
 const strict = { strict: true }
 
-const accepted = (scenario: object) =>
-  Effect.tap(Simulation.run(scenario as never), ({ violations }) =>
-    Effect.sync(() => assert.deepStrictEqual(violations.map(Laws.show), []))
-  )
+const breaksNoLaw = ({ violations }: { readonly violations: ReadonlyArray<Laws.Violation> }) =>
+  Effect.sync(() => assert.deepStrictEqual(violations.map(Laws.show), []))
+const accepted = (scenario: object) => Effect.tap(Simulation.run(scenario as never), breaksNoLaw)
+const acceptedSession = (scenario: object) => Effect.tap(Simulation.runSession(scenario as never), breaksNoLaw)
 
 describe("a probe that finds the change of an earlier child run", () => {
   const gate = { after: 4000, then: "gate" }
@@ -89,13 +89,12 @@ it.effect("a call keeps the timeout of its last attempt if the permit queue has 
       toolscope: 1,
       plan: { quorum: 1, of: [dies, { id: "c", ...inside("fanout", slow, strict), retry: 1 }] }
     }
-    const { events, violations } = yield* Simulation.runSession({
+    const { events } = yield* acceptedSession({
       tools: { reads: { drives: "promise", contract: { effect: "none", resource: "disk" } } },
       session: { limits: { tools: { reads: 1 }, waiting: 0 } },
       planner: [{ when: { outcomes: 2 }, does: "replan", plan }],
       schedule: { order: "ranked", seed: 999988, yields: 5 }
-    } as never)
-    assert.deepStrictEqual(violations.map(Laws.show), [])
+    })
     assert.isTrue(events.some((event) => event.type === "attempt.refused" && event.attempt === 2))
   })
 )
@@ -108,7 +107,7 @@ it.effect("a run may close while a child run of a call that it left behind holds
       { id: "b", call: "reads", params: { after: 20, then: "malformed" } }
     ]
     const plan = { toolscope: 1, plan: { all }, drain: 0, budget: { attempts: 4, costs: { usd: 2 } } }
-    const { events, violations } = yield* Simulation.runSession({
+    const { events } = yield* acceptedSession({
       tools: { reads: { contract: "readOnly" } },
       session: {},
       planner: [
@@ -116,8 +115,7 @@ it.effect("a run may close while a child run of a call that it left behind holds
         { when: { millis: 80 }, does: "cancel" }
       ],
       schedule: { order: "ranked", seed: 11, yields: 30, changes: 1 }
-    } as never)
-    assert.deepStrictEqual(violations.map(Laws.show), [])
+    })
     assert.strictEqual(events.find((event) => event.type === "fanout.closed")?.report.budget.attempts?.reserved, 1)
   })
 )
@@ -126,7 +124,7 @@ it.effect("a run's report may count a left-behind attempt before the journal rec
   Effect.gen(function* () {
     const child = { ...inside("fanout", { call: "reads", params: { then: "answer" } }), call: "acting" }
     const plan = { toolscope: 1, plan: inside("letsGo", child), drain: 0, budget: { attempts: 9, wallClock: 148 } }
-    const { events, violations } = yield* Simulation.runSession({
+    const { events } = yield* acceptedSession({
       tools: { reads: { contract: "readOnly" } },
       session: {},
       planner: [
@@ -134,8 +132,7 @@ it.effect("a run's report may count a left-behind attempt before the journal rec
         { when: { outcomes: 3 }, does: "close" }
       ],
       schedule: { order: "any", seed: 482637, yields: 5, changes: 4 }
-    } as never)
-    assert.deepStrictEqual(violations.map(Laws.show), [])
+    })
     const close = events.findIndex(
       (event) => event.type === "fanout.closed" && event.report.budget.attempts?.used === 2
     )

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Decision, Fanout, Plan } from "@toolscope/core"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { reading } from "../support.ts"
@@ -21,6 +22,22 @@ describe("a fan-out with 2,500 calls", () => {
       assert.deepStrictEqual([values.length, running], [size, size])
     })
   )
+
+  it("copies its owner's services only once, however many were provided one by one", async () => {
+    const plan = Plan.all(Array.from({ length: size }, () => Plan.effect(Effect.void, reading)))
+    for (let provided = 0; provided < 10; provided++) {
+      let copies = 0
+      const base = new Map([["database", 0]])
+      base[Symbol.iterator] = () => {
+        copies++
+        return base.entries()
+      }
+      let services = Context.makeUnsafe(base)
+      for (let i = 0; i < provided; i++) services = Context.add(services, Context.Service<number>(`service${i}`), i)
+      await Effect.runPromiseWith(services)(Fanout.run(plan))
+      assert.isAtMost(copies, 1, `with ${provided} services`)
+    }
+  })
 
   it.effect("starts no further calls once it has decided", () =>
     Effect.gen(function* () {

@@ -178,6 +178,13 @@ export const IsInRun: Context.Reference<boolean> = Context.Reference<boolean>("@
 })
 
 /**
+ * Effect stacks up to eight added services on a context, and copies all services when it adds the ninth. Each attempt
+ * adds two, so a nearly full stack would cost one copy per call. Unless the plan is small, we make that copy once.
+ */
+const flatFor = (nodes: number, services: Context.Context<never>): Context.Context<never> =>
+  nodes > 8 ? Context.omit()(services) : services
+
+/**
  * The environment of a run. A run inherits most of it from its session or its parent run. Any other run gets its own
  * board and admission when it first needs them; most never do.
  */
@@ -209,7 +216,7 @@ export class RunContext {
   constructor(
     request: Request,
     { id, place }: Identity,
-    { typical }: Compiled,
+    { nodes, typical }: Compiled,
     limits: Limits,
     permits?: Permits,
     budgetSince?: number
@@ -229,7 +236,7 @@ export class RunContext {
     this.onSettled = placement?.onSettled
     this.top = parent?.top ?? place
     // an undo or a probe is no part of the calling attempt, which may have ended
-    const services = caller === undefined ? fiber.context : Context.omit(Current)(fiber.context)
+    const services = caller === undefined ? flatFor(nodes.length, fiber.context) : Context.omit(Current)(fiber.context)
     // handlers need the plain clock, because the clock of a stored program logs every sleep
     this.services =
       engine.storage === undefined

@@ -95,6 +95,7 @@ describe("secrets", () => {
   const answers = {
     "a transformation": Trimmed,
     "a transformation with a later check": Trimmed.check(Schema.isMinLength(3)),
+    "one of several combined checks": Schema.Trim.check(Schema.isMinLength(3, writeOnly).and(Schema.isMaxLength(9))),
     "a nullable transformation": Schema.NullOr(Trimmed),
     "a suspended transformation": Schema.suspend(() => Trimmed),
     "the middle of two transformations": Trimmed.pipe(Schema.decodeTo(Schema.NumberFromString)),
@@ -114,7 +115,8 @@ describe("secrets", () => {
     "a field": Schema.Struct({ password: Schema.String.annotate(writeOnly) }),
     "a key": Schema.Struct({ password: Schema.String.annotateKey(writeOnly) }),
     "a transformed field of a class": Account,
-    "the values of a record": Schema.Record(Schema.String, Trimmed)
+    "the values of a record": Schema.Record(Schema.String, Trimmed),
+    "the keys of a record": Schema.Record(Trimmed, Schema.String)
   }
   for (const [what, schema] of Object.entries(forms))
     it.effect(`include a whole answer if writeOnly marks ${what}`, () =>

@@ -374,7 +374,8 @@ export const partsOf = (codec: AST.AST): ReadonlySet<AST.AST> | "endless" => {
   let suspended = 0
   for (const ast of seen) {
     if (ast._tag === "Suspend" && ++suspended > maxSuspended) return "endless"
-    for (const child of [...childrenOf(ast), ...(ast.encoding ?? []).map(({ to }) => to)]) seen.add(child)
+    const keys = ast._tag === "Objects" ? ast.indexSignatures.map(({ parameter }) => parameter) : []
+    for (const child of [...childrenOf(ast), ...keys, ...(ast.encoding ?? []).map(({ to }) => to)]) seen.add(child)
   }
   return seen
 }

@@ -9,6 +9,7 @@ import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import type { Checks } from "effect/SchemaAST"
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "effect/StandardSchema"
 import { CallError, ContractViolation, Denied } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
@@ -111,9 +112,13 @@ const hasWriteOnlyValue = (schema: Schema.ConstraintCodec<unknown> | StandardSch
     )
   }
   const parts = codec.partsOf(schema.ast)
-  const marks = parts === "endless" ? [] : [...parts].flatMap((ast) => [ast, ast.context, ...(ast.checks ?? [])])
+  const marks = parts === "endless" ? [] : [...parts].flatMap((ast) => [ast, ast.context, ...checksIn(ast)])
   return marks.some((mark) => mark?.annotations?.["writeOnly"] === true)
 }
+
+/** Includes the members of combined checks. */
+const checksIn = ({ checks }: { readonly checks: Checks | undefined }): ReadonlyArray<Checks[number]> =>
+  checks?.flatMap((check) => [check, ...(check._tag === "FilterGroup" ? checksIn(check) : [])]) ?? []
 
 const waitFor = (
   live: LiveRun,

@@ -24,9 +24,9 @@ const layers = [
   ["decision", "Decision"],
   ["plan", "Plan", "PlanError", "PlanDocument"],
   ["admission"],
-  ["run"],
+  ["run", "Report", "FanoutError"],
   ["log", "Log"],
-  ["report", "Report", "Journal", "FanoutError"],
+  ["report", "Journal"],
   ["telemetry", "Telemetry"],
   ["engine", "Quarantine"],
   ["session", "Fanout", "Session", "SessionError"]

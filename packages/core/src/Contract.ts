@@ -5,7 +5,7 @@
  *
  * @since 0.1.0
  */
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { ContractData, FailureMeaning } from "./Format.ts"
@@ -295,6 +295,26 @@ export const toData = (contract: Contract): Data => {
   const { compensate, probe, ...rest } = others
   return { ...rest, ...named, ...defined({ compensate: shown(compensate), probe: shown(probe) }) }
 }
+
+/**
+ * Rebuilds a contract whose functions are gone. Its probe dies, and so does its undo, unless `undo` supplies one.
+ *
+ * @internal
+ */
+export const fromData = (
+  data: Data,
+  undo?: (done: Done) => Effect.Effect<unknown, unknown, unknown> | undefined
+): Contract =>
+  ({
+    ...data,
+    ...(data.compensate === "custom" && { compensate: (done: Done) => undo?.(done) ?? lost() }),
+    ...(data.probe !== undefined && { probe: lost })
+  }) as Contract
+
+const lost = () =>
+  Effect.die(
+    new Error("the program no longer makes this call, so it cannot undo its effects or look them up: do that by hand")
+  )
 
 const shown = <T>(field: T) =>
   (typeof field === "function" ? "custom" : field) as T extends (...args: never) => unknown ? "custom" : T

@@ -147,7 +147,8 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
   }
 }
 
-const causedByAgree = new WeakSet<object>()
+/** @internal */
+export const causedByAgree = new WeakSet<object>()
 
 const describe = (error: unknown): string => {
   try {

@@ -61,7 +61,9 @@ export const encoders = new WeakMap<CallReport, Encoders>()
 /** @internal */
 export const values = new WeakMap<Report, () => unknown>()
 
-const encodersOf = (call: CallReport): Encoders => encoders.get(call) ?? { value: json.sanitize, error: json.sanitize }
+/** @internal */
+export const encodersOf = (call: CallReport): Encoders =>
+  encoders.get(call) ?? { value: json.sanitize, error: json.sanitize }
 
 /**
  * The public JSON form of one call, for those who see calls settle before there is a report.

@@ -4,27 +4,17 @@
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
 import type { Amounts } from "../../Budget.ts"
-import * as CallErrors from "../../CallError.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
-import {
-  defined,
-  isPlain,
-  isRecord,
-  isSame,
-  sanitize,
-  sanitizeError,
-  sanitizeWhole,
-  text,
-  thrown
-} from "../data/json.ts"
+import { defined, isPlain, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
 import { type CallSpec, type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
 import type { Compared } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { restoreBytes, saveBytes, type WithBytes } from "./bytes.ts"
+import { restoreError, saveCommitError, type SavedError, saveError } from "./errors.ts"
 
 /** The results that were delivered before a run began. Stored with the opening of that run. */
 export interface Turn {
@@ -264,24 +254,6 @@ export const decodeEvent = (json: Json, compiled: Compiled): Event | Note => {
 
 // ---- the ends of attempts
 
-/** `cause` belongs to the handler's own error. It is stored apart, because it is not enumerable. */
-type SavedError =
-  | {
-      readonly of: "toolscope"
-      readonly tag: string
-      readonly fields: { readonly [key: string]: Json }
-      readonly cause?: Json
-    }
-  | { readonly of: "tool" | "json"; readonly error: Json; readonly shown?: Json }
-  | { readonly of: "bigint"; readonly digits: string }
-  | { readonly of: "list"; readonly items: ReadonlyArray<SavedError> }
-  | {
-      readonly of: "other"
-      readonly tag?: string
-      readonly message: string
-      readonly fields?: { readonly [key: string]: SavedError }
-    }
-
 interface SavedEnd extends WithBytes {
   readonly end: AttemptEnd["_tag"]
   /** The value with its secrets masked, if it has any. */
@@ -289,120 +261,6 @@ interface SavedEnd extends WithBytes {
   /** The schema already rejected this JSON when we stored it, so a rejection on replay does not mean it has changed. */
   readonly isLossy?: true
   readonly error?: SavedError
-}
-
-/** `instanceof` throws for a revoked proxy. */
-const isError = (u: unknown): u is Error => Result.getOrUndefined(Result.try(() => u instanceof Error)) === true
-
-const saveError = (error: unknown, tool: Tool.Any): SavedError => {
-  if (CallErrors.isCallError(error)) {
-    const { _tag, ...fields } = error.reason
-    const saved = sanitizeError(fields) as { readonly [key: string]: Json }
-    return { of: "toolscope", tag: _tag, fields: saved, ...saveCause(error.cause) }
-  }
-  const { encode, mask } = codec.of(tool.failure)
-  const encoded = encode(error)
-  // a schema that accepts anything cannot rebuild an `Error`
-  if (Result.isSuccess(encoded) && !(isError(encoded.success) && codec.isEffectSchema(tool.failure))) {
-    const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
-    return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
-  }
-  return saveUndeclared(error, 3)
-}
-
-/** Keeps three levels of causes. */
-const saveCause = (error: unknown, depth = 3): { readonly cause?: Json } => {
-  const cause = Result.getOrUndefined(Result.try((): unknown => Object(error).cause))
-  if (cause === undefined || depth === 0) return {}
-  const json = sanitizeError(cause)
-  if (!isRecord(json)) return Array.isArray(json) ? {} : { cause: json }
-  return { cause: { ...withoutObjects(json), ...saveCause(cause, depth - 1) } }
-}
-
-/** Omits untagged objects, such as a request with its credentials. */
-const withoutObjects = (json: object): { readonly [key: string]: Json } =>
-  Object.fromEntries(
-    Object.entries(json).flatMap(([key, value]: [string, Json]): Array<[string, Json]> => {
-      if (typeof value !== "object" || value === null) return [[key, value]]
-      return "_tag" in value ? [[key, withoutObjects(value)]] : []
-    })
-  )
-
-const restoreCause = (error: unknown, cause: Json | undefined): void => {
-  if (cause === undefined || !(error instanceof Error)) return
-  CallErrors.setCause(error, thrown(cause))
-  restoreCause(error.cause, Object(cause).cause)
-}
-
-/** The error of a commit may match the tool's schema by accident, which would drop its tag and its other fields. */
-const saveCommitError = (error: unknown, tool: Tool.Any): SavedError => {
-  const saved = saveError(error, tool)
-  const isRestored = isError(error) && Object(restoreError(saved, tool)).constructor === error.constructor
-  return saved.of === "tool" && (!isRestored || error.constructor === Error) ? saveUndeclared(error, 3) : saved
-}
-
-/** Accepts JSON, bigints, errors and lists of these. Instances of other classes may contain credentials. */
-const isKept = (u: unknown, depth: number): boolean => {
-  if (isPlain(u) || typeof u === "bigint") return true
-  if (depth <= 0) return false
-  return Array.isArray(u)
-    ? Array.from(u).every((item) => isKept(item, depth - 1))
-    : u instanceof Error || text(u, "_tag") !== undefined
-}
-
-const saveUndeclared = (error: unknown, depth: number): SavedError => {
-  if (isPlain(error)) return { of: "json", error: sanitizeWhole(error) }
-  if (typeof error === "bigint") return { of: "bigint", digits: String(error) }
-  const fields = Result.try(() => {
-    // spreading skips these, because they are not enumerable
-    const { cause, errors } = Object(error)
-    return Object.entries({ name: text(error, "name"), cause, errors, ...(error as object) }).flatMap(([key, value]) =>
-      isKept(value, depth) ? [[key, saveField(value, depth - 1)] as const] : []
-    )
-  })
-  return {
-    of: "other",
-    ...defined({ tag: text(error, "_tag") }),
-    message: text(error, "message") ?? (Result.isSuccess(fields) && isError(error) ? "" : CallErrors.describe(error)),
-    fields: Object.fromEntries(Result.getOrElse(fields, () => []))
-  }
-}
-
-const saveField = (value: unknown, depth: number): SavedError =>
-  Array.isArray(value) && !isPlain(value)
-    ? { of: "list", items: value.map((item) => saveField(item, depth - 1)) }
-    : saveUndeclared(value, depth)
-
-const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
-  switch (saved.of) {
-    case "toolscope": {
-      // each reason is exported under its tag
-      const Reason = CallErrors[saved.tag as CallErrors.Reason["_tag"]] as
-        (new (fields: never) => CallErrors.Reason) | undefined
-      const fields = Object.fromEntries(Object.entries(saved.fields).map(([name, value]) => [name, thrown(value)]))
-      // a newer version may have stored a reason that this one lacks
-      const reason = Reason
-        ? new Reason(fields as never)
-        : ({ ...fields, _tag: saved.tag, message: saved.tag } as never)
-      const error = new CallErrors.CallError({ reason })
-      restoreCause(error.cause, saved.cause)
-      return error
-    }
-    case "tool": {
-      const decoded = codec.of(tool.failure).decode(saved.error)
-      return Result.isSuccess(decoded) ? decoded.success : (saved.shown ?? saved.error)
-    }
-    case "json":
-      return saved.error
-    case "bigint":
-      return BigInt(saved.digits)
-    case "list":
-      return saved.items.map((item) => restoreError(item, tool))
-    case "other": {
-      const fields = Object.entries(saved.fields ?? {}).map(([key, value]) => [key, restoreError(value, tool)])
-      return Object.assign(new Error(saved.message), defined({ _tag: saved.tag }), Object.fromEntries(fields))
-    }
-  }
 }
 
 const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {

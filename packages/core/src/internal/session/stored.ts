@@ -5,7 +5,7 @@
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import type * as Contract from "../../Contract.ts"
+import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { Suspended } from "../../FanoutError.ts"
 import * as Journal from "../../Journal.ts"
@@ -436,20 +436,5 @@ const toolsOf = (contracts: Opened["contracts"], names: Opened["names"], known: 
   }
 }
 
-/** If a call's tool is missing, we can neither undo the call nor find out whether it acted. */
-const lost = () =>
-  Effect.die(
-    new Error("the program no longer makes this call, so it cannot undo its effects or look them up: do that by hand")
-  )
-
-const contractOf = (data: Contract.Data, tool: Tool.Any | undefined): Contract.Contract => {
-  if (data.effect === "none") return data as Contract.Contract
-  const { compensate, probe } = data
-  const undo = ({ key, params, value }: Parameters<Contract.Compensate>[0]) =>
-    (undoFromJson(tool, key, params) ?? lost)(value)
-  return {
-    ...data,
-    ...(compensate === "custom" ? { compensate: undo } : {}),
-    ...(probe === undefined ? {} : { probe: lost })
-  } as Contract.Contract
-}
+const contractOf = (data: Contract.Data, tool: Tool.Any | undefined): Contract.Contract =>
+  Contract.fromData(data, ({ key, params, value }) => undoFromJson(tool, key, params)?.(value))

@@ -1,0 +1,217 @@
+/**
+ * Errors as JSON, and back. A tool's `failure` schema encodes the errors that it declares. Of any other error, we keep
+ * the fields that a program is likely to read.
+ */
+import * as Result from "effect/Result"
+import type { Json } from "effect/Schema"
+import * as CallErrors from "../../CallError.ts"
+import * as Contract from "../../Contract.ts"
+import * as FanoutErrors from "../../FanoutError.ts"
+import { type CallReport, encodersOf } from "../../Report.ts"
+import type * as Tool from "../../Tool.ts"
+import * as codec from "../data/codec.ts"
+import { defined, isPlain, isRecord, sanitizeError, sanitizeWhole, text, thrown } from "../data/json.ts"
+
+/** `cause` belongs to the handler's own error. It is stored apart, because it is not enumerable. */
+export type SavedError =
+  | {
+      readonly of: "toolscope"
+      readonly tag: string
+      readonly fields: { readonly [key: string]: Json }
+      readonly cause?: Json
+    }
+  | { readonly of: "tool" | "json"; readonly error: Json; readonly shown?: Json }
+  | { readonly of: "bigint"; readonly digits: string }
+  | { readonly of: "list"; readonly items: ReadonlyArray<SavedError> }
+  | {
+      readonly of: "other"
+      readonly tag?: string
+      readonly message: string
+      readonly fields?: { readonly [key: string]: SavedError }
+      readonly fanout?: SavedFanout
+    }
+
+/** `instanceof` throws for a revoked proxy. */
+const isError = (u: unknown): u is Error => Result.getOrUndefined(Result.try(() => u instanceof Error)) === true
+
+export const saveError = (error: unknown, tool: Tool.Any): SavedError => {
+  if (CallErrors.isCallError(error)) return saveCallError(error)
+  const { encode, mask } = codec.of(tool.failure)
+  const encoded = encode(error)
+  // a schema that accepts anything cannot rebuild an `Error`
+  if (Result.isSuccess(encoded) && !(isError(encoded.success) && codec.isEffectSchema(tool.failure))) {
+    const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
+    return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
+  }
+  return saveUndeclared(error, 3)
+}
+
+const saveCallError = ({ cause, reason: { _tag, ...fields } }: CallErrors.CallError): SavedError => ({
+  of: "toolscope",
+  tag: _tag,
+  fields: sanitizeError(fields) as { readonly [key: string]: Json },
+  ...saveCause(cause)
+})
+
+/** Keeps three levels of causes. */
+const saveCause = (error: unknown, depth = 3): { readonly cause?: Json } => {
+  const cause = Result.getOrUndefined(Result.try((): unknown => Object(error).cause))
+  if (cause === undefined || depth === 0) return {}
+  const json = sanitizeError(cause)
+  if (!isRecord(json)) return Array.isArray(json) ? {} : { cause: json }
+  return { cause: { ...withoutObjects(json), ...saveCause(cause, depth - 1) } }
+}
+
+/** Omits untagged objects, such as a request with its credentials. */
+const withoutObjects = (json: object): { readonly [key: string]: Json } =>
+  Object.fromEntries(
+    Object.entries(json).flatMap(([key, value]: [string, Json]): Array<[string, Json]> => {
+      if (typeof value !== "object" || value === null) return [[key, value]]
+      return "_tag" in value ? [[key, withoutObjects(value)]] : []
+    })
+  )
+
+const restoreCause = (error: unknown, cause: Json | undefined): void => {
+  if (cause === undefined || !(error instanceof Error)) return
+  CallErrors.setCause(error, thrown(cause))
+  restoreCause(error.cause, Object(cause).cause)
+}
+
+/** The error of a commit may match the tool's schema by accident, which would drop its tag and its other fields. */
+export const saveCommitError = (error: unknown, tool: Tool.Any): SavedError => {
+  const saved = saveError(error, tool)
+  const isRestored = isError(error) && Object(restoreError(saved, tool)).constructor === error.constructor
+  return saved.of === "tool" && (!isRestored || error.constructor === Error) ? saveUndeclared(error, 3) : saved
+}
+
+/** Accepts JSON, bigints, errors and lists of these. Instances of other classes may contain credentials. */
+const isKept = (u: unknown, depth: number): boolean => {
+  if (isPlain(u) || typeof u === "bigint") return true
+  if (depth <= 0) return false
+  return Array.isArray(u)
+    ? Array.from(u).every((item) => isKept(item, depth - 1))
+    : u instanceof Error || text(u, "_tag") !== undefined
+}
+
+const saveUndeclared = (error: unknown, depth: number): SavedError => {
+  if (isPlain(error)) return { of: "json", error: sanitizeWhole(error) }
+  if (typeof error === "bigint") return { of: "bigint", digits: String(error) }
+  // anybody can construct or change a `FanoutError`, so reading one may throw
+  const fanout = Result.try(() => error instanceof FanoutErrors.FanoutError && saveFanout(error, depth))
+  if (Result.isSuccess(fanout) && fanout.success !== false) return fanout.success
+  const fields = Result.try(() => {
+    // spreading skips these, because they are not enumerable
+    const { cause, errors } = Object(error)
+    return Object.entries({ name: text(error, "name"), cause, errors, ...(error as object) }).flatMap(([key, value]) =>
+      isKept(value, depth) ? [[key, saveField(value, depth - 1)] as const] : []
+    )
+  })
+  return {
+    of: "other",
+    ...defined({ tag: text(error, "_tag") }),
+    message: text(error, "message") ?? (Result.isSuccess(fields) && isError(error) ? "" : CallErrors.describe(error)),
+    fields: Object.fromEntries(Result.getOrElse(fields, () => []))
+  }
+}
+
+const saveField = (value: unknown, depth: number): SavedError =>
+  Array.isArray(value) && !isPlain(value)
+    ? { of: "list", items: value.map((item) => saveField(item, depth - 1)) }
+    : saveUndeclared(value, depth)
+
+export const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
+  switch (saved.of) {
+    case "toolscope": {
+      // each reason is exported under its tag
+      const Reason = CallErrors[saved.tag as CallErrors.Reason["_tag"]] as
+        (new (fields: never) => CallErrors.Reason) | undefined
+      const fields = Object.fromEntries(Object.entries(saved.fields).map(([name, value]) => [name, thrown(value)]))
+      // a newer version may have stored a reason that this one lacks
+      const reason = Reason
+        ? new Reason(fields as never)
+        : ({ ...fields, _tag: saved.tag, message: saved.tag } as never)
+      const error = new CallErrors.CallError({ reason })
+      restoreCause(error.cause, saved.cause)
+      return error
+    }
+    case "tool": {
+      const decoded = codec.of(tool.failure).decode(saved.error)
+      return Result.isSuccess(decoded) ? decoded.success : (saved.shown ?? saved.error)
+    }
+    case "json":
+      return saved.error
+    case "bigint":
+      return BigInt(saved.digits)
+    case "list":
+      return saved.items.map((item) => restoreError(item, tool))
+    case "other": {
+      if (saved.fanout !== undefined) return restoreFanout(saved.fanout, tool)
+      const fields = Object.entries(saved.fields ?? {}).map(([key, value]) => [key, restoreError(value, tool)])
+      return Object.assign(new Error(saved.message), defined({ _tag: saved.tag }), Object.fromEntries(fields))
+    }
+  }
+}
+
+// ---- failed child runs
+
+/** A `FanoutError`. Its calls refer to their errors by index, or each level of child runs would double the size. */
+interface SavedFanout {
+  readonly errors: ReadonlyArray<SavedError>
+  readonly reason: Json
+  readonly report: Json
+  /** The index of the error that a quorum's `agree` function threw. */
+  readonly agree?: number
+}
+
+type Failure = Pick<FanoutErrors.FanoutError<unknown>, "reason" | "report">
+
+/** Replaces the errors of all calls, and the other fields that `more` returns. */
+const mapCalls = (
+  { reason, report }: Failure,
+  map: (error: unknown) => unknown,
+  more: (call: CallReport) => object
+) => {
+  const mapped = (error: unknown) => (error === undefined ? undefined : map(error))
+  const calls = report.calls.map((call) => ({
+    ...call,
+    ...("error" in call.outcome && { outcome: { ...call.outcome, error: mapped(call.outcome.error) } }),
+    ...defined({ afterStop: mapped(call.afterStop) }),
+    ...more(call)
+  }))
+  return {
+    reason: { ...(reason as object), calls: reason.calls.map(({ error, id }) => ({ id, error: mapped(error) })) },
+    report: { ...report, calls }
+  }
+}
+
+/** A replay lacks the tools of the child run, so we store values as a JSON report shows them: encoded, and without secrets. */
+const saveFanout = (failure: FanoutErrors.FanoutError<unknown>, depth: number): SavedError => {
+  const indexes = new Map<unknown, number>()
+  const indexOf = (error: unknown) => indexes.get(error) ?? indexes.set(error, indexes.size).size - 1
+  const { reason, report } = mapCalls(failure, indexOf, (call) => ({
+    contract: Contract.toData(call.contract),
+    ...("value" in call.outcome && { outcome: { ...call.outcome, value: encodersOf(call).value(call.outcome.value) } })
+  }))
+  const agree = FanoutErrors.causedByAgree.has(failure) ? { agree: indexOf(failure.cause) } : {}
+  const errors = [...indexes.keys()].map((error) =>
+    CallErrors.isCallError(error) ? saveCallError(error) : saveUndeclared(error, depth)
+  )
+  const fanout = { errors, reason: sanitizeWhole(reason), report: sanitizeWhole(report), ...agree }
+  return { of: "other", tag: failure._tag, message: failure.reason._tag, fanout }
+}
+
+const restoreFanout = (saved: SavedFanout, tool: Tool.Any): FanoutErrors.FanoutError<unknown> => {
+  const stored = saved as unknown as Failure
+  const errors = saved.errors.map((error) => restoreError(error, tool))
+  const { reason, report } = mapCalls(
+    stored,
+    (index) => errors[index as number],
+    ({ contract }) => ({ contract: Contract.fromData(contract as Contract.Data) })
+  )
+  // each reason is exported under its tag
+  const Reason = FanoutErrors[stored.reason._tag] as new (fields: object) => Failure["reason"]
+  return new FanoutErrors.FanoutError(
+    { reason: new Reason(reason), report },
+    saved.agree === undefined ? undefined : { thrown: errors[saved.agree] }
+  )
+}

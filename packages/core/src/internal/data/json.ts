@@ -3,7 +3,9 @@
  * read.
  */
 import * as Cause from "effect/Cause"
+import * as Equal from "effect/Equal"
 import * as JsonPointer from "effect/JsonPointer"
+import * as Option from "effect/Option"
 import * as Redacted from "effect/Redacted"
 import type { Json } from "effect/Schema"
 import { describe, isCallError } from "../../CallError.ts"
@@ -19,6 +21,8 @@ export const sanitizeError = (u: unknown): Json => visit(u, [], { left: 1_000_00
 
 interface Walk {
   readonly isError?: true
+  /** The failed fan-outs that this walk has written in full. */
+  fanouts?: Set<Error>
   /** How many more values may be visited. */
   left: number
   /** Returns the JSON for binary data. Default: a note about its size. */
@@ -55,7 +59,7 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
       return {
         name: visit(object.name, above, nodes),
         message: visit(object.message, above, nodes),
-        ...own(object, above, nodes)
+        ...(isRepeatedFanout(object, nodes) ? { _tag: "FanoutError" } : own(object, above, nodes))
       }
     }
     if (object instanceof Map || object instanceof Set) return [...object].map((item) => visit(item, above, nodes))
@@ -70,6 +74,15 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
   } finally {
     above.pop()
   }
+}
+
+/** A `FanoutError` holds each error twice, in its reason and its report. So each level of child runs would double the JSON. */
+const isRepeatedFanout = (error: Error, walk: Walk): boolean => {
+  if (walk.isError !== true || text(error, "_tag") !== "FanoutError") return false
+  const written = (walk.fanouts ??= new Set())
+  if (written.has(error)) return true
+  written.add(error)
+  return false
 }
 
 const own = (object: object, above: Array<object>, nodes: Walk): { [key: string]: Json } => {
@@ -145,6 +158,25 @@ export const canonical = (value: unknown): unknown => {
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([key, inner]) => [key, canonical(inner)])
   )
+}
+
+/**
+ * Prepares a value for `Equal.equals`, which cannot see private fields. Like `JSON.stringify`, this calls `toJSON` and
+ * drops `undefined` fields. But it keeps the content that JSON would lose, such as a secret or the entries of a `Map`.
+ */
+export const comparable = (u: unknown, above: ReadonlyArray<object> = []): unknown => {
+  if (typeof u !== "object" || u === null) return u
+  if (above.includes(u)) return `[circular ${above.indexOf(u)}]`
+  const path = [...above, u]
+  const inner = (value: unknown) => comparable(value, path)
+  if (Array.isArray(u)) return u.map(inner)
+  if (u instanceof Map || u instanceof Set) return new Set(Array.from(u, inner))
+  if (Option.isOption(u)) return Option.map(u, inner)
+  if (Equal.isEqual(u) || u instanceof Error || ArrayBuffer.isView(u)) return u
+  const json: unknown = "toJSON" in u && typeof u.toJSON === "function" ? u.toJSON() : u
+  if (json !== u) return inner(json)
+  if (Object.keys(u).length === 0) return u
+  return Object.fromEntries(Object.entries(defined(u)).map(([key, value]) => [key, inner(value)]))
 }
 
 /** Compares without recursion, in any order of keys. JSON stores `Infinity` as `null`, so those two match. */

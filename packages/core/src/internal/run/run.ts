@@ -16,6 +16,7 @@ import type * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type { StopReason } from "../../Format.ts"
 import type { Encoded } from "../data/codec.ts"
+import { comparable } from "../data/json.ts"
 import { atOnce } from "../plan/limits.ts"
 import type { CallSpec, Compiled, CompiledNode, Opening } from "../plan/node.ts"
 import { stopReason } from "./ending.ts"
@@ -430,7 +431,7 @@ const agree = (run: Run, quorum: number, a: number, b: number): boolean => {
   if (node.policy !== "quorum" || node.agree === "custom") return false
   if (node.agree !== true) return atOnce(node.agree!(valueOf(run, a) as never, valueOf(run, b) as never))
   // `compile` allows no `settled` here, so the values contain no outcomes
-  const json = (root: number) => jsonOf(run, root, () => undefined)
+  const json = (root: number) => comparable(jsonOf(run, root, () => undefined))
   return Equal.equals(json(a), json(b))
 }
 

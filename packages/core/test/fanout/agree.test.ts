@@ -1,0 +1,63 @@
+/**
+ * With `agree: true`, a quorum compares results as JSON, even if no schema has encoded them.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Fanout, Plan } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Redacted from "effect/Redacted"
+import { reading } from "../support.ts"
+
+class Money {
+  readonly #cents: number
+  constructor(cents: number) {
+    this.#cents = cents
+  }
+  toJSON() {
+    return this.#cents
+  }
+}
+
+class Quote {
+  readonly price: Money
+  constructor(cents: number) {
+    this.price = new Money(cents)
+  }
+}
+
+const agree = (...values: ReadonlyArray<unknown>) => {
+  const calls = values.map((value) => Plan.effect(Effect.succeed(value), reading))
+  return Effect.isSuccess(Fanout.run(Plan.quorum(2, calls, { agree: true })))
+}
+
+const kinds: Record<string, (n: number) => unknown> = {
+  "objects with private fields": (n) => new Money(n),
+  "such objects inside others": (n) => ({ quotes: [new Quote(n)] }),
+  "such objects in a map": (n) => new Map([["price", new Money(n)]]),
+  "such objects in a set": (n) => new Set([new Money(n)]),
+  "such objects in an Option": (n) => Option.some(new Money(n)),
+  URLs: (n) => new URL(`https://example.com/${n}`),
+  buffers: (n) => new Uint8Array([n]).buffer,
+  secrets: (n) => Option.some(Redacted.make(n)),
+  errors: (n) => new Error(`code ${n}`),
+  cycles: (n) => {
+    const node = { n, next: {} }
+    return (node.next = node)
+  }
+}
+
+describe("a quorum that must agree", () => {
+  for (const [kind, make] of Object.entries(kinds))
+    it.effect(`compares ${kind} by their content`, () =>
+      Effect.gen(function* () {
+        assert.deepStrictEqual([yield* agree(make(1), make(1)), yield* agree(make(1), make(999))], [true, false])
+      })
+    )
+
+  it.effect("matches a value with its JSON, which is all that remains of it after a restart", () =>
+    Effect.gen(function* () {
+      const value = { at: new Date(0), note: undefined, quote: new Quote(3) }
+      assert.isTrue(yield* agree(value, JSON.parse(JSON.stringify(value))))
+    })
+  )
+})

@@ -18,7 +18,7 @@ import * as Schema from "effect/Schema"
 import type { Amounts } from "./Budget.ts"
 import type { CallError, NotReached } from "./CallError.ts"
 import type { Contract } from "./Contract.ts"
-import { guarded as guardedHandler } from "./internal/tool/running.ts"
+import { guarded as guardedHandler, withDefaults } from "./internal/tool/running.ts"
 import { parametersOf } from "./internal/tool/parametersSchema.ts"
 import {
   type PromiseCommit,
@@ -121,7 +121,10 @@ export interface Any extends Tool<string, never, unknown, unknown, unknown> {}
  * @since 0.1.0
  */
 export interface Definition<Name extends string, I, V, A, E> extends Tool<Name, I, A, E, Handler<Name>> {
-  /** Makes the layer that provides the handler. */
+  /**
+   * Makes the layer that provides the handler. The handler gets the services of both the layer and the fan-out. If both
+   * have the same service, it gets the fan-out's.
+   */
   readonly toLayer: <R>(handler: (params: V) => Effect.Effect<A, E, R>) => Layer.Layer<Handler<Name>, never, R>
 }
 
@@ -262,14 +265,13 @@ export const make: {
     `@toolscope/core/Tool/${name}`
   )
   return Object.assign(build(name, options, { handler: key, answers: "value", drives: "effect" }), {
-    toLayer: (handler: (params: never) => Effect.Effect<any, any, any>) =>
+    toLayer: (handler: (params: never) => Effect.Effect<unknown, unknown>) =>
       Layer.effect(
         key,
-        Effect.map(
-          Effect.context<any>(),
-          (context) => (params: never) =>
-            Effect.updateContext(handler(params), (own: Context.Context<never>) => Context.merge(context, own))
-        )
+        Effect.map(Effect.context<any>(), (context) => {
+          const complete = withDefaults(context)
+          return (params: never) => Effect.updateContext(handler(params), complete)
+        })
       )
   })
 }

@@ -24,7 +24,7 @@ import { keyOf } from "../plan/node.ts"
 import { attemptEnded } from "../report/recorder.ts"
 import { type AttemptEnd, ofExit } from "../run/ending.ts"
 import type { EffectRefusal, Event } from "../run/event.ts"
-import type { Handle } from "../tool/running.ts"
+import type { Handle, Services } from "../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { unsafeEffect, unsafeInside } from "./contracts.ts"
 import { charge, endsOf, hasImplicitEffect, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
@@ -64,15 +64,11 @@ const observe = (live: LiveRun, attempt: Attempt, fiber: Fiber.Fiber<unknown, un
 
 /** Starts the fiber of an attempt, which waits for the store, checks the fence, and runs the handler. */
 const fork = (live: LiveRun, attempt: Attempt): Fiber.Fiber<unknown, unknown> => {
-  const { context, recorder, telemetry } = live
-  const { kept } = recorder
-  const { spec } = attempt
-  const caller = new InHandler(live, attempt)
+  const { kept } = live.recorder
+  const { services } = new InHandler(live, attempt)
   // the handler has not begun, so a stop may interrupt this wait whatever the contract says
   const program = kept === Effect.void ? begin : Effect.andThen(Effect.interruptible(kept), begin)
-  const traced = telemetry?.within(spec.id, context.services) ?? context.services
-  const own = Context.addUnsafe(Context.addUnsafe(traced, Scope.Scope.key, caller.scope), Current.key, caller)
-  return Effect.runForkWith(own)(program, isInterruptible(spec) ? undefined : uninterruptible)
+  return Effect.runForkWith(services)(program, isInterruptible(attempt.spec) ? undefined : uninterruptible)
 }
 
 const uninterruptible = { uninterruptible: true }
@@ -458,6 +454,7 @@ class InHandler implements Caller {
   readonly own: Attempt
   /** The finalizers of the handler must not land in the scope of the code that runs the plan. */
   readonly scope = Scope.makeUnsafe()
+  readonly services: Services
   runs = 0
   sessions = 0
   questions = 0
@@ -465,6 +462,14 @@ class InHandler implements Caller {
   constructor(live: LiveRun, own: Attempt) {
     this.live = live
     this.own = own
+    this.services = this.servicesOver()
+  }
+
+  servicesOver(change?: (ofRun: Services) => Services): Services {
+    const { context, telemetry } = this.live
+    const ofRun = change?.(context.services) ?? context.services
+    const traced = telemetry?.within(this.call, ofRun) ?? ofRun
+    return Context.addUnsafe(Context.addUnsafe(traced, Scope.Scope.key, this.scope), Current.key, this)
   }
 
   get inCommit(): string {

@@ -3,11 +3,12 @@
  * use it too: they hold a handler back until it may reach its tool.
  */
 import * as Cause from "effect/Cause"
-import type * as Context from "effect/Context"
+import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
+import { memoize } from "effect/Function"
 import type * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
 import { type Attempt, Current } from "../../Attempt.ts"
@@ -66,6 +67,8 @@ export interface QuestionOptions<S extends AnySchema> {
 /** The effect that runs at the gate, given its idempotency key and the services that it runs with. */
 export type Forward = (key: string, services: Context.Context<never>) => Effect.Effect<unknown, unknown>
 
+export type Services = Context.Context<never>
+
 /** The view of an attempt that our own code has inside a handler. */
 export interface Running extends Attempt {
   readonly signal: { readonly reason: StopReason | undefined; readonly abort: AbortSignal }
@@ -77,6 +80,10 @@ export interface Running extends Attempt {
   readonly isStored: boolean
   /** Whether the fence is still open. */
   readonly mayPass: () => boolean
+  /** The services with which the handler began. */
+  readonly services: Services
+  /** Applies `change` to the services of the run, and then adds those of the attempt. */
+  readonly servicesOver: (change: (ofRun: Services) => Services) => Services
   readonly commit: (forward: Forward, options: CommitOptions<any, any, any>) => Effect.Effect<any, any>
   readonly ask: (options: QuestionOptions<any>) => Effect.Effect<Result.Result<unknown, Denied>>
 }
@@ -96,6 +103,17 @@ export const running: Effect.Effect<Running> = Effect.withFiber((fiber) => {
   if (attempt !== undefined) return Effect.succeed(attempt)
   throw new Error("no attempt is running here: this works only inside the handler of a call")
 })
+
+/** Adds the services that a handler lacks. Merging copies all services, so the calls of a run share one copy. */
+export const withDefaults = (defaults: Services): ((own: Services) => Services) => {
+  const shared = memoize((ofRun: Services) => Context.mergeAll(defaults, ofRun))
+  return (own) => {
+    const attempt = Context.get(own, Current)
+    // a guard or another handler may have added services that the run lacks
+    const isUnchanged = attempt !== undefined && isRunning(attempt) && attempt.services === own
+    return isUnchanged ? attempt.servicesOver(shared) : Context.merge(defaults, own)
+  }
+}
 
 // ---- guards
 

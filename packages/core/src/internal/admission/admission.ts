@@ -269,7 +269,7 @@ export class Admission {
 
   /** Serves the queue up to the next refusal. Pass that to its run, and call again until none is left (A4). */
   serve(now: number): Refusal | undefined {
-    for (let ticket = this.next(); ticket !== undefined; ticket = this.next()) {
+    for (const ticket of this.servable()) {
       this.free(ticket)
       // reserve first, so that a refused attempt takes no permit (A1)
       const reserves = !ticket.hasBegun
@@ -369,29 +369,37 @@ export class Admission {
     }
   }
 
-  /** The next request to serve (invariant A2). */
-  private next(): Ticket | undefined {
-    const first = this.queues[0].first ?? this.queues[1].first
-    if (first === undefined) return undefined
-    const full = first.need!.permits.findLast((name) => this.left(name) <= 0)
-    if (full === undefined) return first
-    if (this.first?.ticket !== first) this.first = { ticket: first, waitsFor: full, hasMissed: false }
-    else if (this.left(this.first.waitsFor) > 0) Object.assign(this.first, { waitsFor: full, hasMissed: true })
-    // every request needs this permit
-    if (this.limits.has(sessionPermit) && this.left(sessionPermit) <= 0) return undefined
-    const aside = this.first.hasMissed ? first.need!.permits : []
-    return this.before(({ permits }) => permits.every((name) => this.left(name) > (aside.includes(name) ? 1 : 0)))
+  /** Yields the requests to serve, in order (invariant A2). The caller must grant each one before it takes the next. */
+  private *servable(): Generator<Ticket> {
+    for (;;) {
+      const first = this.queues[0].first ?? this.queues[1].first
+      if (first === undefined) return
+      const full = first.need!.permits.findLast((name) => this.left(name) <= 0)
+      if (full === undefined) {
+        yield first
+        continue
+      }
+      if (this.first?.ticket !== first) this.first = { ticket: first, waitsFor: full, hasMissed: false }
+      else if (this.left(this.first.waitsFor) > 0) Object.assign(this.first, { waitsFor: full, hasMissed: true })
+      return yield* this.overtaking(this.first.hasMissed ? first.need!.permits : none)
+    }
   }
 
-  /** The earliest ticket among the needs that match. */
-  private before(which: (need: Need) => boolean): Ticket | undefined {
-    let first: Ticket | undefined
-    for (const need of this.needs.values()) {
-      if (!which(need)) continue
-      const ticket = need.queue.first
-      if (first === undefined || isBefore(ticket!, first)) first = ticket
+  /** Yields the requests that may overtake the first one. A grant frees no permit, so we search the needs only once. */
+  private *overtaking(aside: ReadonlyArray<string>): Generator<Ticket> {
+    // every request needs this permit
+    const isFull = () => this.limits.has(sessionPermit) && this.left(sessionPermit) <= 0
+    if (isFull()) return
+    const fits = ({ permits }: Need) => permits.every((name) => this.left(name) > (aside.includes(name) ? 1 : 0))
+    const lastFirst = [...this.needs.values()].filter(fits).map(({ queue }) => queue.first!)
+    lastFirst.sort((a, b) => (isBefore(a, b) ? 1 : -1))
+    for (let ticket = lastFirst.pop(); ticket !== undefined && !isFull(); ticket = lastFirst.pop()) {
+      const need = ticket.need!
+      if (!fits(need)) continue
+      yield ticket
+      const next = fits(need) ? need.queue.first : undefined
+      if (next !== undefined) lastFirst.splice(lastFirst.findLastIndex((one) => isBefore(next, one)) + 1, 0, next)
     }
-    return first
   }
 }
 

@@ -31,6 +31,8 @@ const memory = 10_000
 export class Loops {
   private readonly limit: number
   private readonly failures = new Map<string, Failures>()
+  /** The tools that have failed. For all others, we avoid the cost of turning parameters into a key. */
+  private readonly tools = new Set<string>()
 
   /** Refuses a call after it has failed `limit` times in the same way. */
   constructor(limit: number) {
@@ -42,7 +44,7 @@ export class Loops {
     const found: Array<Looping> = []
     for (const spec of compiled.calls()) {
       if (spec.node.inline) continue
-      const failures = this.failures.get(keyOf(spec))
+      const failures = this.failuresOf(spec)
       if (failures === undefined || failures.times < this.limit) continue
       found.push({ id: spec.id, tool: spec.tool.name, times: failures.times, error: failures.error })
     }
@@ -51,21 +53,26 @@ export class Loops {
 
   /** Counts how often this call has failed in the same way since its last success. */
   timesOf(spec: CallSpec): number {
-    return this.failures.get(keyOf(spec))?.times ?? 0
+    return this.failuresOf(spec)?.times ?? 0
+  }
+
+  private failuresOf(spec: CallSpec): Failures | undefined {
+    return this.tools.has(spec.tool.name) ? this.failures.get(keyOf(spec)) : undefined
   }
 
   /** Records a settled call (K1). Calls that were stopped, never started, or held back by a guard do not count. */
   note({ attempts, conclusion, spec }: CallFacts): void {
     const { outcome } = conclusion!
     if (attempts === 0 || spec.node.inline) return
-    const key = keyOf(spec)
     if (outcome._tag === "Succeeded") {
-      this.failures.delete(key)
+      if (this.tools.has(spec.tool.name)) this.failures.delete(keyOf(spec))
       return
     }
     if (outcome._tag !== "Failed" && !(outcome._tag === "Unknown" && outcome.error !== undefined)) return
     if (isCallError(outcome.error) && outcome.error.reason._tag === "NotReached") return
     const error = json.describeError(outcome.error)
+    const key = keyOf(spec)
+    this.tools.add(spec.tool.name)
     const before = this.failures.get(key)
     this.failures.delete(key)
     this.failures.set(key, { error, times: before?.error === error ? before.times + 1 : 1 })

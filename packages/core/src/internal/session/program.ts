@@ -537,12 +537,14 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   private get isIdle(): boolean {
     if (this.busy > 0) return false
-    const open = [...this.open].filter((live) => !isPause(live.run.opening))
-    // a pause does not delay the suspension
-    return (
-      open.length + this.suspended.size > 0 &&
-      open.every((live) => live.phase === "open" && isIdle(live) && !hasNews(live))
-    )
+    let waits = this.suspended.size > 0
+    for (const live of this.open) {
+      // a pause does not delay the suspension
+      if (isPause(live.run.opening)) continue
+      if (live.phase !== "open" || !isIdle(live) || hasNews(live)) return false
+      waits = true
+    }
+    return waits
   }
 }
 

@@ -37,8 +37,11 @@ const read = callOf("read", wait)
 const fail = callOf("fail", Effect.flip(wait))
 const hang = callOf("hang", Effect.never)
 const book = callOf("book", wait, Contract.compensable({ compensate }))
-const commit = callOf("commit", Commit.run(wait, { compensate }), Contract.compensable({ compensate: "atCommit" }))
+const gated = Contract.compensable({ compensate: "atCommit" })
+const commitOnce = Commit.run(wait, { compensate })
+const commit = callOf("commit", commitOnce, gated)
 const lock = callOf("lock", wait, Contract.make({ effect: "mutating", resource: () => `file ${resources++}` }))
+const hog = callOf("hog", Effect.never, Contract.make({ effect: "mutating", resource: "database" }))
 const ask = callOf("ask", Question.ask({ prompt: "Continue?", schema: Schema.Boolean }))
 const retried = Plan.effect(Effect.flip(wait), Contract.readOnly, { retry: Schedule.recurs(1) })
 const stubborn = callOf("stubborn", Effect.uninterruptible(Effect.never))
@@ -106,12 +109,21 @@ const features: { readonly [name: string]: (n: number) => Run } = {
   budget: (n) => all(n, read, { budget: { calls: n } }),
   permits: (n) => all(n, read, { concurrency: n, limits: { tools: { read: 8 }, waiting: Infinity } }),
   resources: (n) => all(n, lock, { concurrency: n }),
+  "resources, behind a call that waits for one": (n) =>
+    run(Plan.quorum(n, [hog, hog, ...times(n, lock)]), { concurrency: n + 2 }),
   approvals: (n) => answered(all(n, read, { approval: "always" })),
   questions: (n) => answered(all(n, ask)),
   "deadlines that pause for questions": (n) => answered(all(n, Plan.deadline(ask, "1 hour"))),
   "questions that are answered one by one": (n) => oneByOne(all(n, ask)),
   "child runs": (n) => all(n, parent),
   "one child run that is undone": (n) => run(undone([callOf("agent", all(n, book))]), { concurrency: 1 }),
+  "commits of one handler that are undone": (n) =>
+    run(undone([callOf("import", repeated(n, commitOnce), gated)]), { concurrency: 1 }),
+  "child runs of one handler that act": (n) => run(callOf("agent", repeated(n, run(book)))),
+  "parallel fan-outs of a stored program": (n) => {
+    const slow = callOf("slow", Semaphore.makeUnsafe(1).withPermit(Effect.sleep(0)))
+    return storedAndReplayed(Effect.all(times(n, run(slow)), { concurrency: "unbounded" }))
+  },
   "log and replay": (n) => storedAndReplayed(all(n, book)),
   "suspension and replay": (n) => storedAndReplayed(all(n, ask)),
   "approvals, suspension and replay": (n) => storedAndReplayed(all(n, read, { approval: "always" })),

@@ -42,6 +42,10 @@ const owners: Record<string, (body: Body) => Task> = {
   "a stored program": (body) => stored(body(Fanout.run as never)),
   "a session in a stored program": (body) => stored(inSession(body)),
   "a handler": (body) => Fanout.run(Plan.effect(Effect.scoped(body(Fanout.run as never)), gated)),
+  "a handler that sets deadlines": (body) =>
+    owners["a handler"]!((run) => body((plan) => run(Plan.deadline(plan, "1 hour")))),
+  "a handler with a time budget": (body) =>
+    Fanout.run(Plan.effect(Effect.scoped(body(Fanout.run as never)), gated), { budget: { wallClock: "1 hour" } }),
   "a handler in a stored program": (body) => stored(owners["a handler"]!(body))
 }
 

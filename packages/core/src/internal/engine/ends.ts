@@ -145,7 +145,7 @@ const implicitEffect = (
 ): EffectFact | undefined => {
   const { spec } = attempt
   if (!hasImplicitEffect(attempt, end)) return undefined
-  const known = live.callOf(attempt).history.own.find(({ ordinal }) => ordinal === 0)
+  const known = live.callOf(attempt).ownEffect(0)
   const isCommitted = end._tag === "success" || probed === "yes"
   const state = isCommitted ? "committed" : probed === "no" ? "absent" : "unknown"
   const answered = end._tag === "success" ? { value: end.value, hasValue: true } : { hasValue: false }

@@ -88,8 +88,8 @@ export class TheEngine implements Engine {
   readonly nextOrder = (): number => this.order++
   readonly age = (): number => this.since.age + this.now() - this.since.now
   readonly instant = (): Instant => ({ time: this.clock.currentTimeMillisUnsafe(), age: this.age() })
-  readonly after: Engine["after"] = (millis, then) => {
-    this.timers[0].arm(this.now() + millis, then)
+  readonly after: Engine["after"] = (millis, then, of) => {
+    this.timers[0].arm(this.now() + millis, then, of)
   }
   readonly limit: Engine["limit"] = (of, at, then) => {
     this.timers[1].arm(at, then, of)
@@ -387,7 +387,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
     if (isHandedOver && !own.isOver) parent.asleep.add(node)
     const running = [live.leftBehind, ...[...live.leftByChildren.values()].flat()].filter(({ size }) => size > 0)
     if (running.length > 0) parent.leftByChildren.set(node, [...(parent.leftByChildren.get(node) ?? []), ...running])
-    const hasDoubts = isRecovered && parent.callOf(own).history.adopted.some(({ state }) => state === "unknown")
+    const hasDoubts = isRecovered && parent.callOf(own).history.inside?.hasDoubts === true
     if (!own.isOver && (effects.length > 0 || running.length > 0 || hasDoubts))
       parent.note({
         type: "childClosed",

@@ -21,7 +21,7 @@ import * as Contract from "../../Contract.ts"
 import { notADuration } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
 import type { CommitFailure, EffectFact, EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
-import { hasActed } from "../run/facts.ts"
+import { hasActed } from "../run/effects.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
 import { type Attempt, suspension } from "./attempt.ts"
 import { hadUndo } from "./contracts.ts"
@@ -81,8 +81,8 @@ const pass = (
   const { index: node } = spec
   const gate = attempt.gate!
   const key = keyOf(run.opening, spec, ordinal)
-  const { failures, own, repeats } = live.callOf(attempt).history
-  const known = own.find((effect) => effect.ordinal === ordinal)
+  const { failures, repeats } = live.callOf(attempt).history
+  const known = live.callOf(attempt).ownEffect(ordinal)
   const undo = undoOf(attempt, key, options)
   if (known !== undefined && known.order < engine.firstOrder && repeats === number) {
     // after a stop, this may be a finalizer's commit that merely shares the stored commit's number

@@ -118,8 +118,8 @@ export interface Engine {
   readonly firstOrder: number
   /** Runs a task after all fibers that are ready now. */
   readonly later: (task: () => void) => void
-  /** Calls `then` in a tick, after `millis`. */
-  readonly after: (millis: number, then: () => void) => void
+  /** Calls `then` in a tick, after `millis`. Pass the run that `then` refers to, or the timer keeps it in memory. */
+  readonly after: (millis: number, then: () => void, of?: LiveRun) => void
   /** Calls `then` in a tick when {@link running} has reached `at`. The timer may be dropped once its attempt or undo is over. */
   readonly limit: (of: { readonly isOver: boolean }, at: number, then: () => void) => void
   /** Reports that a handler has ended. If its fiber still runs at the next tick, the attempt gets a bound. */

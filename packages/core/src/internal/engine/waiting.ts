@@ -104,7 +104,7 @@ export const arm = (live: LiveRun, due: Due): void => {
     // the timer may have been paused or armed again (T2)
     if (run.due.get(due.node) === due && !live.isOver) live.push({ type: due.type, node: due.node })
   }
-  engine.after(Math.max(0, due.at - engine.age()), elapsed)
+  engine.after(Math.max(0, due.at - engine.age()), elapsed, live)
 }
 
 /** Stops the run when the wall clock limit of its budget, or of one above, has passed. */
@@ -114,7 +114,7 @@ export const watchBudget = (live: LiveRun, account: Account): void => {
     const shortage = account.timeIsUp(engine.age())
     if (shortage !== undefined) live.requestStop({ source: "budget", reason: describeShortage(shortage) })
   }
-  engine.after(account.timeLeft(engine.age()), elapsed)
+  engine.after(account.timeLeft(engine.age()), elapsed, live)
 }
 
 /** `isPaused`: the handler is already waiting for people, or for its permits after an answer. */

@@ -10,9 +10,10 @@ import type { Acted } from "../../Decision.ts"
 import type { Question, StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
 import { defined, sanitizeError, thrown } from "../data/json.ts"
-import { type CallSpec, type Compiled, isAtOrInside } from "../plan/node.ts"
+import type { CallSpec, Compiled } from "../plan/node.ts"
+import { Adopted, hasActed, type KnownEffect } from "./effects.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
-import type { CallNote, CommitFailure, EffectFact, EffectState, Event, Instant, Over, Reply } from "./event.ts"
+import type { CallNote, CommitFailure, EffectFact, Event, Instant, Over, Reply } from "./event.ts"
 import { ordinalOf, withdrawn, withReply } from "./questions.ts"
 
 /** Why a call was stopped. */
@@ -20,20 +21,6 @@ export interface Stop {
   readonly reason: StopReason
   /** The limit of its own attempt that elapsed, in milliseconds. Absent if something else stopped the call. */
   readonly timeout?: number
-}
-
-/** `before` is the state before the latest repetition. `isTold`: the current state was written to the journal. */
-export interface KnownEffect extends EffectFact {
-  readonly before: EffectState
-  readonly isTold: boolean
-  /** The order of the effect that this one repeats. Undos follow it until the repetition has run. */
-  readonly orderBefore?: number
-  /** Whether this call has begun to undo it. */
-  readonly isUndoing?: boolean
-  /** Whether a probe has confirmed it, which supplies no value. */
-  readonly isProbed?: boolean
-  /** The number of the attempt that was making this effect when its process ended. Absent if a probe found nothing. */
-  readonly cutOffIn?: number
 }
 
 /** A question and its reply. A later attempt that asks the same question gets the same reply. */
@@ -45,13 +32,10 @@ export interface Answered {
 /** Facts that most calls lack: a call has them if it acts, asks, fails before it succeeds, or is left behind. */
 class History {
   /** By ordinal. */
-  own: ReadonlyArray<KnownEffect> = []
-  /** Effects of child runs, in the order in which the runs closed. */
-  adopted: Array<KnownEffect> = []
-  /** Maps `order` to an index in `adopted`, because a child run may have 100,000 effects. */
-  positions: ReadonlyMap<number, number> | undefined
-  /** The adopted effects that were undone, by key. They stay in the report if a repetition turns out not to have happened. */
-  readonly undone = new Map<string, KnownEffect>()
+  own: Array<KnownEffect> = []
+  /** Maps the `order` of each commit to its ordinal, because a handler may commit 100,000 times. */
+  readonly ordinals = new Map<number, number>()
+  inside: Adopted | undefined
   /** How the attempt before the present one ended. */
   last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
   shortage: Shortage | undefined
@@ -75,8 +59,14 @@ class History {
   readonly notBegun = new Set<number>()
   /** Whether the `totalTimeout` of its last timed-out attempt elapsed, and not the `timeout`. */
   hasReachedTotal = false
+
+  /** Effects of child runs, in the order in which the runs closed. */
+  get adopted(): ReadonlyArray<KnownEffect> {
+    return this.inside?.list ?? noEffects
+  }
 }
 
+const noEffects: ReadonlyArray<KnownEffect> = []
 const nothing = new History()
 
 export class CallFacts {
@@ -149,7 +139,7 @@ export class CallFacts {
   settle(now: Instant): void {
     const { attempts, effects, end, history, stop } = this
     this.settledAt = now
-    this.reported = effects
+    this.reported = effects.length === 0 ? noEffects : [...effects]
     if (end?._tag === "success") return
     this.concluded = conclude({
       attempts,
@@ -183,7 +173,7 @@ export class CallFacts {
     more.leftBehind = true
     more.unended.add(attempt)
     more.own = more.own.map(asSeen)
-    this.setAdopted(adopt(more.adopted, inside ?? []))
+    if (inside !== undefined) this.adopt(inside)
   }
 
   /** Prepares for the next attempt. */
@@ -244,7 +234,7 @@ export class CallFacts {
         return
       }
       case "childClosed":
-        this.setAdopted(adopt(withoutDoubts(this.history.adopted, note.place), note.effects))
+        this.adopt(note.effects, note.place)
         if (note.hasLeftBehind) this.writable.leftBehind = true
         return
       case "late":
@@ -270,15 +260,20 @@ export class CallFacts {
   }
 
   private intend(effect: EffectFact): void {
-    const { own } = this.history
-    const known = own.find(({ ordinal }) => ordinal === effect.ordinal)
+    const { ordinals, own } = this.writable
+    const known = this.ownEffect(effect.ordinal)
     // keep the earlier value, however the repetition ends
     const value =
       known?.hasValue === true ? { value: known.value, hasValue: true } : defined({ isProbed: known?.isProbed })
     const before = { before: known?.state ?? "absent", isTold: known?.isTold ?? false } as const
     const order = known === undefined ? {} : { orderBefore: known.orderBefore ?? known.order }
-    const rest = own.filter((one) => one !== known)
-    this.writable.own = [...rest, { ...effect, ...value, ...before, ...order }].sort((a, b) => a.ordinal - b.ordinal)
+    ordinals.set(effect.order, effect.ordinal)
+    own.splice(this.positionOf(effect.ordinal), known === undefined ? 0 : 1, {
+      ...effect,
+      ...value,
+      ...before,
+      ...order
+    })
   }
 
   /** Records the end of an effect, or of its undo. */
@@ -298,25 +293,37 @@ export class CallFacts {
     }))
   }
 
-  private setAdopted(effects: ReadonlyArray<KnownEffect>): void {
-    const more = this.writable
-    for (const effect of more.adopted) if (effect.state === "compensated") more.undone.set(effect.key, effect)
-    const listed = new Set(effects.map(({ key }) => key))
-    more.adopted = [...effects, ...[...more.undone.values()].filter(({ key }) => !listed.has(key))]
-    more.positions = new Map(more.adopted.map(({ order }, i) => [order, i]))
+  private adopt(effects: ReadonlyArray<EffectFact>, place?: string): void {
+    const inside = (this.writable.inside ??= new Adopted())
+    inside.add(effects, place)
+  }
+
+  /** The index at which `own` has this ordinal, or would have it. Only a refused commit leaves a gap. */
+  private positionOf(ordinal: number): number {
+    const { own } = this.history
+    let position = Math.min(ordinal, own.length)
+    while (position > 0 && own[position - 1]!.ordinal >= ordinal) position--
+    return position
+  }
+
+  ownEffect(ordinal: number): KnownEffect | undefined {
+    const effect = this.history.own[this.positionOf(ordinal)]
+    return effect?.ordinal === ordinal ? effect : undefined
   }
 
   effectOf(order: number): KnownEffect | undefined {
-    const { adopted, own, positions } = this.history
-    const position = positions?.get(order)
-    return position === undefined ? own.find((effect) => effect.order === order) : adopted[position]
+    const { inside, ordinals } = this.history
+    // the effect of a tool that commits at start has the ordinal 0
+    const effect = inside?.get(order) ?? this.ownEffect(ordinals.get(order) ?? 0)
+    return effect?.order === order ? effect : undefined
   }
 
   changeEffect(order: number, change: (effect: KnownEffect) => KnownEffect): void {
-    const more = this.writable
-    const position = more.positions?.get(order)
-    if (position === undefined) more.own = more.own.map((effect) => (effect.order === order ? change(effect) : effect))
-    else more.adopted[position] = change(more.adopted[position]!)
+    const { inside, own } = this.writable
+    const effect = this.effectOf(order)
+    if (effect === undefined) return
+    if (inside?.get(order) === effect) inside.set(change(effect))
+    else own[this.positionOf(effect.ordinal)] = change(effect)
   }
 
   /** The number of attempts, not counting those that repeat an orphan. */
@@ -395,9 +402,6 @@ export class Calls {
 const strongest = ({ before }: KnownEffect, state: KnownEffect["state"]): KnownEffect["state"] =>
   before === "committed" && state === "unknown" ? before : state
 
-/** May this effect have happened, and not have been undone? */
-export const hasActed = ({ state }: EffectFact): boolean => state !== "absent" && state !== "compensated"
-
 /** Sums up the effects of a call for the policies. An effect that can be undone is undone, even beside one that cannot. */
 export const actedOf = (
   effects: ReadonlyArray<EffectFact>,
@@ -413,44 +417,8 @@ export const actedOf = (
   return acted
 }
 
-/** Adds the effects of a child run to those of its caller. A further attempt repeats them under the same keys. */
-const adopt = (adopted: ReadonlyArray<KnownEffect>, effects: ReadonlyArray<EffectFact>): ReadonlyArray<KnownEffect> => {
-  if (effects.length === 0) return adopted
-  const byKey = new Map(adopted.map((effect) => [effect.key, effect]))
-  for (const effect of effects) {
-    const before = byKey.get(effect.key)
-    if (effect.state === "absent") continue
-    if (before === undefined || replaces(effect, before))
-      byKey.set(effect.key, { before: "absent", isTold: false, ...effect, isUndoing: false })
-  }
-  return [...byKey.values()]
-}
-
-const replaces = (effect: EffectFact, before: KnownEffect): boolean => {
-  const isSame = before.order === effect.order || (before.origin !== undefined && before.origin === effect.origin)
-  // a child run never learns that its caller undoes an effect
-  if (isSame)
-    return before.isUndoing !== true && before.state !== "compensated" && before.state !== "compensationFailed"
-  return !hasActed(before) || effect.state === "committed" || undoes(effect, before)
-}
-
-/**
- * Whether undoing a repetition has also undone the earlier effect. Only a keyed tool promises that. Another tool may
- * have made a second change, or its undo may have restored the state that the earlier effect left.
- */
-const undoes = ({ keyedBy, order, state }: EffectFact, before: EffectFact): boolean =>
-  state === "compensated" && keyedBy !== undefined && keyedBy === before.keyedBy && order > before.order
-
-/** Removes the in-doubt effects of the run at `place`, which may since have found that they never happened. */
-const withoutDoubts = (adopted: ReadonlyArray<KnownEffect>, place: string | undefined): ReadonlyArray<KnownEffect> =>
-  place === undefined
-    ? adopted
-    : adopted.filter(
-        ({ isUndoing, origin = "", state }) => isUndoing === true || !isAtOrInside(origin, place) || state !== "unknown"
-      )
-
 /** Adds the one effect of a tool that commits at start. An earlier commit stays committed (F2). */
-export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact): ReadonlyArray<KnownEffect> => {
+export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact): Array<KnownEffect> => {
   const known = own.find(({ ordinal }) => ordinal === 0)
   const before = known?.state ?? "absent"
   const state = before === "committed" || effect.state === "absent" ? before : effect.state

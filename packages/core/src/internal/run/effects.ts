@@ -1,0 +1,103 @@
+/**
+ * The effects of a call, as the log knows them. `Adopted` owns those that one call has taken over from its child runs.
+ * Only `CallFacts` changes them.
+ *
+ * - **F3 One effect per key.** A further attempt repeats its child runs under the same keys, and may replace their effects.
+ * - **F4 Undone stays listed.** If the repetition of an undone effect turns out not to have happened, the undone one returns.
+ */
+import { isAtOrInside } from "../plan/node.ts"
+import type { EffectFact, EffectState } from "./event.ts"
+
+/** `before` is the state before the latest repetition. `isTold`: the current state was written to the journal. */
+export interface KnownEffect extends EffectFact {
+  readonly before: EffectState
+  readonly isTold: boolean
+  /** The order of the effect that this one repeats. Undos follow it until the repetition has run. */
+  readonly orderBefore?: number
+  /** Whether this call has begun to undo it. */
+  readonly isUndoing?: boolean
+  /** Whether a probe has confirmed it, which supplies no value. */
+  readonly isProbed?: boolean
+  /** The number of the attempt that was making this effect when its process ended. Absent if a probe found nothing. */
+  readonly cutOffIn?: number
+}
+
+/** May this effect have happened, and not have been undone? */
+export const hasActed = ({ state }: EffectFact): boolean => state !== "absent" && state !== "compensated"
+
+/** Indexed, because a handler may have 100,000 child runs, and a child run as many effects. */
+export class Adopted {
+  private readonly byKey = new Map<string, KnownEffect>()
+  private readonly byOrder = new Map<number, KnownEffect>()
+  private readonly doubts = new Set<KnownEffect>()
+  /** The undone effects that a repetition has replaced, by key (F4). */
+  private readonly undone = new Map<string, KnownEffect>()
+  private listed: ReadonlyArray<KnownEffect> | undefined
+
+  get list(): ReadonlyArray<KnownEffect> {
+    return (this.listed ??= [...this.byKey.values()])
+  }
+
+  get hasDoubts(): boolean {
+    return this.doubts.size > 0
+  }
+
+  get(order: number): KnownEffect | undefined {
+    return this.byOrder.get(order)
+  }
+
+  /** Adds an effect, or replaces the one with its key (F3). */
+  set(effect: KnownEffect): void {
+    const before = this.byKey.get(effect.key)
+    if (before?.state === "compensated") this.undone.set(before.key, before)
+    if (before !== undefined) this.unindex(before)
+    this.byKey.set(effect.key, effect)
+    this.byOrder.set(effect.order, effect)
+    if (effect.state === "unknown") this.doubts.add(effect)
+    this.listed = undefined
+  }
+
+  /** Adds the effects of a child run. Pass its `place` if it has closed after a restart. */
+  add(effects: ReadonlyArray<EffectFact>, place: string | undefined): void {
+    const dropped = place === undefined ? [] : this.dropDoubts(place)
+    for (const effect of effects) {
+      const before = this.byKey.get(effect.key)
+      if (effect.state !== "absent" && (before === undefined || replaces(effect, before)))
+        this.set({ before: "absent", isTold: false, ...effect, isUndoing: false })
+    }
+    for (const { key } of dropped) if (this.undone.has(key) && !this.byKey.has(key)) this.set(this.undone.get(key)!)
+  }
+
+  /** Removes the in-doubt effects of the run at `place`, which may since have found that they never happened. */
+  private dropDoubts(place: string): ReadonlyArray<KnownEffect> {
+    const dropped = [...this.doubts].filter(
+      ({ isUndoing, origin = "" }) => isUndoing !== true && isAtOrInside(origin, place)
+    )
+    for (const effect of dropped) {
+      this.byKey.delete(effect.key)
+      this.unindex(effect)
+    }
+    this.listed = undefined
+    return dropped
+  }
+
+  private unindex(effect: KnownEffect): void {
+    this.byOrder.delete(effect.order)
+    this.doubts.delete(effect)
+  }
+}
+
+const replaces = (effect: EffectFact, before: KnownEffect): boolean => {
+  const isSame = before.order === effect.order || (before.origin !== undefined && before.origin === effect.origin)
+  // a child run never learns that its caller undoes an effect
+  if (isSame)
+    return before.isUndoing !== true && before.state !== "compensated" && before.state !== "compensationFailed"
+  return !hasActed(before) || effect.state === "committed" || undoes(effect, before)
+}
+
+/**
+ * Whether undoing a repetition has also undone the earlier effect. Only a keyed tool promises that. Another tool may
+ * have made a second change, or its undo may have restored the state that the earlier effect left.
+ */
+const undoes = ({ keyedBy, order, state }: EffectFact, before: EffectFact): boolean =>
+  state === "compensated" && keyedBy !== undefined && keyedBy === before.keyedBy && order > before.order

@@ -260,9 +260,12 @@ export const tool: {
         spend
       }
       const run = (): unknown => execute(params, given)
-      return check(around.session === undefined ? run() : within(around, run), result).catch((rejection: unknown) => {
-        throw refusalOf(rejection)
-      })
+      return check(around.session === undefined ? run() : within(around, run), result).catch(rethrow)
     }
   })
+}
+
+/** Not a closure, which would keep the whole context of a call in memory while its tool waits. */
+const rethrow = (rejection: unknown): never => {
+  throw refusalOf(rejection)
 }

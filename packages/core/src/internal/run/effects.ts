@@ -32,10 +32,9 @@ export class Adopted {
   private readonly doubts = new Set<KnownEffect>()
   /** The undone effects that a repetition has replaced, by key (F4). */
   private readonly undone = new Map<string, KnownEffect>()
-  private listed: ReadonlyArray<KnownEffect> | undefined
 
   get list(): ReadonlyArray<KnownEffect> {
-    return (this.listed ??= [...this.byKey.values()])
+    return [...this.byKey.values()]
   }
 
   get hasDoubts(): boolean {
@@ -54,7 +53,6 @@ export class Adopted {
     this.byKey.set(effect.key, effect)
     this.byOrder.set(effect.order, effect)
     if (effect.state === "unknown") this.doubts.add(effect)
-    this.listed = undefined
   }
 
   /** Adds the effects of a child run. Pass its `place` if it has closed after a restart. */
@@ -77,7 +75,6 @@ export class Adopted {
       this.byKey.delete(effect.key)
       this.unindex(effect)
     }
-    this.listed = undefined
     return dropped
   }
 

@@ -29,36 +29,59 @@ export interface Answered {
   readonly reply: Reply
 }
 
-/** Facts that most calls lack: a call has them if it acts, asks, fails before it succeeds, or is left behind. */
-class History {
-  /** By ordinal. */
-  own: Array<KnownEffect> = []
-  /** Maps the `order` of each commit to its ordinal, because a handler may commit 100,000 times. */
+/** Even empty, these take a kilobyte. A call that acts once and succeeds needs none of them. */
+class Tables {
+  /** Maps the `order` of each commit after the first to its ordinal, because a handler may commit 100,000 times. */
   readonly ordinals = new Map<number, number>()
-  inside: Adopted | undefined
-  /** How the attempt before the present one ended. */
-  last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
-  shortage: Shortage | undefined
-  leftBehind = false
   /** The attempts that were left behind, or whose undo was, and that have no stored end. */
   readonly unended = new Set<number>()
-  /** Attempts that ended after they had been left behind. */
-  late: ReadonlyArray<number> = []
-  cleanup: string | undefined
   /** By id, including its approval. */
   readonly questions = new Map<string, Question>()
   readonly answered = new Map<number, Answered>()
   /** The failed commits of the latest attempt, by the order of their effects. */
   readonly failures = new Map<number, CommitFailure>()
+  /** The attempts that a handover or a suspension kept from reaching their tool. */
+  readonly notBegun = new Set<number>()
+}
+
+const noTables = new Tables()
+
+/** Facts that most calls lack: a call has them if it acts, asks, fails before it succeeds, or is left behind. */
+class History {
+  /** By ordinal. */
+  own: Array<KnownEffect> = []
+  inside: Adopted | undefined
+  /** How the attempt before the present one ended. */
+  last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
+  shortage: Shortage | undefined
+  leftBehind = false
+  /** Attempts that ended after they had been left behind. */
+  late: ReadonlyArray<number> = []
+  cleanup: string | undefined
   /** How many attempts only repeat an orphan, and the number of the latest one. */
   orphans = 0
   repeats: number | undefined
   /** For recovery: the last handler never began, or the call is being undone and must not run again. */
   orphan: "notBegun" | "undoing" | undefined
-  /** The attempts that a handover or a suspension kept from reaching their tool. */
-  readonly notBegun = new Set<number>()
   /** Whether the `totalTimeout` of its last timed-out attempt elapsed, and not the `timeout`. */
   hasReachedTotal = false
+  tables = noTables
+
+  get unended(): ReadonlySet<number> {
+    return this.tables.unended
+  }
+  get questions(): ReadonlyMap<string, Question> {
+    return this.tables.questions
+  }
+  get answered(): ReadonlyMap<number, Answered> {
+    return this.tables.answered
+  }
+  get failures(): ReadonlyMap<number, CommitFailure> {
+    return this.tables.failures
+  }
+  get notBegun(): ReadonlySet<number> {
+    return this.tables.notBegun
+  }
 
   /** Effects of child runs, in the order in which the runs closed. */
   get adopted(): ReadonlyArray<KnownEffect> {
@@ -97,6 +120,13 @@ export class CallFacts {
   /** Allocates the history on the first write. */
   get writable(): History {
     return (this.more ??= new History())
+  }
+
+  /** Allocates the tables on the first write. */
+  private get tables(): Tables {
+    const more = this.writable
+    if (more.tables === noTables) more.tables = new Tables()
+    return more.tables
   }
 
   get effects(): ReadonlyArray<KnownEffect> {
@@ -171,7 +201,7 @@ export class CallFacts {
     if (event.type !== "leftBehind") return
     const more = this.writable
     more.leftBehind = true
-    more.unended.add(attempt)
+    this.tables.unended.add(attempt)
     more.own = more.own.map(asSeen)
     if (inside !== undefined) this.adopt(inside)
   }
@@ -185,7 +215,7 @@ export class CallFacts {
       more.repeats = this.attempts + 1
     } else {
       more.last = { end, error: this.lastError, stop: this.stop }
-      more.failures.clear()
+      this.tables.failures.clear()
     }
     this.end = undefined
     this.stop = undefined
@@ -215,13 +245,13 @@ export class CallFacts {
         return
       }
       case "question":
-        this.writable.questions.set(note.question.id, note.question)
+        this.tables.questions.set(note.question.id, note.question)
         // the handler asks again, so it could not use the earlier answer
         if (this.history.answered.get(note.ordinal)?.prompt === note.question.prompt)
-          this.history.answered.delete(note.ordinal)
+          this.tables.answered.delete(note.ordinal)
         return
       case "reply": {
-        const { answered, questions } = this.writable
+        const { answered, questions } = this.tables
         const { id, kind, prompt } = questions.get(note.question)!
         questions.set(id, withReply(questions.get(id)!, note.reply))
         if (kind === "question") answered.set(ordinalOf(id), { prompt, reply: note.reply })
@@ -230,7 +260,7 @@ export class CallFacts {
       case "withdrawn": {
         // the question may belong to a child run
         const question = this.history.questions.get(note.question)
-        if (question !== undefined) this.writable.questions.set(question.id, withdrawn(question, note.reason))
+        if (question !== undefined) this.tables.questions.set(question.id, withdrawn(question, note.reason))
         return
       }
       case "childClosed":
@@ -238,19 +268,19 @@ export class CallFacts {
         if (note.hasLeftBehind) this.writable.leftBehind = true
         return
       case "late":
-        this.writable.unended.delete(note.attempt)
+        this.tables.unended.delete(note.attempt)
         if (note.isUndo !== true && note.isAfterReport !== true)
           this.writable.late = [...this.history.late, note.attempt]
         return
       case "cleanupFailed":
         return this.addCleanup(note.cleanup)
       case "strayed":
-        this.writable.unended.add(this.attempts)
+        this.tables.unended.add(this.attempts)
         this.writable.leftBehind = true
         return
       case "notBegun":
         this.writable.orphan = "notBegun"
-        this.writable.notBegun.add(this.attempts)
+        this.tables.notBegun.add(this.attempts)
     }
   }
 
@@ -260,14 +290,14 @@ export class CallFacts {
   }
 
   private intend(effect: EffectFact): void {
-    const { ordinals, own } = this.writable
+    const { own } = this.writable
     const known = this.ownEffect(effect.ordinal)
     // keep the earlier value, however the repetition ends
     const value =
       known?.hasValue === true ? { value: known.value, hasValue: true } : defined({ isProbed: known?.isProbed })
     const before = { before: known?.state ?? "absent", isTold: known?.isTold ?? false } as const
     const order = known === undefined ? {} : { orderBefore: known.orderBefore ?? known.order }
-    ordinals.set(effect.order, effect.ordinal)
+    if (effect.ordinal > 0) this.tables.ordinals.set(effect.order, effect.ordinal)
     own.splice(this.positionOf(effect.ordinal), known === undefined ? 0 : 1, {
       ...effect,
       ...value,
@@ -278,7 +308,7 @@ export class CallFacts {
 
   /** Records the end of an effect, or of its undo. */
   private learn(note: Extract<CallNote, { readonly type: "effect" }>): void {
-    if (note.failure !== undefined) this.writable.failures.set(note.order, note.failure)
+    if (note.failure !== undefined) this.tables.failures.set(note.order, note.failure)
     this.changeEffect(note.order, ({ orderBefore, ...effect }) => ({
       ...effect,
       ...(orderBefore !== undefined && note.state === "absent" && note.why !== "failure" ? { orderBefore } : {}),
@@ -312,9 +342,8 @@ export class CallFacts {
   }
 
   effectOf(order: number): KnownEffect | undefined {
-    const { inside, ordinals } = this.history
-    // the effect of a tool that commits at start has the ordinal 0
-    const effect = inside?.get(order) ?? this.ownEffect(ordinals.get(order) ?? 0)
+    const { inside, tables } = this.history
+    const effect = inside?.get(order) ?? this.ownEffect(tables.ordinals.get(order) ?? 0)
     return effect?.order === order ? effect : undefined
   }
 

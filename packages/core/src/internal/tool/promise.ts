@@ -54,8 +54,8 @@ export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "r
   readonly isStored: boolean
 }
 
-/** All services of the fiber, although the types of promise tools need none. */
-const context: Effect.Effect<Context.Context<never>> = Effect.context()
+/** The attempt and all services of its fiber, although the types of promise tools need none. */
+const current = Effect.zip(running, Effect.context())
 
 export const promiseHandler =
   (
@@ -63,46 +63,57 @@ export const promiseHandler =
     onRejected?: (rejection: unknown) => unknown
   ) =>
   (params: never): Effect.Effect<unknown, unknown> =>
-    Effect.flatMap(Effect.zip(running, context), ([attempt, services]) => {
-      const { attempt: number, call, epoch, idempotencyKey, onBound, progress, runId, spend } = attempt
-      const { over, ...asking } = promiseAsk(attempt, services)
-      const toolContext = {
-        ...{ runId, epoch, call, attempt: number, idempotencyKey },
-        onBound,
-        spend,
-        progress,
-        signal: attempt.signal.abort,
-        commit: promiseCommit(attempt, services),
-        ...asking,
-        services,
-        isStored: attempt.isStored
-      }
-      const errorOf = (rejection: unknown): unknown =>
-        isCallError(rejection)
-          ? rejection
-          : onRejected
-            ? onRejected(rejection)
-            : new CallError({ reason: new Rejected({ error: rejection }) })
-      return Effect.callback<unknown, unknown>((resume) => {
+    Effect.flatMap(current, ([attempt, services]) =>
+      Effect.callback<unknown, unknown>((resume) => {
+        const asking = new Asking(attempt, services)
         const answered = (value: unknown) => {
-          over()
+          asking.withdraw()
           resume(Effect.succeed(value))
         }
         const rejected = (rejection: unknown) => {
-          over()
+          asking.withdraw()
           // the promise obeyed its signal, which is no answer and does not say what had happened by then
           if (attempt.signal.reason !== undefined && isAbort(rejection, attempt.signal.reason)) resume(Effect.interrupt)
           else if (isRefusal(rejection)) resume(Effect.die(rejection))
-          else resume(Effect.suspend(() => Effect.fail(errorOf(rejection))))
+          else resume(Effect.suspend(() => Effect.fail(errorOf(rejection, onRejected))))
         }
         // in one step, so that no rejection is ever without a handler, which would end the process
         try {
-          Promise.resolve(execute(params, toolContext)).then(answered, rejected)
+          Promise.resolve(execute(params, contextOf(attempt, services, asking))).then(answered, rejected)
         } catch (defect) {
           rejected(defect)
         }
       })
-    })
+    )
+
+/** Only the tool holds this object, so a waiting call keeps just the parts that its tool still uses. */
+const contextOf = (attempt: Running, services: Context.Context<never>, asking: Asking): PromiseContext => ({
+  runId: attempt.runId,
+  epoch: attempt.epoch,
+  call: attempt.call,
+  attempt: attempt.attempt,
+  idempotencyKey: attempt.idempotencyKey,
+  onBound: attempt.onBound,
+  spend: attempt.spend,
+  progress: attempt.progress,
+  signal: attempt.signal.abort,
+  commit: promiseCommit(attempt, services),
+  ask: (options) => handled(asking.ask(options).then(valueOf)),
+  askResult: (options) => handled(asking.ask(options)),
+  services,
+  isStored: attempt.isStored
+})
+
+const errorOf = (rejection: unknown, onRejected?: (rejection: unknown) => unknown): unknown => {
+  if (isCallError(rejection)) return rejection
+  return onRejected ? onRejected(rejection) : new CallError({ reason: new Rejected({ error: rejection }) })
+}
+
+/** Prevents an unhandled rejection if the handler does not await the promise. The report lists the effect or question anyway. */
+const handled = <A>(promise: Promise<A>): Promise<A> => {
+  promise.catch(() => {})
+  return promise
+}
 
 /** Whether this rejection is the abort itself: the reason of the signal, or an error that a library made of it. */
 const isAbort = (rejection: unknown, reason: unknown): boolean => {
@@ -190,9 +201,7 @@ const promiseCommit =
         else reject(rejectionOf(exit.cause))
       })
     })
-    // no unhandled rejection if the handler does not await it; the report lists the effect
-    promise.catch(() => {})
-    return promise
+    return handled(promise)
   }
 
 const rejectionOf = (cause: Cause.Cause<unknown>): unknown => {
@@ -213,12 +222,22 @@ const refusals = new WeakSet<object>()
 /** Whether a person or the gate refused, or the gate timed out. Such an error is not the tool's own answer. */
 const isRefusal = (u: unknown): boolean => typeof u === "object" && u !== null && refusals.has(u)
 
-/** Makes the functions for one attempt. Call `over` when its handler has ended, to withdraw its open questions. */
-const promiseAsk = (attempt: Running, context: Context.Context<never>): PromiseAsk & { readonly over: () => void } => {
-  const open = new Set<Fiber.Fiber<unknown, unknown>>()
-  const wait = (options: QuestionOptions<AnySchema>): Promise<Result.Result<any, Denied>> =>
-    new Promise((resolve, reject: (reason: unknown) => void) => {
-      const fiber = Effect.runForkWith(context)(attempt.ask(options))
+/** The open questions of one attempt. */
+class Asking {
+  private readonly attempt: Running
+  private readonly services: Context.Context<never>
+  private open: Set<Fiber.Fiber<unknown, unknown>> | undefined
+
+  constructor(attempt: Running, services: Context.Context<never>) {
+    this.attempt = attempt
+    this.services = services
+  }
+
+  ask(options: QuestionOptions<AnySchema>): Promise<Result.Result<any, Denied>> {
+    const { attempt, services } = this
+    const open = (this.open ??= new Set())
+    return new Promise((resolve, reject: (reason: unknown) => void) => {
+      const fiber = Effect.runForkWith(services)(attempt.ask(options))
       open.add(fiber)
       fiber.addObserver((exit) => {
         open.delete(fiber)
@@ -227,17 +246,11 @@ const promiseAsk = (attempt: Running, context: Context.Context<never>): PromiseA
         else reject(Cause.squash(exit.cause))
       })
     })
-  // no unhandled rejection if the handler does not await it; the report lists the question
-  const handled = <A>(promise: Promise<A>): Promise<A> => {
-    promise.catch(() => {})
-    return promise
   }
-  return {
-    ask: (options) => handled(wait(options).then(valueOf)),
-    askResult: (options) => handled(wait(options)),
-    over: () => {
-      for (const fiber of open) fiber.interruptUnsafe()
-    }
+
+  /** Call this when the handler has ended. */
+  withdraw(): void {
+    for (const fiber of this.open ?? []) fiber.interruptUnsafe()
   }
 }
 

@@ -4,8 +4,10 @@
  */
 import { Contract, Fanout, Journal, Plan, Tool } from "@toolscope/core"
 import * as promise from "@toolscope/promise"
+import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 
 export interface Item {
@@ -29,6 +31,9 @@ export const names = [
   "Toolscope",
   "Toolscope, 8 at a time",
   "Toolscope, with a journal",
+  "Toolscope, side effects",
+  "Toolscope, in a layer",
+  "Toolscope, fromPromise",
   "Toolscope, promises"
 ] as const
 export type Name = (typeof names)[number]
@@ -56,16 +61,28 @@ const asynchronous = async (item: Item): Promise<Answer> => {
 /** A string would be unfair: `forEach` would parse it for each call, while Toolscope parses it once. */
 const timeout = Duration.seconds(30)
 
+/** Stands in for the sockets of real requests. Without it, the garbage collector would free parts of each waiting call. */
+const pending: Array<unknown> = []
+
+/** The services of a large application. */
+const services = Context.makeUnsafe(new Map(Array.from({ length: 100 }, (_, i) => [`service ${i}`, i])))
+
 /** With `never`, handlers do not answer. That measures the memory of a waiting call. */
 export const contender = (name: Name, kind: Kind | "never"): Run => {
   const execute =
     kind === "never"
-      ? () => new Promise<never>(() => {})
+      ? () => new Promise<never>((resolve) => void pending.push(resolve))
       : kind === "waits"
         ? asynchronous
         : (item: Item) => Promise.resolve(answerTo(item))
   const handler = (item: Item): Effect.Effect<Answer> =>
     kind === "atOnce" ? Effect.sync(() => answerTo(item)) : Effect.promise(() => execute(item))
+
+  const options = { parameters: Item, success: Answer, contract: Contract.readOnly }
+  const fanout = <R>(tool: Tool.Tool<"tool", Item, Answer, never, R>, items: ReadonlyArray<Item>) => {
+    const plan = Plan.all(items.map((item) => Plan.call(tool, item)))
+    return Fanout.run(plan, { concurrency: name.endsWith(eight) ? 8 : items.length, timeout })
+  }
 
   switch (name) {
     case "Promise.all":
@@ -84,18 +101,27 @@ export const contender = (name: Name, kind: Kind | "never"): Run => {
       }
     }
     case "Toolscope":
-    case "Toolscope, 8 at a time":
+    case "Toolscope, 8 at a time": {
+      const tool = Tool.make("tool", { ...options, handler })
+      return (items) => Effect.runPromise(fanout(tool, items))
+    }
     case "Toolscope, with a journal": {
-      const tool = Tool.make("tool", { parameters: Item, success: Answer, contract: Contract.readOnly, handler })
-      return (items) => {
-        const plan = Plan.all(items.map((item) => Plan.call(tool, item)))
-        const fanout = Fanout.run(plan, { concurrency: name.endsWith(eight) ? 8 : items.length, timeout })
-        return Effect.runPromise(
-          name === "Toolscope, with a journal"
-            ? Effect.provideService(fanout, Journal.Current, Journal.memory())
-            : fanout
-        )
-      }
+      const tool = Tool.make("tool", { ...options, handler })
+      return (items) => Effect.runPromise(Effect.provideService(fanout(tool, items), Journal.Current, Journal.memory()))
+    }
+    case "Toolscope, side effects": {
+      const tool = Tool.make("tool", { ...options, contract: Contract.idempotent, handler })
+      return (items) => Effect.runPromise(fanout(tool, items))
+    }
+    case "Toolscope, in a layer": {
+      const tool = Tool.make("tool", options)
+      const handlers = Effect.runSyncWith(services)(Effect.scoped(Layer.build(tool.toLayer(handler))))
+      const run = Effect.runPromiseWith(Context.merge(services, handlers))
+      return (items) => run(fanout(tool, items))
+    }
+    case "Toolscope, fromPromise": {
+      const tool = Tool.fromPromise("tool", { ...options, execute })
+      return (items) => Effect.runPromise(fanout(tool, items))
     }
     case "Toolscope, promises": {
       const tool = promise.tool({

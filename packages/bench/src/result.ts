@@ -58,6 +58,8 @@ const memoryLimit = 4_000
 
 const ours: Name = "Toolscope"
 
+const isChecked = (name: string): boolean => name.startsWith(ours) && name !== ("Toolscope, promises" satisfies Name)
+
 const handlers = { waits: "waits once", atOnce: "answers at once" } as const
 
 export const checksOf = (rows: ReadonlyArray<Row>, memory: ReadonlyArray<Memory>): ReadonlyArray<Check> => {
@@ -71,7 +73,9 @@ export const checksOf = (rows: ReadonlyArray<Row>, memory: ReadonlyArray<Memory>
   const [fewer, most] = watched.slice(-2)
   return [
     ...rows
-      .filter(({ name }) => name.startsWith(ours) && name !== ("Toolscope, promises" satisfies Name))
+      .filter(({ name }) => isChecked(name))
+      // a promise cannot answer at once
+      .filter(({ kind, name }) => kind === "waits" || name !== ("Toolscope, fromPromise" satisfies Name))
       .map(({ calls, kind, name, toForEach }) =>
         check(
           `${name}, ${handlers[kind]}: a call among ${calls.toLocaleString("en")}, beside forEach`,
@@ -89,8 +93,10 @@ export const checksOf = (rows: ReadonlyArray<Row>, memory: ReadonlyArray<Memory>
           )
         ]),
     ...memory
-      .filter(({ name }) => name === ours)
-      .map(({ bytes }) => check("bytes of heap for each call that waits", Math.round(bytes), memoryLimit))
+      .filter(({ name }) => isChecked(name))
+      .map(({ bytes, name }) =>
+        check(`${name}: bytes of heap for each call that waits`, Math.round(bytes), memoryLimit)
+      )
   ]
 }
 

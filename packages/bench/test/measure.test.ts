@@ -48,7 +48,7 @@ describe("measuring", () => {
         ["Toolscope, waits once: a call among 1,000, beside forEach", 0.6, true],
         ["Toolscope, waits once: a call among 10,000, beside forEach", 1.2, false],
         ["a call among 10,000, beside one among 1,000", 2, false],
-        ["bytes of heap for each call that waits", 4_000, true]
+        ["Toolscope: bytes of heap for each call that waits", 4_000, true]
       ]
     )
     const table = tableOf({ rows: all, memory, checks })

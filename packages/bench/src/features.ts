@@ -109,7 +109,7 @@ const features: { readonly [name: string]: (n: number) => Run } = {
   budget: (n) => all(n, read, { budget: { calls: n } }),
   permits: (n) => all(n, read, { concurrency: n, limits: { tools: { read: 8 }, waiting: Infinity } }),
   resources: (n) => all(n, lock, { concurrency: n }),
-  "resources, behind a call that waits for one": (n) =>
+  "resources, with a blocked call first in the queue": (n) =>
     run(Plan.quorum(n, [hog, hog, ...times(n, lock)]), { concurrency: n + 2 }),
   approvals: (n) => answered(all(n, read, { approval: "always" })),
   questions: (n) => answered(all(n, ask)),
@@ -117,12 +117,12 @@ const features: { readonly [name: string]: (n: number) => Run } = {
   "questions that are answered one by one": (n) => oneByOne(all(n, ask)),
   "child runs": (n) => all(n, parent),
   "one child run that is undone": (n) => run(undone([callOf("agent", all(n, book))]), { concurrency: 1 }),
-  "commits of one handler that are undone": (n) =>
+  "undone commits in one handler": (n) =>
     run(undone([callOf("import", repeated(n, commitOnce), gated)]), { concurrency: 1 }),
-  "child runs of one handler that act": (n) => run(callOf("agent", repeated(n, run(book)))),
+  "child runs with side effects in one handler": (n) => run(callOf("agent", repeated(n, run(book)))),
   "parallel fan-outs of a stored program": (n) => {
     const slow = callOf("slow", Semaphore.makeUnsafe(1).withPermit(Effect.sleep(0)))
-    return storedAndReplayed(Effect.all(times(n, run(slow)), { concurrency: "unbounded" }))
+    return storedAndReplayed(Effect.all(times(n, run(slow)), { concurrency: n }))
   },
   "log and replay": (n) => storedAndReplayed(all(n, book)),
   "suspension and replay": (n) => storedAndReplayed(all(n, ask)),

@@ -297,7 +297,8 @@ export const toData = (contract: Contract): Data => {
 }
 
 /**
- * Rebuilds a contract whose functions are gone. Its probe dies, and so does its undo, unless `undo` supplies one.
+ * Rebuilds a contract from stored data, which holds no functions. The rebuilt `probe` always dies. A custom
+ * `compensate` calls `undo`, and dies if it gets no Effect.
  *
  * @internal
  */

@@ -123,7 +123,7 @@ export interface Any extends Tool<string, never, unknown, unknown, unknown> {}
 export interface Definition<Name extends string, I, V, A, E> extends Tool<Name, I, A, E, Handler<Name>> {
   /**
    * Makes the layer that provides the handler. The handler gets the services of both the layer and the fan-out. If both
-   * have the same service, it gets the fan-out's.
+   * provide the same service, the one from the fan-out wins.
    */
   readonly toLayer: <R>(handler: (params: V) => Effect.Effect<A, E, R>) => Layer.Layer<Handler<Name>, never, R>
 }

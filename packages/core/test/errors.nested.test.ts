@@ -11,7 +11,7 @@ import { reading } from "./support.ts"
 type Failing = Effect.Effect<unknown, unknown>
 
 for (const [how, pass] of Object.entries<(inner: Failing) => Failing>({ fails: identity, dies: Effect.orDie }))
-  it.effect(`a JSON report does not double with each level whose handler ${how}`, () =>
+  it.effect(`a JSON report does not double in size with each nested handler that ${how}`, () =>
     Effect.gen(function* () {
       let failing: Failing = Effect.fail({ message: "sold out", code: "E_SEATS" })
       for (let depth = 0; depth < 10; depth++) failing = Fanout.run(Plan.effect(pass(failing), reading))

@@ -1,5 +1,5 @@
 /**
- * With `agree: true`, a quorum compares results as JSON, even if no schema has encoded them.
+ * With `agree: true`, a quorum compares results by content, even if no schema has encoded them.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Fanout, Plan } from "@toolscope/core"
@@ -32,10 +32,10 @@ const agree = (...values: ReadonlyArray<unknown>) => {
 
 const kinds: Record<string, (n: number) => unknown> = {
   "objects with private fields": (n) => new Money(n),
-  "such objects inside others": (n) => ({ quotes: [new Quote(n)] }),
-  "such objects in a map": (n) => new Map([["price", new Money(n)]]),
-  "such objects in a set": (n) => new Set([new Money(n)]),
-  "such objects in an Option": (n) => Option.some(new Money(n)),
+  "nested objects with private fields": (n) => ({ quotes: [new Quote(n)] }),
+  "maps of objects with private fields": (n) => new Map([["price", new Money(n)]]),
+  "sets of objects with private fields": (n) => new Set([new Money(n)]),
+  "Options of objects with private fields": (n) => Option.some(new Money(n)),
   URLs: (n) => new URL(`https://example.com/${n}`),
   buffers: (n) => new Uint8Array([n]).buffer,
   secrets: (n) => Option.some(Redacted.make(n)),
@@ -54,7 +54,7 @@ describe("a quorum that must agree", () => {
       })
     )
 
-  it.effect("matches a value with its JSON, which is all that remains of it after a restart", () =>
+  it.effect("treats a value and its JSON as equal, because only the JSON survives a restart", () =>
     Effect.gen(function* () {
       const value = { at: new Date(0), note: undefined, quote: new Quote(3) }
       assert.isTrue(yield* agree(value, JSON.parse(JSON.stringify(value))))

@@ -34,7 +34,7 @@ describe("a fan-out with 2,500 calls", () => {
     })
   )
 
-  it("copies its owner's services only once, however many were provided one by one", async () => {
+  it("copies its owner's services at most once, even if they were provided one by one", async () => {
     const plan = Plan.all(Array.from({ length: size }, () => Plan.effect(Effect.void, reading)))
     for (let provided = 0; provided < 10; provided++) {
       const base = new Counted([["database", 0]])

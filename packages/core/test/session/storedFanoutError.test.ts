@@ -28,7 +28,7 @@ const failures: Record<string, Failing> = {
   "an answer after its timeout": Fanout.run(Plan.effect(late, Contract.readOnly, { timeout: 5 })),
   "a stop": Fanout.run(room, { signal: AbortSignal.abort("enough") }),
   "a budget": Fanout.run(read(Effect.never), { budget: { wallClock: 5 } }),
-  "an agree that throws": Fanout.run(Plan.quorum(2, [room, room], { agree })),
+  "an agree function that throws": Fanout.run(Plan.quorum(2, [room, room], { agree })),
   "a child run that failed": Fanout.run(read(Fanout.run(read(Fanout.run(soldOut)))))
 }
 

@@ -265,7 +265,7 @@ export const tool: {
   })
 }
 
-/** Not a closure, which would keep the whole context of a call in memory while its tool waits. */
+/** Defined at module level, because a closure would keep the call's whole context in memory while the tool waits. */
 const rethrow = (rejection: unknown): never => {
   throw refusalOf(rejection)
 }

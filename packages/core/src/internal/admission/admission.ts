@@ -385,7 +385,7 @@ export class Admission {
     }
   }
 
-  /** Yields the requests that may overtake the first one. A grant frees no permit, so we search the needs only once. */
+  /** Yields the requests that may overtake the first one. A grant never unblocks a request, so one pass over `needs` is enough. */
   private *overtaking(aside: ReadonlyArray<string>): Generator<Ticket> {
     // every request needs this permit
     const isFull = () => this.limits.has(sessionPermit) && this.left(sessionPermit) <= 0

@@ -118,7 +118,7 @@ export interface Engine {
   readonly firstOrder: number
   /** Runs a task after all fibers that are ready now. */
   readonly later: (task: () => void) => void
-  /** Calls `then` in a tick, after `millis`. Pass the run that `then` refers to, or the timer keeps it in memory. */
+  /** Calls `then` in a tick, after `millis`. If `then` captures a run, pass it as `of`, so that it can be freed early. */
   readonly after: (millis: number, then: () => void, of?: LiveRun) => void
   /** Calls `then` in a tick when {@link running} has reached `at`. The timer may be dropped once its attempt or undo is over. */
   readonly limit: (of: { readonly isOver: boolean }, at: number, then: () => void) => void
@@ -179,7 +179,7 @@ export const IsInRun: Context.Reference<boolean> = Context.Reference<boolean>("@
 
 /**
  * Effect stacks up to eight added services on a context, and copies all services when it adds the ninth. Each attempt
- * adds two, so a nearly full stack would cost one copy per call. Unless the plan is small, we make that copy once.
+ * adds two, so a nearly full stack would cost one copy per call. We flatten the context once, unless the plan is small.
  */
 const flatFor = (nodes: number, services: Context.Context<never>): Context.Context<never> =>
   nodes > 8 ? Context.omit()(services) : services

@@ -1,6 +1,6 @@
 /**
- * Errors as JSON, and back. A tool's `failure` schema encodes the errors that it declares. Of any other error, we keep
- * the fields that a program is likely to read.
+ * Errors as JSON, and back. A tool's `failure` schema encodes the errors that it declares. A `CallError` or
+ * `FanoutError` keeps its class. For any other error, we keep the fields that a program is likely to read.
  */
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
@@ -154,7 +154,7 @@ export const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
 
 // ---- failed child runs
 
-/** A `FanoutError`. Its calls refer to their errors by index, or each level of child runs would double the size. */
+/** A `FanoutError`. Its calls refer to their errors by index. Otherwise the JSON would double with each level of child runs. */
 interface SavedFanout {
   readonly errors: ReadonlyArray<SavedError>
   readonly reason: Json
@@ -165,7 +165,7 @@ interface SavedFanout {
 
 type Failure = Pick<FanoutErrors.FanoutError<unknown>, "reason" | "report">
 
-/** Replaces the errors of all calls, and the other fields that `more` returns. */
+/** Applies `map` to every call's errors, and merges the result of `more` into each call of the report. */
 const mapCalls = (
   { reason, report }: Failure,
   map: (error: unknown) => unknown,
@@ -184,7 +184,7 @@ const mapCalls = (
   }
 }
 
-/** A replay lacks the tools of the child run, so we store values as a JSON report shows them: encoded, and without secrets. */
+/** A replay lacks the tools of the child run, so we store values encoded and with secrets hidden, as in a JSON report. */
 const saveFanout = (failure: FanoutErrors.FanoutError<unknown>, depth: number): SavedError => {
   const indexes = new Map<unknown, number>()
   const indexOf = (error: unknown) => indexes.get(error) ?? indexes.set(error, indexes.size).size - 1

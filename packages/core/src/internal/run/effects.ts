@@ -1,9 +1,11 @@
 /**
- * The effects of a call, as the log knows them. `Adopted` owns those that one call has taken over from its child runs.
+ * The effects of a call, as recorded in the log. `Adopted` owns the effects that a call inherits from its child runs.
  * Only `CallFacts` changes them.
  *
- * - **F3 One effect per key.** A further attempt repeats its child runs under the same keys, and may replace their effects.
- * - **F4 Undone stays listed.** If the repetition of an undone effect turns out not to have happened, the undone one returns.
+ * - **F3 One effect per key.** A later attempt repeats the call's child runs with the same keys, so its effects may
+ *   replace the earlier ones.
+ * - **F4 Undone effects stay listed.** A later attempt may replace an undone effect. If we then learn that the new
+ *   effect never happened, we list the undone one again.
  */
 import { isAtOrInside } from "../plan/node.ts"
 import type { EffectFact, EffectState } from "./event.ts"
@@ -25,7 +27,7 @@ export interface KnownEffect extends EffectFact {
 /** May this effect have happened, and not have been undone? */
 export const hasActed = ({ state }: EffectFact): boolean => state !== "absent" && state !== "compensated"
 
-/** Indexed, because a handler may have 100,000 child runs, and a child run as many effects. */
+/** We index the effects, because a handler may start 100,000 child runs, and one child run may have 100,000 effects. */
 export class Adopted {
   private readonly byKey = new Map<string, KnownEffect>()
   private readonly byOrder = new Map<number, KnownEffect>()
@@ -45,7 +47,7 @@ export class Adopted {
     return this.byOrder.get(order)
   }
 
-  /** Adds an effect, or replaces the one with its key (F3). */
+  /** Adds an effect, replacing any effect with the same key (F3). */
   set(effect: KnownEffect): void {
     const before = this.byKey.get(effect.key)
     if (before?.state === "compensated") this.undone.set(before.key, before)
@@ -55,7 +57,7 @@ export class Adopted {
     if (effect.state === "unknown") this.doubts.add(effect)
   }
 
-  /** Adds the effects of a child run. Pass its `place` if it has closed after a restart. */
+  /** Adds the effects of a child run. Pass `place` if that run was recovered from the log. */
   add(effects: ReadonlyArray<EffectFact>, place: string | undefined): void {
     const dropped = place === undefined ? [] : this.dropDoubts(place)
     for (const effect of effects) {

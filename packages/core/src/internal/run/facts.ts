@@ -29,9 +29,9 @@ export interface Answered {
   readonly reply: Reply
 }
 
-/** Even empty, these take a kilobyte. A call that acts once and succeeds needs none of them. */
+/** These collections use a kilobyte even when empty, and most calls with a single effect never need them. */
 class Tables {
-  /** Maps the `order` of each commit after the first to its ordinal, because a handler may commit 100,000 times. */
+  /** Maps a commit's `order` to its ordinal, because a search through 100,000 commits is slow. Ordinal 0 has no entry. */
   readonly ordinals = new Map<number, number>()
   /** The attempts that were left behind, or whose undo was, and that have no stored end. */
   readonly unended = new Set<number>()
@@ -328,7 +328,7 @@ export class CallFacts {
     inside.add(effects, place)
   }
 
-  /** The index at which `own` has this ordinal, or would have it. Only a refused commit leaves a gap. */
+  /** The index of this ordinal in `own`, or its insertion point. The search is short: only refused commits leave gaps. */
   private positionOf(ordinal: number): number {
     const { own } = this.history
     let position = Math.min(ordinal, own.length)

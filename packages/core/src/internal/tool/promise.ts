@@ -54,7 +54,7 @@ export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "r
   readonly isStored: boolean
 }
 
-/** The attempt and all services of its fiber, although the types of promise tools need none. */
+/** The running attempt and its fiber's services. We pass on all services, even though promise tools declare none. */
 const current = Effect.zip(running, Effect.context())
 
 export const promiseHandler =
@@ -86,7 +86,7 @@ export const promiseHandler =
       })
     )
 
-/** Only the tool holds this object, so a waiting call keeps just the parts that its tool still uses. */
+/** We keep no reference to this object, so the garbage collector can free its unused parts while the call waits. */
 const contextOf = (attempt: Running, services: Context.Context<never>, asking: Asking): PromiseContext => ({
   runId: attempt.runId,
   epoch: attempt.epoch,

@@ -104,7 +104,7 @@ export const running: Effect.Effect<Running> = Effect.withFiber((fiber) => {
   throw new Error("no attempt is running here: this works only inside the handler of a call")
 })
 
-/** Adds the services that a handler lacks. Merging copies all services, so the calls of a run share one copy. */
+/** Adds the services that a handler lacks. Each merge makes a copy of all services, so we merge only once per run. */
 export const withDefaults = (defaults: Services): ((own: Services) => Services) => {
   const shared = memoize((ofRun: Services) => Context.mergeAll(defaults, ofRun))
   return (own) => {

@@ -25,6 +25,17 @@ class Quote {
   }
 }
 
+class Price {
+  readonly currency = "EUR"
+  readonly #cents: number
+  constructor(cents: number) {
+    this.#cents = cents
+  }
+  get cents() {
+    return this.#cents
+  }
+}
+
 const agree = (...values: ReadonlyArray<unknown>) => {
   const calls = values.map((value) => Plan.effect(Effect.succeed(value), reading))
   return Effect.isSuccess(Fanout.run(Plan.quorum(2, calls, { agree: true })))
@@ -36,6 +47,13 @@ const kinds: Record<string, (n: number) => unknown> = {
   "maps of objects with private fields": (n) => new Map([["price", new Money(n)]]),
   "sets of objects with private fields": (n) => new Set([new Money(n)]),
   "Options of objects with private fields": (n) => Option.some(new Money(n)),
+  "objects with getters": (n) => new Price(n),
+  "symbol keys": (n) => ({ id: 1, [Symbol.for("n")]: n }),
+  "shared references": (n) => {
+    let tree: object = { n }
+    for (let depth = 0; depth < 40; depth++) tree = { left: tree, right: tree }
+    return tree
+  },
   URLs: (n) => new URL(`https://example.com/${n}`),
   buffers: (n) => new Uint8Array([n]).buffer,
   secrets: (n) => Option.some(Redacted.make(n)),

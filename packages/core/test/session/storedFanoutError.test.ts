@@ -101,6 +101,38 @@ describe("a stored FanoutError", () => {
     })
   )
 
+  it.effect("keeps the message of a declared error, but no field that its schema lacks", () =>
+    Effect.gen(function* () {
+      const error = Object.assign(new Error("unauthorized"), { code: 401, token: "hunter2" })
+      const failure = Schema.Struct({ code: Schema.Number })
+      const login = Plan.effect(Effect.fail<typeof failure.Type>(error), Contract.readOnly, { failure })
+      const log = Log.memory()
+      const [first, replayed] = yield* firstAndReplayed(Fanout.run(login), "a step", log)
+      assert.deepStrictEqual([replayed.message, Object(replayed.cause).code], [first.message, 401])
+      assert.notInclude(JSON.stringify((yield* log.open("s")).ticks), "hunter2")
+    })
+  )
+
+  it.effect("keeps the fields that the program has added or changed", () =>
+    Effect.gen(function* () {
+      const changes = { status: 503, reason: { _tag: "Closed", calls: [] } }
+      const [, replayed] = yield* firstAndReplayed(
+        Effect.mapError(Fanout.run(soldOut), (e) => Object.assign(e, changes))
+      )
+      assert.deepStrictEqual({ status: Object(replayed).status, reason: replayed.reason as unknown }, changes)
+    })
+  )
+
+  it.effect("is stored once, even if the error of a call refers back to it", () =>
+    Effect.gen(function* () {
+      const error = new Error("sold out")
+      const failing = Effect.mapError(Fanout.run(read(Effect.fail(error))), (outer) => (error.cause = outer))
+      const log = Log.memory()
+      yield* firstAndReplayed(failing, "a step", log)
+      assert.lengthOf(JSON.stringify((yield* log.open("s")).ticks).match(/"report"/g)!, 1)
+    })
+  )
+
   it.effect("holds the error of each call once, however deep its child runs are", () =>
     Effect.gen(function* () {
       let failing: Failing = Effect.fail({ code: "E_SEATS" })

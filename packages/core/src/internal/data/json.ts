@@ -95,7 +95,7 @@ const own = (object: object, above: Array<object>, nodes: Walk): { [key: string]
 }
 
 /** Sets an own property, even if its name is `__proto__`. */
-const define = (object: object, key: string, value: unknown): void => {
+const define = (object: object, key: PropertyKey, value: unknown): void => {
   Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
 }
 
@@ -162,21 +162,36 @@ export const canonical = (value: unknown): unknown => {
 
 /**
  * Prepares a value for `Equal.equals`, which cannot see private fields. Like `JSON.stringify`, this calls `toJSON` and
- * drops `undefined` fields. But it keeps the content that JSON would lose, such as a secret or the entries of a `Map`.
+ * drops `undefined` fields. But it keeps the content that JSON would lose, such as secrets, getters and maps.
  */
-export const comparable = (u: unknown, above: ReadonlyArray<object> = []): unknown => {
+export const comparable = (u: unknown, copies: WeakMap<object, unknown>): unknown => {
   if (typeof u !== "object" || u === null) return u
-  if (above.includes(u)) return `[circular ${above.indexOf(u)}]`
-  const path = [...above, u]
-  const inner = (value: unknown) => comparable(value, path)
-  if (Array.isArray(u)) return u.map(inner)
-  if (u instanceof Map || u instanceof Set) return new Set(Array.from(u, inner))
+  if (copies.has(u)) return copies.get(u)
+  const inner = (value: unknown) => comparable(value, copies)
+  // register a copy before filling it, because the value may contain itself
+  const copyAs = <A>(empty: A): A => copies.set(u, empty).get(u) as A
   if (Option.isOption(u)) return Option.map(u, inner)
   if (Equal.isEqual(u) || u instanceof Error || ArrayBuffer.isView(u)) return u
   const json: unknown = "toJSON" in u && typeof u.toJSON === "function" ? u.toJSON() : u
-  if (json !== u) return inner(json)
-  if (Object.keys(u).length === 0) return u
-  return Object.fromEntries(Object.entries(defined(u)).map(([key, value]) => [key, inner(value)]))
+  if (Array.isArray(json)) return Object.assign(copyAs([]), json.map(inner))
+  if (json instanceof Map || json instanceof Set) {
+    const entries = copyAs(new Set())
+    for (const entry of json) entries.add(inner(entry))
+    return entries
+  }
+  if (!isRecord(json) || Object.keys(json).length === 0) return json
+  const copy = copyAs({})
+  for (const key of [...Reflect.ownKeys(json), ...gettersOf(Object.getPrototypeOf(json))]) {
+    const value = inner(Reflect.get(json, key))
+    if (value !== undefined) define(copy, key, value)
+  }
+  return copy
+}
+
+const gettersOf = (prototype: unknown): ReadonlyArray<string> => {
+  if (prototype === null || prototype === Object.prototype) return []
+  const getters = Object.entries(Object.getOwnPropertyDescriptors(prototype)).filter(([, member]) => "get" in member)
+  return [...getters.map(([key]) => key), ...gettersOf(Object.getPrototypeOf(prototype))]
 }
 
 /** Compares without recursion, in any order of keys. JSON stores `Infinity` as `null`, so those two match. */

@@ -7,7 +7,7 @@ import type { Json } from "effect/Schema"
 import * as CallErrors from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import * as FanoutErrors from "../../FanoutError.ts"
-import { type CallReport, encodersOf } from "../../Report.ts"
+import { type CallReport, encoders, encodersOf } from "../../Report.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { defined, isPlain, isRecord, sanitizeError, sanitizeWhole, text, thrown } from "../data/json.ts"
@@ -96,23 +96,28 @@ const isKept = (u: unknown, depth: number): boolean => {
 const saveUndeclared = (error: unknown, depth: number): SavedError => {
   if (isPlain(error)) return { of: "json", error: sanitizeWhole(error) }
   if (typeof error === "bigint") return { of: "bigint", digits: String(error) }
+  if (beingSaved.has(error)) return { of: "other", tag: "FanoutError", message: "[circular]" }
   // anybody can construct or change a `FanoutError`, so reading one may throw
   const fanout = Result.try(() => error instanceof FanoutErrors.FanoutError && saveFanout(error, depth))
+  beingSaved.delete(error)
   if (Result.isSuccess(fanout) && fanout.success !== false) return fanout.success
   const fields = Result.try(() => {
     // spreading skips these, because they are not enumerable
     const { cause, errors } = Object(error)
-    return Object.entries({ name: text(error, "name"), cause, errors, ...(error as object) }).flatMap(([key, value]) =>
-      isKept(value, depth) ? [[key, saveField(value, depth - 1)] as const] : []
-    )
+    return saveFields({ name: text(error, "name"), cause, errors, ...(error as object) }, depth)
   })
   return {
     of: "other",
     ...defined({ tag: text(error, "_tag") }),
     message: text(error, "message") ?? (Result.isSuccess(fields) && isError(error) ? "" : CallErrors.describe(error)),
-    fields: Object.fromEntries(Result.getOrElse(fields, () => []))
+    fields: Result.getOrElse(fields, () => ({}))
   }
 }
+
+const saveFields = (fields: object, depth: number): { readonly [key: string]: SavedError } =>
+  Object.fromEntries(
+    Object.entries(fields).flatMap(([key, value]) => (isKept(value, depth) ? [[key, saveField(value, depth - 1)]] : []))
+  )
 
 const saveField = (value: unknown, depth: number): SavedError =>
   Array.isArray(value) && !isPlain(value)
@@ -145,9 +150,9 @@ export const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
     case "list":
       return saved.items.map((item) => restoreError(item, tool))
     case "other": {
-      if (saved.fanout !== undefined) return restoreFanout(saved.fanout, tool)
       const fields = Object.entries(saved.fields ?? {}).map(([key, value]) => [key, restoreError(value, tool)])
-      return Object.assign(new Error(saved.message), defined({ _tag: saved.tag }), Object.fromEntries(fields))
+      const error = saved.fanout === undefined ? new Error(saved.message) : restoreFanout(saved.fanout, tool)
+      return Object.assign(error, defined({ _tag: saved.tag }), Object.fromEntries(fields))
     }
   }
 }
@@ -163,19 +168,22 @@ interface SavedFanout {
   readonly agree?: number
 }
 
+/** The `FanoutError`s that are being saved now. The errors of their calls may refer back to them. */
+const beingSaved = new Set<unknown>()
+
 type Failure = Pick<FanoutErrors.FanoutError<unknown>, "reason" | "report">
 
 /** Applies `map` to every call's errors, and merges the result of `more` into each call of the report. */
 const mapCalls = (
   { reason, report }: Failure,
-  map: (error: unknown) => unknown,
+  map: (error: unknown, call?: CallReport) => unknown,
   more: (call: CallReport) => object
 ) => {
-  const mapped = (error: unknown) => (error === undefined ? undefined : map(error))
+  const mapped = (error: unknown, call?: CallReport) => (error === undefined ? undefined : map(error, call))
   const calls = report.calls.map((call) => ({
     ...call,
-    ...("error" in call.outcome && { outcome: { ...call.outcome, error: mapped(call.outcome.error) } }),
-    ...defined({ afterStop: mapped(call.afterStop) }),
+    ...("error" in call.outcome && { outcome: { ...call.outcome, error: mapped(call.outcome.error, call) } }),
+    ...defined({ afterStop: mapped(call.afterStop, call) }),
     ...more(call)
   }))
   return {
@@ -186,18 +194,33 @@ const mapCalls = (
 
 /** A replay lacks the tools of the child run, so we store values encoded and with secrets hidden, as in a JSON report. */
 const saveFanout = (failure: FanoutErrors.FanoutError<unknown>, depth: number): SavedError => {
+  beingSaved.add(failure)
+  const errors: Array<SavedError> = []
   const indexes = new Map<unknown, number>()
-  const indexOf = (error: unknown) => indexes.get(error) ?? indexes.set(error, indexes.size).size - 1
+  const indexOf = (error: unknown, call?: CallReport) => {
+    if (!indexes.has(error)) indexes.set(error, errors.push(saveInside(error, call, depth)) - 1)
+    return indexes.get(error)!
+  }
   const { reason, report } = mapCalls(failure, indexOf, (call) => ({
     contract: Contract.toData(call.contract),
     ...("value" in call.outcome && { outcome: { ...call.outcome, value: encodersOf(call).value(call.outcome.value) } })
   }))
   const agree = FanoutErrors.causedByAgree.has(failure) ? { agree: indexOf(failure.cause) } : {}
-  const errors = [...indexes.keys()].map((error) =>
-    CallErrors.isCallError(error) ? saveCallError(error) : saveUndeclared(error, depth)
-  )
   const fanout = { errors, reason: sanitizeWhole(reason), report: sanitizeWhole(report), ...agree }
-  return { of: "other", tag: failure._tag, message: failure.reason._tag, fanout }
+  const fields = saveFields({ ...(failure as object), reason: undefined, report: undefined, message: undefined }, depth)
+  return { of: "other", tag: failure._tag, message: failure.reason._tag, fields, fanout }
+}
+
+/** Applies the call's `failure` schema first, because the fields that it omits may hold credentials. */
+const saveInside = (error: unknown, call: CallReport | undefined, depth: number): SavedError => {
+  if (CallErrors.isCallError(error)) return saveCallError(error)
+  const encode = call && encoders.get(call)?.error
+  const encoded = encode === undefined ? error : encode(error)
+  const needsMessage = encoded !== error && isError(error) && isRecord(encoded)
+  return saveUndeclared(
+    needsMessage ? Object.assign(new Error(error.message), { name: error.name }, encoded) : encoded,
+    depth
+  )
 }
 
 const restoreFanout = (saved: SavedFanout, tool: Tool.Any): FanoutErrors.FanoutError<unknown> => {
@@ -208,10 +231,10 @@ const restoreFanout = (saved: SavedFanout, tool: Tool.Any): FanoutErrors.FanoutE
     (index) => errors[index as number],
     ({ contract }) => ({ contract: Contract.fromData(contract as Contract.Data) })
   )
-  // each reason is exported under its tag
-  const Reason = FanoutErrors[stored.reason._tag] as new (fields: object) => Failure["reason"]
+  // each reason is exported under its tag, but a newer version may have stored one that we lack
+  const Reason = FanoutErrors[stored.reason._tag] as (new (fields: object) => Failure["reason"]) | undefined
   return new FanoutErrors.FanoutError(
-    { reason: new Reason(reason), report },
+    { reason: Reason ? new Reason(reason) : (reason as never), report },
     saved.agree === undefined ? undefined : { thrown: errors[saved.agree] }
   )
 }

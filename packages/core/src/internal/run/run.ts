@@ -11,6 +11,7 @@
  *   but the run's `trace` observer.
  */
 import * as Equal from "effect/Equal"
+import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import type * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
@@ -431,9 +432,13 @@ const agree = (run: Run, quorum: number, a: number, b: number): boolean => {
   if (node.policy !== "quorum" || node.agree === "custom") return false
   if (node.agree !== true) return atOnce(node.agree!(valueOf(run, a) as never, valueOf(run, b) as never))
   // `compile` allows no `settled` here, so the values contain no outcomes
-  const json = (root: number) => comparable(jsonOf(run, root, () => undefined))
-  return Equal.equals(json(a), json(b))
+  const json = (root: number) => jsonOf(run, root, () => undefined)
+  const copies = copiesOf(run.compiled.nodes[quorum]!)
+  return Equal.equals(comparable(json(a), copies), comparable(json(b), copies))
 }
+
+/** A quorum may compare each result many times, but copies it only once. */
+const copiesOf = memoize((_quorum: CompiledNode) => new WeakMap<object, unknown>())
 
 /** How to write the values of calls and advisories. */
 interface Form {

@@ -37,4 +37,7 @@ const failureOf = async (seed: number): Promise<string | undefined> => {
 
 describe("a random tool acts at most as often as its contract allows, and its report is true", () => {
   for (const { seeds, title } of batchesOf(100, 25)) it(title, () => expectNoFailure(seeds, failureOf))
+
+  it("if a crash interrupts the undo of a stopped call", () => expectNoFailure([910_221], failureOf))
+  it("if a commit runs after an earlier attempt was left behind", () => expectNoFailure([910_067], failureOf))
 })

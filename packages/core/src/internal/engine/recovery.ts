@@ -319,7 +319,9 @@ const conclude = (
       }
     : undefined
   const isUnknown = actsAtStart ? mayHaveActed && answer !== "yes" : cutOff.some(({ state }) => state === "unknown")
-  if (isUnknown && !canRepeat && compensateOf(contract) !== undefined) {
+  // the gate began this undo, and would finish it only if the handler ran again
+  const isHalfUndone = !isStillWanted(live, call) && call.history.own.some(({ isUndoing }) => isUndoing === true)
+  if ((isUnknown || isHalfUndone) && !canRepeat && compensateOf(contract) !== undefined) {
     live.note({ type: "undoingOrphan", node, ...defined({ effect }) })
     return endAfterUndo(live, call)
   }

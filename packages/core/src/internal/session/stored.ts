@@ -262,8 +262,8 @@ const replayAll = (
 }
 
 /** A running commit delays a suspension until its attempt is left behind. */
-const isCommitting = ({ history: { leftBehind, own } }: CallFacts): boolean =>
-  !leftBehind && own.some(({ state }) => state === "running")
+const isCommitting = ({ attempts, history: { late, own, unended }, isRunning }: CallFacts): boolean =>
+  isRunning && !unended.has(attempts) && !late.includes(attempts) && own.some(({ state }) => state === "running")
 
 /** A stopped call settles only once its questions are withdrawn. That may happen one tick after its run closes. */
 const hasSettled = (run: Run): boolean =>

@@ -119,7 +119,7 @@ describe("a stored FanoutError", () => {
       const [, replayed] = yield* firstAndReplayed(
         Effect.mapError(Fanout.run(soldOut), (e) => Object.assign(e, changes))
       )
-      assert.deepStrictEqual({ status: Object(replayed).status, reason: replayed.reason }, changes)
+      assert.deepStrictEqual<unknown>({ status: Object(replayed).status, reason: replayed.reason }, changes)
     })
   )
 

@@ -23,6 +23,7 @@ import type { QuestionError } from "../../QuestionError.ts"
 import type * as Questions from "../../Questions.ts"
 import { essentialCosts } from "../admission/admission.ts"
 import { defined } from "../data/json.ts"
+import { currentRules } from "../data/rules.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
 import { isSamePlan } from "../log/encode.ts"
@@ -194,7 +195,8 @@ const openingOf = (
   const { epoch, isLimited: isShared, limits, ownAccount, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
-  const own = { id, place, keys, questionIds, top, epoch, drain, undo, timeout, concurrency, approvals, isShared }
+  const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared }
+  const own = { id, place, keys, questionIds, top, epoch, ...settings }
   const inSession =
     placement === undefined ? own : { ...own, ...defined({ session: placement.session, pause: placement.pause }) }
   const isInBudget = engine.storage !== undefined && caller?.live.context.account !== undefined

@@ -183,7 +183,7 @@ interface SavedOpening extends Pick<Opened, "contracts" | "names" | "plan"> {
 export const decodeOpening = (opened: Json): Opened => {
   const { approvals, contracts, names, plan, settings, shown = plan } = opened as unknown as SavedOpening
   const endless = { concurrency: Infinity, timeout: Infinity, drain: Infinity, undo: Infinity }
-  const opening = { epoch: 1, ...endless, ...settings, approvals: new Map(approvals) } as Opening
+  const opening = { rules: 1, epoch: 1, ...endless, ...settings, approvals: new Map(approvals) } as Opening
   return { plan, shown, contracts, names, opening }
 }
 

@@ -8,6 +8,7 @@ import type { Amounts } from "../../Budget.ts"
 import * as Contract from "../../Contract.ts"
 import type { Policy, ProgramNode } from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
+import type { Rules } from "../data/rules.ts"
 
 export interface CallOptions {
   readonly timeout?: Duration.Input
@@ -280,6 +281,8 @@ export type Reservations = ReadonlyArray<readonly [call: number, amounts: Amount
 
 /** The settings of a run, beside its plan. */
 export interface Opening extends Identity {
+  /** The version of the rules under which the run opened. */
+  readonly rules: Rules
   /** The place of the outermost run, which may be this one. */
   readonly top: string
   /** The run's number in its session. We cannot count the stored runs instead, because a refused plan uses up a number. */

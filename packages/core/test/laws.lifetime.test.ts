@@ -1,6 +1,6 @@
 /**
  * Applies the lifetime tests of other systems for structured concurrency to a fan-out: nothing outlives its run unnoticed, and nothing starts
- * late. The numbers refer to docs/conformance.md.
+ * late. The numbers refer to packages/core/test/conformance.md.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Quarantine, Tool } from "@toolscope/core"

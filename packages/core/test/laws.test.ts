@@ -1,5 +1,5 @@
 /**
- * Applies the tests of other systems for results and errors to a fan-out. The numbers refer to docs/conformance.md.
+ * Applies the tests of other systems for results and errors to a fan-out. The numbers refer to packages/core/test/conformance.md.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { CallError, Fanout, Outcome, Plan, Tool } from "@toolscope/core"

@@ -1,14 +1,17 @@
 /**
- * Every link between pages of the documentation leads to an existing file and heading.
+ * Every link in the manual and in the packages' READMEs leads to an existing file and heading.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { existsSync, readdirSync, readFileSync } from "node:fs"
+import { existsSync, globSync, readdirSync, readFileSync } from "node:fs"
 import { dirname, join, relative, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 
 const root = fileURLToPath(new URL("../../../", import.meta.url))
+/** A README on npm cannot use relative links, so it reaches the manual through the repository's address. */
+const repository = "https://github.com/toolscope/toolscope/blob/main/"
 const pages = [
   join(root, "README.md"),
+  ...globSync(["packages/*/README.md", "packages/*/test/*.md"], { cwd: root }).map((path) => join(root, path)),
   ...readdirSync(join(root, "docs"), { withFileTypes: true, recursive: true })
     .filter(({ name }) => name.endsWith(".md"))
     .map(({ name, parentPath }) => join(parentPath, name))
@@ -34,8 +37,9 @@ describe("the links in the documentation", () => {
       [...proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link]) => ({ page, link: link! }))
     )
     const broken = links.filter(({ link, page }) => {
-      if (/^[a-z]+:/.test(link)) return false
-      const [path = "", anchor] = link.split("#")
+      const local = link.replace(repository, root)
+      if (/^(?:https?|mailto):/.test(local)) return false
+      const [path = "", anchor] = local.split("#")
       const target = path === "" ? page : resolve(dirname(page), path)
       return !existsSync(target) || (anchor !== undefined && !hasAnchor(target, anchor))
     })

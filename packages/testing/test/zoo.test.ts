@@ -138,8 +138,8 @@ describe("the animals of the zoo", () => {
     assert.deepStrictEqual(Object.keys(expected).sort(), [...names].sort())
   })
 
-  it("are described in docs/zoo.md in the same words", () => {
-    const page = readFileSync(new URL("../../../docs/zoo.md", import.meta.url), "utf8")
+  it("are described in docs/reference/zoo.md in the same words", () => {
+    const page = readFileSync(new URL("../../../docs/reference/zoo.md", import.meta.url), "utf8")
     const rows = page.split("\n").map((line) => line.split("|").map((cell) => cell.trim()))
     for (const [name, { shows, tool }] of Object.entries(Zoo.animals))
       assert.isTrue(

@@ -1,6 +1,6 @@
 /**
  * Applies the tests of other systems for protected regions to the gate, and adds tests for commits and their undo, which no other system has.
- * The numbers refer to docs/conformance.md.
+ * The numbers refer to packages/core/test/conformance.md.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Attempt, Commit, Contract, Fanout, Journal, Plan } from "@toolscope/core"

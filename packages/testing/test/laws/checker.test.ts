@@ -120,8 +120,8 @@ describe("the checker of the laws", () => {
     })
   )
 
-  it("is documented in docs/laws.md, law by law, in the same words", () => {
-    const page = readFileSync(new URL("../../../../docs/laws.md", import.meta.url), "utf8")
+  it("is documented in docs/reference/laws.md, law by law, in the same words", () => {
+    const page = readFileSync(new URL("../../../../docs/reference/laws.md", import.meta.url), "utf8")
     const rows = page.split("\n").map((line) => line.split("|").map((cell) => cell.trim()))
     for (const { id, name, statement } of Laws.all)
       assert.isTrue(

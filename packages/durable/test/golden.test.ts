@@ -1,7 +1,8 @@
 /**
- * Logs that earlier versions have written. `golden/VERSION.sql` holds one, with the tables of that version, and is never changed once the version is
- * published. If the first test fails, this version writes something else than the last published one: older processes that share the log must be able
- * to read it, or refuse it because of a new migration. Then `npx vitest run --config vitest.workspace.ts golden -u` stores the new log, under the version in package.json.
+ * Logs that this version and earlier ones have written. `golden/VERSION.sql` holds one under rules 1, and
+ * `golden/VERSION-rules-N.sql` one under later rules. A file never changes once its version is published. If the first
+ * test fails, this version writes something new: older processes that share the log must be able to read it, or refuse
+ * it because of a new migration. Then `npx vitest run --config vitest.workspace.ts golden -u` stores the new log.
  */
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, describe, expect, it, vi } from "@effect/vitest"
@@ -132,7 +133,7 @@ describe("a log of an earlier version", () => {
         vi.setSystemTime(0)
         yield* Random.withSeed(play(yield* SqlLog.make()), "golden")
         const text = yield* dump
-        yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, `${version}.sql`)))
+        yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, `${version}-rules-2.sql`)))
       })
     )
   )

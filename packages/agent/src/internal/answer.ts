@@ -14,6 +14,7 @@ import type * as AiTool from "effect/ai/Tool"
 import type * as Toolkit from "effect/ai/Toolkit"
 import * as Headers from "effect/http/Headers"
 import { asObject, isCutOff, readCalls, type Repair } from "./received.ts"
+import { currentRules, Rules } from "./rules.ts"
 
 type AiTools = Record<string, AiTool.Any>
 
@@ -34,7 +35,9 @@ export const Answer = Schema.Struct({
   /** Whether the provider reported the usage. If not, `usage` is zero. */
   isMeasured: Schema.Boolean,
   /** The answer as a part of the conversation. */
-  messages: Prompt.Prompt
+  messages: Prompt.Prompt,
+  /** The version of the rules under which the calls are read. */
+  rules: Schema.optionalKey(Rules)
 })
 export type Answer = typeof Answer.Type
 
@@ -202,7 +205,8 @@ const answerOf = (received: ReadonlyArray<Response.AnyPart>, history: Prompt.Pro
       outputTokens: finish?.usage.outputTokens.total ?? 0
     },
     isMeasured: finish?.usage.inputTokens.total !== undefined || finish?.usage.outputTokens.total !== undefined,
-    messages: Prompt.fromResponseParts(parts)
+    messages: Prompt.fromResponseParts(parts),
+    rules: currentRules
   }
 }
 

@@ -16,6 +16,7 @@ import { type Sink, sinkOf } from "./events.ts"
 import { notRun } from "./explain.ts"
 import { callModel, isModelCall } from "./model.ts"
 import { observe } from "./observe.ts"
+import { rulesOf } from "./rules.ts"
 import { commonOf, type Run, type RunError, type State } from "./run.ts"
 import { toolsOf } from "./tools.ts"
 import {
@@ -207,7 +208,7 @@ const afterAnswer = (run: Run, state: State, answer: Ai.Answer): Effect.Effect<E
     }
     emit?.(state.turns, { _tag: "Called", calls })
     tools.approvalContext.messages = state.history.content
-    const turn = yield* readTurn(tools, calls, run.options.fanout)
+    const turn = yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout)
     if (!Ai.isComplete(answer)) {
       const why = `your answer was cut off (${finish}), so this call may be incomplete. Make fewer or shorter calls at a time.`
       return yield* addResults(run, state, refuseAll({ ...turn, refused: new Map() }, why))

@@ -11,6 +11,7 @@ import { maxDepth, type ModelCall, modelOutput, type Output, type Prompt, type R
 import { caveatOf, explain, type Explanation, faulty, gravity, isSuccess, notRun } from "./explain.ts"
 import { fanoutName } from "./fanoutTool.ts"
 import { faultOf, isCutOff } from "./received.ts"
+import type { Rules } from "./rules.ts"
 import { type AgentTools, policyName } from "./tools.ts"
 
 /** A valid call. */
@@ -45,6 +46,7 @@ const isTooDeep = (json: unknown): boolean => {
 export const readTurn = (
   tools: AgentTools,
   calls: ReadonlyArray<ModelCall>,
+  rules: Rules,
   fixed: PlanDocument.Settings = {}
 ): Effect.Effect<Turn> =>
   Effect.gen(function* () {
@@ -52,7 +54,7 @@ export const readTurn = (
     const refused = new Map<string, Explanation>()
     const keys = new Set<string>()
     for (const call of calls) {
-      const read = yield* readCall(tools, call, keyOf(call, keys))
+      const read = yield* readCall(tools, call, keyOf(call, keys), rules)
       if ("outcome" in read) refused.set(call.id, read)
       else planned.push(read)
     }
@@ -88,7 +90,12 @@ const keyOf = ({ id }: ModelCall, taken: Set<string>): string => {
   return key
 }
 
-const readCall = (tools: AgentTools, call: ModelCall, key: string): Effect.Effect<Planned | Explanation> => {
+const readCall = (
+  tools: AgentTools,
+  call: ModelCall,
+  key: string,
+  rules: Rules
+): Effect.Effect<Planned | Explanation> => {
   const { id, name, params } = call
   if (typeof params === "string") {
     const why = isCutOff(params)
@@ -98,7 +105,7 @@ const readCall = (tools: AgentTools, call: ModelCall, key: string): Effect.Effec
   }
   if (isTooDeep(params))
     return Effect.succeed(notRun(`the parameters nest more than ${maxDepth} levels deep. Make them flatter.`))
-  if (tools.hasFanout && name === fanoutName) return readPlan(tools, id, key, params)
+  if (tools.hasFanout && name === fanoutName) return readPlan(tools, id, key, params, rules)
   const tool = tools.byName.get(name)
   if (tool === undefined) {
     const names = [...tools.byName.keys(), ...(tools.hasFanout ? [fanoutName] : [])]
@@ -111,7 +118,8 @@ const readCall = (tools: AgentTools, call: ModelCall, key: string): Effect.Effec
       notRun(`${policyName} must be "essential", "advisory" or absent, got ${JSON.stringify(policy)}`)
     )
   const encoded = tools.inStrictMode.has(name) ? tools.strict.readParameters(name, rest) : rest
-  return PlanDocument.decode({ toolscope: 1, plan: { call: name, params: encoded } }, [tool]).pipe(
+  const options = { author: "application", rules } as const
+  return PlanDocument.decode({ toolscope: 1, plan: { call: name, params: encoded } }, [tool], options).pipe(
     Effect.map(({ plan }): Planned => ({ id, key, name, tool, params: encoded, policy, plan, settings: undefined })),
     Effect.catch(({ faults }) => Effect.succeed(faulty("invalid parameters", faults, "/plan/params")))
   )
@@ -127,10 +135,12 @@ const readPlan = (
   tools: AgentTools,
   id: string,
   key: string,
-  params: unknown
+  params: unknown,
+  rules: Rules
 ): Effect.Effect<Planned | Explanation> => {
   const common = { id, key, name: fanoutName, tool: undefined, params, policy: undefined }
-  return PlanDocument.decode(tools.strict.readPlan(params), [...tools.byName.values()], { author: "model" }).pipe(
+  const options = { author: "model", rules } as const
+  return PlanDocument.decode(tools.strict.readPlan(params), [...tools.byName.values()], options).pipe(
     Effect.map(({ plan, settings }): Planned => ({ ...common, plan, settings })),
     Effect.catch(({ faults }) => Effect.succeed(faulty("invalid plan", faults)))
   )

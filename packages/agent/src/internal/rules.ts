@@ -1,0 +1,18 @@
+/**
+ * A replay reads each stored answer of the model again, and must refuse and run the same calls as before. So an answer is stored with the version of
+ * the rules that were current when it arrived, and is always read under those.
+ *
+ * - Rules 1 apply to answers that were stored without a version.
+ * - Rules 2 apply to every new answer.
+ *
+ * To change which calls are accepted, or what they mean, add a version, keep the old behaviour for the earlier ones, and continue a log of the last
+ * release in `test/golden.test.ts`. The wording of a result needs no version, because no stored plan depends on it.
+ */
+import * as Schema from "effect/Schema"
+
+export const Rules = Schema.Literals([1, 2])
+export type Rules = typeof Rules.Type
+
+export const currentRules: Rules = 2
+
+export const rulesOf = (answer: { readonly rules?: Rules }): Rules => answer.rules ?? 1

@@ -1,0 +1,39 @@
+/**
+ * A stored answer of a model is read under the rules of its time.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Agent, ScriptedModel } from "@toolscope/agent"
+import { Contract, Log, Session, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import { continueGolden } from "./golden.ts"
+import { resultsOf } from "./support.ts"
+
+const counted = () => {
+  const ran: Array<string> = []
+  const Look = Tool.make("look", { contract: Contract.readOnly, handler: () => Effect.sync(() => ran.push("look")) })
+  return { ran, tools: [Look] }
+}
+
+describe("a session that 0e67a7d4 suspended", () => {
+  it.effect('still refuses the stored plan with a deadline of "300 ms"', () =>
+    Effect.gen(function* () {
+      const { ran, tools } = counted()
+      const end = yield* continueGolden("0e67a7d4/duration", tools)
+      assert.strictEqual(end._tag, "Answered")
+      assert.strictEqual(resultsOf(end, 1)["1"]?.result.outcome, "Refused")
+      assert.strictEqual(resultsOf(end, 2)["2"]?.result, "confirmed")
+      assert.deepStrictEqual(ran, [])
+    })
+  )
+})
+
+describe("a new answer of the model", () => {
+  it.effect("is stored with the version of the rules", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const run = Session.run(Agent.run({ prompt: "go", tools: [] }), { id: "new", log })
+      yield* Effect.provide(run, ScriptedModel.layer(["Done."]))
+      assert.include(JSON.stringify(yield* log.read("new")), '"rules":2')
+    })
+  )
+})

@@ -1,20 +1,21 @@
 // Who may import whom. `npm run check` runs this over the sources of all packages.
 // The packages that each package may import. Examples and benchmarks may import any.
 const mayImport = {
+  support: [],
   core: [],
   promise: ["core", "durable"],
   durable: ["core"],
   cluster: ["core", "durable"],
   lint: [],
-  node: ["core"],
+  node: ["core", "support"],
   agent: ["core"],
-  mcp: ["core"],
+  mcp: ["core", "support"],
   testing: ["core"],
   "ai-sdk": ["promise"],
   effect3: ["promise"],
   eval: ["core", "promise", "agent", "ai-sdk", "mcp"],
-  trace: ["core"],
-  cli: ["core", "durable", "cluster", "node", "mcp", "eval", "lint", "trace"]
+  trace: ["core", "support"],
+  cli: ["core", "support", "durable", "cluster", "node", "mcp", "eval", "lint", "trace"]
 }
 
 // The layers of the core, from the bottom up, as in docs/design.md: a folder below `internal`, and its public modules.

@@ -1,17 +1,11 @@
 /**
  * Formats text for a terminal. Text from tools, plans and servers may contain control characters: we print their codes.
  */
+import { escape } from "@toolscope/support/text"
 import { stripVTControlCharacters } from "node:util"
 
-/** Control characters except tab and newline, marks that change the direction of text, line separators, lone surrogates. */
-
-const hostile =
-  /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]|\p{Surrogate}/gu
-
-const shown = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`
-
-/** Writes control characters as codes such as `\u001b`. Newlines and tabs stay. */
-export const printable = (text: string): string => text.replace(hostile, shown)
+/** Writes invisible characters as codes such as `\u001b`. Newlines and tabs stay. */
+export const printable = escape
 
 /** Puts the text on one line. */
 export const oneLine = (text: string): string =>

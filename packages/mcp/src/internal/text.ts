@@ -2,21 +2,19 @@
  * Makes text of servers safe to show: removes control characters, invisible characters and those that change the direction of writing, and limits the
  * length.
  */
-
-/** C0 without tab and newline, DEL, C1; bidirectional controls; characters without width; tags; lone surrogates. */
-const hostile =
-  /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u180e\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb\u{e0000}-\u{e007f}]|\p{Surrogate}/gu
+import { strip } from "@toolscope/support/text"
 
 /** Terminal sequences, removed as a whole so that no rest of them stays in the text. */
 const sequences = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)?)/g
 
 export const cleaned = (text: string, max: number): string => {
   // do not work on text that we cut off anyway
-  const start = text
-    .slice(0, 4 * max)
-    .replace(sequences, "")
-    .replace(/\r\n?/g, "\n")
-    .replace(hostile, "")
+  const start = strip(
+    text
+      .slice(0, 4 * max)
+      .replace(sequences, "")
+      .replace(/\r\n?/g, "\n")
+  )
   return start.length <= max && text.length <= 4 * max ? start : `${start.slice(0, max - 1)}…`
 }
 

@@ -2,9 +2,7 @@
  * Text of tools, plans and servers is hostile: it may contain markup, control characters, and marks that turn the
  * direction of text. We show what is there, and nothing takes effect. Joiners stay inside of words and emoji, which need them.
  */
-
-const hostile =
-  /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\uffff]|\p{Surrogate}|(?<![\p{L}\p{M}\p{Emoji}])[\u200c\u200d]/gu
+import * as Text from "@toolscope/support/text"
 
 const entities: Readonly<Record<string, string>> = {
   "&": "&amp;",
@@ -18,10 +16,7 @@ const entities: Readonly<Record<string, string>> = {
 export const plain = (text: string, max = 300): string => {
   // a tool may answer with a megabyte
   const short = text.length > max * 2 ? text.slice(0, max * 2) : text
-  const line = short
-    .replace(/\s+/g, " ")
-    .trim()
-    .replace(hostile, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`)
+  const line = Text.escape(short.replace(/\s+/g, " ").trim())
   const chars = Array.from(line)
   return chars.length <= max && short === text ? line : `${chars.slice(0, max - 1).join("")}…`
 }

@@ -3,23 +3,16 @@
  * escaped, and each of their lines is indented, so that none looks like a line of ours.
  */
 import type { Question } from "@toolscope/core"
+import { escape } from "@toolscope/support/text"
 import { hint } from "./answer.ts"
-
-/** Control characters except tab and newline, characters that change the direction of writing, line separators, and lone surrogates. */
-
-const hostile =
-  /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]|\p{Surrogate}/gu
 
 const maxChars = 10_000
 
-/** Formats foreign text: indents its lines, and writes control characters as `\u001b`. */
+/** Formats foreign text: indents its lines, and writes invisible characters as `\u001b`. */
 export const foreign = (text: string): string => {
   const more = text.length - maxChars
   const shown = more <= 0 ? text : `${text.slice(0, maxChars)}\n… and ${more} more characters`
-  return shown
-    .replace(hostile, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`)
-    .replaceAll("\t", " ")
-    .replaceAll("\n", "\n    ")
+  return escape(shown).replaceAll("\t", " ").replaceAll("\n", "\n    ")
 }
 
 const line = (text: string): string => foreign(text.replaceAll(/(?<!\s)\s*\n\s*/g, " "))

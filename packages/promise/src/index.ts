@@ -29,6 +29,7 @@ export type {
   StopReason,
   Usage
 } from "@toolscope/core/Format"
+export * as ExactJson from "@toolscope/core/ExactJson"
 export * as Excerpt from "@toolscope/core/Excerpt"
 export { contract } from "./internal/contract.ts"
 export type { Contract, Done } from "./internal/contract.ts"

@@ -5,6 +5,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { parseDuration } from "./internal/data/duration.ts"
+import { currentRules } from "./internal/data/rules.ts"
 import { compile } from "./internal/plan/compile.ts"
 import { Document, readDocument } from "./internal/plan/document.ts"
 import { encodeNode } from "./internal/plan/encode.ts"
@@ -37,6 +39,13 @@ export interface Options {
    * `totalTimeout`, because it could give two changes the same key, or override a tool's time limit.
    */
   readonly author?: "application" | "model"
+  /**
+   * The version of the rules by which the document is judged. Default 2. If you store a document and judge it again in
+   * a replay, store the version too, and pass it here: a plan that was refused once must be refused again.
+   *
+   * Rules 1 accept only Effect's spelling of a duration (`"300 millis"`), refuse `$schema`, and have no limits.
+   */
+  readonly rules?: 1 | 2
 }
 
 /**
@@ -105,7 +114,8 @@ export const decode = <T extends Tool.Any>(
 ): Effect.Effect<Decoded<T extends Tool.Tool<any, any, any, any, infer R> ? R : never>, PlanError> =>
   Effect.suspend(() => {
     const faults = new Faults()
-    const { node, settings } = readDocument(document, tools, options.author === "model", faults)
+    const { author, rules = currentRules } = options
+    const { node, settings } = readDocument(document, tools, { isByModel: author === "model", rules }, faults)
     limitsOf(settings, faults)
     compile(node, faults)
     return faults.all.length > 0
@@ -130,6 +140,23 @@ export const parse = <T extends Tool.Any>(
       return fail([{ pointer: "", _tag: "BadJson", message: error instanceof Error ? error.message : String(error) }])
     }
   })
+
+/**
+ * Returns the milliseconds of a duration as a document may spell it, or `undefined` if the text is not a duration.
+ *
+ * Units range from nanoseconds to weeks, long or short, in any case. Sums and ISO 8601 work too. Text that could mean
+ * two things is not a duration: `"30"` has no unit, and `"1M"` may be a minute or a month.
+ *
+ * @example
+ * ```ts
+ * import { PlanDocument } from "@toolscope/core"
+ *
+ * console.log(["300 ms", "5s", "2 Minutes", "1h 30m"].map(PlanDocument.millisOf)) // => [ 300, 5000, 120000, 5400000 ]
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const millisOf: (text: string) => number | undefined = parseDuration
 
 /**
  * Writes a plan as a document. Fails with a `PlanError` that lists every part that is code: an inline Effect, an

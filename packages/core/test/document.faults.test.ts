@@ -21,7 +21,7 @@ describe("a document with faults at its top level", () => {
       const document = {
         toolscope: 1,
         plan: { call: "lok" },
-        drain: "2 secs",
+        drain: "2 moments",
         undo: -1,
         concurrency: 0,
         budget: { attempts: -1, usd: 1, costs: { tokens: "many" } },

@@ -76,7 +76,7 @@ const document = {
   plan: {
     all: [
       { id: "a", ...paying, retry: 1 },
-      { id: "a", ...searching, timeout: "5s" },
+      { id: "a", ...searching, timeout: "soon" },
       { id: "a/b", ...searching, timout: 5 },
       searching,
       { id: "empty", firstSuccess: [] },

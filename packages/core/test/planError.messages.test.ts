@@ -40,7 +40,7 @@ describe("the message for a faulty plan document", () => {
       plan({ quorum: 1, agree: true, of: [child("a", { settled: good })] }),
       "the quorum at /plan cannot compare outcomes, which are final only when the fan-out ends: remove agree or settled"
     ],
-    [plan({ ...good, timeout: "5s" }), `invalid duration "5s": ${duration}`],
+    [plan({ ...good, timeout: "soon" }), `invalid duration "soon": ${duration}`],
     [plan({ ...good, timeout: "-1 second" }), "duration must be 0 ms or more, got -1000"],
     [plan(good, { drain: "Infinity" }), "drain must be finite: otherwise the fan-out might never return"],
     [plan(good, { concurrency: 0 }), "concurrency must be a whole number of at least 1, got 0"],

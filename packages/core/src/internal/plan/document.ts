@@ -8,8 +8,10 @@ import type { SchemaError } from "effect/Schema"
 import type * as Tool from "../../Tool.ts"
 import { issuesOf } from "../data/codec.ts"
 import { isRecord, show } from "../data/json.ts"
+import type { Rules } from "../data/rules.ts"
 import { duplicateTool, type Faults, mustBe, type Settings } from "./limits.ts"
 import { type CallNode, type Group, keyBelow, type Node } from "./node.ts"
+import { respelled } from "./spellings.ts"
 
 const DurationText = Schema.Union([Schema.String, Schema.Finite]).annotate({
   description: 'Duration: milliseconds, or text such as "50 millis", "2 seconds", "1 minute"'
@@ -95,7 +97,10 @@ const ChildSchema: Schema.Codec<unknown> = Schema.Union(
 ).annotate({ identifier: "Child" })
 
 /** The whole plan format, for its JSON Schema. */
-export const Document = top(NodeRef, BudgetSchema)
+export const Document = Schema.Struct({
+  $schema: Schema.optionalKey(Schema.String.annotate({ description: "Tells editors where to find this schema" })),
+  ...top(NodeRef, BudgetSchema).fields
+})
 
 const faulty: Node = { policy: "faulty" }
 
@@ -173,12 +178,20 @@ const nodeOf = (item: Item, { kind, level }: NonNullable<Item["read"]>, reader: 
 /** With these settings, a model could give two changes the same key, or override a tool's time limit. */
 const reserved = ["idempotencyKey", "totalTimeout"] as const
 
+/** Under rules 2, the top level may name a `$schema` for editors, and spell its durations freely. */
+const plainTop = (document: unknown): unknown => {
+  if (!isRecord(document)) return document
+  const top = respelled(typeof document["$schema"] === "string" ? without(document, "$schema") : document)
+  return "budget" in top ? { ...top, budget: respelled(top["budget"]) } : top
+}
+
 export const readDocument = (
-  document: unknown,
+  written: unknown,
   tools: ReadonlyArray<Tool.Any>,
-  isByModel: boolean,
+  { isByModel, rules }: { readonly isByModel: boolean; readonly rules: Rules },
   faults: Faults
 ): { readonly node: Node; readonly settings: Settings } => {
+  const document = rules === 1 ? written : plainTop(written)
   /** Reports the faults of one level, and returns the faulty keys. */
   const misread = (at: string, error: SchemaError): ReadonlyArray<unknown> =>
     issuesOf(error).map(({ key, message, pointer }) => {
@@ -214,7 +227,8 @@ export const readDocument = (
     },
     levelOf: (kind, json, pointer) => {
       const level: Result.Result<Level[Kind], SchemaError> = readers[kind](json)
-      return Result.isSuccess(level) ? level.success : void misread(pointer, level.failure)
+      if (Result.isFailure(level)) return void misread(pointer, level.failure)
+      return rules === 1 ? level.success : respelled(level.success)
     },
     idOf: (json, pointer, index) => {
       // a missing id is reported, so use one that no sibling can have

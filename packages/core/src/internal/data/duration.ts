@@ -1,0 +1,49 @@
+/**
+ * Reads a duration as people write it. Effect reads only its own spelling ("300 millis"), and the usual libraries
+ * either refuse sums ("1h 30m") or skip the words that they do not know.
+ */
+
+const second = 1_000
+const minute = 60 * second
+const hour = 60 * minute
+const day = 24 * hour
+
+/** Months and years are absent, because they have no fixed length. */
+const units: ReadonlyArray<readonly [millis: number, names: string]> = [
+  [1e-6, "ns nano nanos nanosecond nanoseconds"],
+  [1e-3, "us µs μs micro micros microsecond microseconds"],
+  [1, "ms msec msecs milli millis millisec millisecs millisecond milliseconds"],
+  [second, "s sec secs second seconds"],
+  [minute, "m min mins minute minutes"],
+  [hour, "h hr hrs hour hours"],
+  [day, "d day days"],
+  [7 * day, "w wk wks week weeks"]
+]
+const millisByName = new Map(units.flatMap(([millis, names]) => names.split(" ").map((name) => [name, millis])))
+
+/** An amount with its unit, and what separates it from the next one. */
+const term = /(\d+(?:\.\d+)?|\.\d+)\s*(\p{L}+)(?:\.(?!\d))?(?:\s*,\s+|\s+and\s+|\s*)/giuy
+
+const iso8601 = /^P(?:([\d.]+W))?(?:([\d.]+D))?(?:T(?=.)([\d.]+H)?([\d.]+M)?([\d.]+S)?)?$/i
+
+/**
+ * Returns the milliseconds of text such as `"300 ms"`, `"5s"`, `"2 Minutes"`, `"1h 30m"`, `"PT5S"` or `"infinity"`.
+ * Returns `undefined` for anything else, and for text that could mean two things: `"30"`, `"1M"`, `"1,500 ms"`.
+ */
+export const parseDuration = (given: string): number | undefined => {
+  const trimmed = given.trim()
+  if (trimmed.length > 100) return undefined
+  if (trimmed.toLowerCase() === "infinity") return Infinity
+  const text = iso8601.exec(trimmed)?.slice(1).join("").toLowerCase() ?? trimmed
+  let [total, read, previous] = [0, 0, Infinity]
+  for (const [whole, amount, name] of text.matchAll(term)) {
+    // a capital M often means months
+    const unit = name === "M" ? undefined : millisByName.get(name!.toLowerCase())
+    if (unit === undefined || unit >= previous) return undefined
+    total += Number(amount) * unit
+    read += whole.length
+    previous = unit
+  }
+  // 1.1 * 3,600,000 is not a whole number in floating point
+  return read > 0 && read === text.length ? Number(total.toPrecision(15)) : undefined
+}

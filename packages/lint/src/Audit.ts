@@ -7,7 +7,7 @@
  */
 import { parse } from "@typescript-eslint/typescript-estree"
 import { readFileSync } from "node:fs"
-import { relative } from "node:path"
+import { relative, sep } from "node:path"
 import { fanOutsOf } from "./internal/fanOuts.ts"
 import { codeOf, filesIn } from "./internal/files.ts"
 import type { Severity } from "./internal/rule.ts"
@@ -120,7 +120,7 @@ export const folder = async (
   const files = filesIn(path)
   const results: Array<Result> = []
   for (const [i, file] of files.entries()) {
-    const name = (relative(path, file) || file).replaceAll("\\", "/")
+    const name = (relative(path, file) || file).replaceAll(sep, "/")
     const result = read(file, name)
     if (result !== undefined) results.push(result)
     onProgress?.(i + 1, files.length)

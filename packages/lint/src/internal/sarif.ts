@@ -1,9 +1,17 @@
 /**
  * Findings in the format that GitHub and other services show beside the code.
  */
+import { isAbsolute } from "node:path"
+import { pathToFileURL } from "node:url"
 import type { Result } from "../Audit.ts"
 import { pageOf } from "./rule.ts"
 import { rules } from "./rules/all.ts"
+
+/** Escapes each segment, because `#`, `?` and `:` mean something in a URI. UTF-8 replaces lone surrogates, which have no escape. */
+const uriOf = (file: string): string =>
+  isAbsolute(file)
+    ? pathToFileURL(file).href
+    : Buffer.from(file).toString().split("/").map(encodeURIComponent).join("/")
 
 /**
  * Renders findings as SARIF 2.1.0.
@@ -27,13 +35,14 @@ export const sarif = ({ findings, summary }: Result): object => ({
           }))
         }
       },
+      columnKind: "utf16CodeUnits",
       invocations: [
         {
           executionSuccessful: true,
           toolExecutionNotifications: summary.unread.map(({ file, reason }) => ({
             level: "warning",
             message: { text: reason },
-            locations: [{ physicalLocation: { artifactLocation: { uri: encodeURI(file) } } }]
+            locations: [{ physicalLocation: { artifactLocation: { uri: uriOf(file) } } }]
           }))
         }
       ],
@@ -44,7 +53,7 @@ export const sarif = ({ findings, summary }: Result): object => ({
         locations: [
           {
             physicalLocation: {
-              artifactLocation: { uri: encodeURI(file) },
+              artifactLocation: { uri: uriOf(file) },
               region: { startLine: line, startColumn: column }
             }
           }

@@ -284,7 +284,7 @@ const valueOf = (request: Prepared, { body, headers, status }: Answer, isStandar
 }
 
 /**
- * A schedule for retries after temporary failures: no connection, a lost answer, 409 with a key, 429, 5xx, a timeout, an
+ * A schedule for retries after temporary failures: no connection, a lost answer, 408, 409 with a key, 429, 5xx, a timeout, an
  * open circuit, or a rate limit.
  *
  * The pause doubles each time, and is never shorter than the server (`Retry-After`) or the circuit asks for. It is up to a

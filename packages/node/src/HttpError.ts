@@ -96,11 +96,11 @@ export const TooManyRequests = Schema.TaggedStruct("TooManyRequests", {
 })
 
 /**
- * Any other 4xx: the server refused the request.
+ * Any other 4xx: the server refused the request. After a 408, the request may be repeated: it did not arrive in time.
  *
  * @since 0.1.0
  */
-export const Refused = Schema.TaggedStruct("Refused", { status: Schema.Number, body: Body })
+export const Refused = Schema.TaggedStruct("Refused", { status: Schema.Number, body: Body, retryAfterMillis: Millis })
 
 /**
  * 5xx: the server failed.
@@ -213,6 +213,7 @@ const explain = (reason: Reason): string => {
     case "TooManyRequests":
       return `the server answered ${reason.status}: too many requests; try again ${later(reason)}`
     case "Refused":
+      if (reason.status === 408) return `the server answered 408: the request did not arrive in time; try again ${later(reason)}`
       return `the server refused the request with status ${reason.status}${bodyOf(reason)}`
     case "ServerFailed":
       return `the server failed with status ${reason.status}${reason.retryAfterMillis === undefined ? "" : `; try again ${later(reason)}`}${bodyOf(reason)}`

@@ -74,6 +74,7 @@ const read = (
   }
   if (status >= 500) return ["maybe", { _tag: "ServerFailed", status, ...body, ...later }]
   if (status === 429) return ["nothing", { _tag: "TooManyRequests", status, ...body, ...later }]
+  if (status === 408) return ["nothing", { _tag: "Refused", status, ...body, ...later }]
   if (status === 409 && keyed) return ["maybe", { _tag: "StillRunning", status, ...body, ...later }]
   if (status === 422 && keyed) return ["nothing", { _tag: "KeyReused", status, ...body }]
   return ["nothing", { _tag: "Refused", status, ...body }]
@@ -91,7 +92,7 @@ const maxBody = 2_000
 export const textOf = (bytes: Buffer): string => new TextDecoder().decode(bytes)
 
 /** True if a further attempt may succeed. */
-export const isPassing = ({ _tag }: Reason): boolean => passing.has(_tag)
+export const isPassing = (reason: Reason): boolean => reason._tag === "Refused" ? reason.status === 408 : passing.has(reason._tag)
 const passing = new Set<Reason["_tag"]>([
   "NotConnected",
   "AnswerLost",

@@ -18,6 +18,7 @@ import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { entityOf, ownerOf } from "./internal/entity.ts"
+import { checkIds } from "./internal/ids.ts"
 import { type Codec, messagesOf } from "./internal/messages.ts"
 import { ProgramError, Unreachable } from "./ProgramError.ts"
 import { Runner } from "./Runner.ts"
@@ -57,6 +58,8 @@ export interface Program<in out I, in out A, in out E> {
 /**
  * Names a program. Give each session an id of its own, also across programs: all of them share one log.
  *
+ * On PostgreSQL, a name may have up to 150 characters and an id up to 255. Longer ones fail as `InvalidId`.
+ *
  * @since 0.1.0
  */
 export const make = <I, A = void, E = never>(
@@ -67,8 +70,11 @@ export const make = <I, A = void, E = never>(
   const entity = entityOf(name)
   const messages = messagesOf<I, A, E>(input, success, failure)
   const sessionOf = (id: string) =>
-    Effect.flatMap(Runner, ({ cluster }) =>
-      Effect.map(Context.get(cluster, Sharding).makeClient(entity), (client) => client(id))
+    Effect.flatMap(Runner, (runner) =>
+      Effect.andThen(
+        checkIds(runner, name, id),
+        Effect.map(Context.get(runner.cluster, Sharding).makeClient(entity), (client) => client(id))
+      )
     )
   const requestOf = Effect.fnUntraced(function* (id: string, input: I) {
     const { log } = yield* Runner
@@ -93,8 +99,9 @@ export const make = <I, A = void, E = never>(
       ),
     stop: (id) => Effect.flatMap(sessionOf(id), (session) => reached(id, session.Stop())),
     events: (id) =>
-      Stream.unwrap(Effect.map(sessionOf(id), (session) => session.Events())).pipe(
-        Stream.mapError((error) => unreachable(id, error)),
+      Stream.unwrap(
+        Effect.map(sessionOf(id), (session) => Stream.mapError(session.Events(), (error) => unreachable(id, error)))
+      ).pipe(
         // a runner that shuts down interrupts its streams
         Stream.catchCause((cause) =>
           Cause.hasInterruptsOnly(cause)
@@ -111,7 +118,7 @@ export const make = <I, A = void, E = never>(
         Effect.zipWith(Runner, Effect.context<R>(), ({ cluster }, services) =>
           Layer.provide(
             Layer.merge(
-              entity.toLayer(ownerOf(program, services, tools, messages), { disableFatalDefects: true }),
+              entity.toLayer(ownerOf(program, services, tools, messages), { disableFatalDefects: true, maxIdleTime }),
               // the log has the results
               MessageRetention.make({ entity, retention: "1 hour" })
             ),
@@ -121,6 +128,12 @@ export const make = <I, A = void, E = never>(
       )
   }
 }
+
+/**
+ * A runner holds a limited number of sessions (`maxResidentEntities`), and by default keeps an idle one for a minute. An
+ * idle session has all its state in the log, so it makes room at the cluster's next sweep.
+ */
+const maxIdleTime = "1 second"
 
 /**
  * Asks again if the session no longer runs and we have no answer: while runners come and go, an answer can get lost. A session that has ended gives

@@ -75,9 +75,20 @@ export class Unreachable extends Schema.TaggedClass<Unreachable>()("Unreachable"
 }
 
 /**
+ * The database cannot store the id of the session or the name of the program. Nothing has run, and asking again does not help.
+ *
+ * @since 0.2.0
+ */
+export class InvalidId extends Schema.TaggedClass<InvalidId>()("InvalidId", { why: Schema.String }) {
+  get message(): string {
+    return this.why
+  }
+}
+
+/**
  * @since 0.1.0
  */
-export const Reason = Schema.Union([Suspended, Stopped, Deleted, Diverged, Unreadable, Unreachable])
+export const Reason = Schema.Union([Suspended, Stopped, Deleted, Diverged, Unreadable, Unreachable, InvalidId])
 
 /**
  * Match on `reason._tag`.
@@ -89,6 +100,7 @@ export class ProgramError extends Schema.TaggedError<ProgramError>()("ProgramErr
   reason: Reason
 }) {
   override get message(): string {
+    if (this.reason._tag === "InvalidId") return this.reason.message
     return `session ${this.session} has no result: ${this.reason.message}`
   }
 }

@@ -82,9 +82,21 @@ export class Unreadable extends Data.TaggedClass("Unreadable")<{
 }
 
 /**
+ * The store cannot hold a session with this id, because the id is too long or is not well-formed text. Nothing has run.
+ *
+ * @since 0.2.0
+ */
+export class InvalidId extends Data.TaggedClass("InvalidId")<{ readonly session: string; readonly why: string }> {
+  get message(): string {
+    const shown = JSON.stringify(this.session.length > 60 ? `${this.session.slice(0, 60)}…` : this.session)
+    return `the session id ${shown} cannot be stored: ${this.why}. Choose another id`
+  }
+}
+
+/**
  * @since 0.1.0
  */
-export type Reason = Replaced | Unavailable | Full | NewerSchema | Unreadable
+export type Reason = Replaced | Unavailable | Full | NewerSchema | Unreadable | InvalidId
 
 /**
  * A log failed to read or write. Match on `reason._tag`.

@@ -187,7 +187,8 @@ describe("docs/reference/errors.md", () => {
       Unavailable: new Log.Unavailable({ cause: new Error("connection refused") }),
       Full: new Log.Full({ cause: new Error("database or disk is full") }),
       NewerSchema: new Log.NewerSchema({ found: 3, supported: 1 }),
-      Unreadable: new Log.Unreadable({ session: "trip-7", row: "tick 4", why: "no key decrypts it" })
+      Unreadable: new Log.Unreadable({ session: "trip-7", row: "tick 4", why: "no key decrypts it" }),
+      InvalidId: new Log.InvalidId({ session: "trip\0", why: "it has a NUL character at index 4" })
     }
     check("The program cannot continue", messagesOf(reasons))
   })

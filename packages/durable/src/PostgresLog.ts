@@ -21,6 +21,9 @@ const maxMessageSize = 2 ** 30
  * Any number of processes may use one database. Each session belongs to the process that ran it last, wherever that is. While the database restarts,
  * sessions wait for it, for up to 15 seconds.
  *
+ * The server's settings do not weaken the log: its writes wait for the disk even with `synchronous_commit = off`, and
+ * are retried after a serialization failure. A session id may have up to 2,000 bytes.
+ *
  * For other settings than those in the URL, pass a `PgClient` of your own to `SqlLog.make`.
  *
  * @since 0.1.0

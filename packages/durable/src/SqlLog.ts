@@ -26,6 +26,8 @@ import { randomInt } from "node:crypto"
 import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
 import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
+import { mailKey, withCheckedIds } from "./internal/ids.ts"
+import { durably, inTransaction } from "./internal/postgres.ts"
 import { migrate } from "./internal/schema.ts"
 
 /**
@@ -231,7 +233,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
         SELECT id, CAST(column2 AS integer), CAST(column3 AS bigint), column4, toolscope_sessions.owner
         FROM toolscope_sessions JOIN (VALUES ${sql.csv(values)}) AS ticks
         ON id = column1 AND toolscope_sessions.owner = CAST(column5 AS integer)
-        WHERE true ${lock}
+        WHERE ${durably(sql)} ${lock}
         ON CONFLICT (session, seq) DO UPDATE SET owner = excluded.owner`.compile()[0]
     }
     const insertOne = insertion(1)
@@ -336,7 +338,9 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       )
 
     const drop = (session: string, { askedAt, question }: Mail, isUsed = false) => {
-      const which = sql`WHERE session = ${session} AND question = ${question} AND asked = ${askedAt}`
+      // earlier versions stored every reply under the id of its question
+      const keys = [mailKey(sql, session, question), ...(question.includes("\0") ? [] : [question])]
+      const which = sql`WHERE session = ${session} AND ${sql.in("question", keys)} AND asked = ${askedAt}`
       // the row of a reply that was used stays, so that a later one is refused
       return use(
         persist(isUsed ? sql`UPDATE toolscope_mail SET body = NULL ${which}` : sql`DELETE FROM toolscope_mail ${which}`)
@@ -365,7 +369,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
         const [taken] = yield* persist(sql<{ readonly owner: number }>`
           INSERT INTO toolscope_sessions ${newSession(session)}
           ON CONFLICT (id) DO UPDATE SET owner = toolscope_sessions.owner + 1, host = excluded.host, pid = excluded.pid
-          RETURNING owner`)
+          RETURNING owner, ${durably(sql)}`)
         const owner: Owner = { session, token: taken!.owner, isReplaced: false, checkedAt: -Infinity }
         yield* (yield* AfterOpen)(session)
         const ticks = yield* read(session)
@@ -402,7 +406,10 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
 
     const incarnate = (session: string) => {
       const row = { session, question: incarnationKey, asked: randomInt(2 ** 47) }
-      return Effect.as(persist(sql`INSERT INTO toolscope_mail ${sql.insert(row)} ON CONFLICT DO NOTHING`), row.asked)
+      return Effect.as(
+        persist(sql`INSERT INTO toolscope_mail ${sql.insert(row)} ON CONFLICT DO NOTHING RETURNING ${durably(sql)}`),
+        row.asked
+      )
     }
 
     const log: SqlLog = {
@@ -439,7 +446,8 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       remove: (session) =>
         use(
           persist(
-            sql.withTransaction(
+            inTransaction(
+              sql,
               Effect.gen(function* () {
                 // delete the session first: that waits for an owner that is storing ticks, and afterwards no more can arrive
                 yield* sql`DELETE FROM toolscope_sessions WHERE id = ${session}`
@@ -472,15 +480,16 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       open: (session) => use(open(session)),
       read: (session) => use(read(session)),
       post: (session, mail) => {
-        const { askedAt: asked, question } = mail
+        const asked = mail.askedAt
+        const question = mailKey(sql, session, mail.question)
         const encode = () => encryption.encode(JSON.stringify(mail), mailAt(session, question, asked))
         const posted = Effect.flatMap(Effect.try({ try: encode, catch: toLogError }), (body) =>
           // not after a lost connection: the reply may be stored, and would then pass for an earlier one
           whenFree(sql`INSERT INTO toolscope_mail ${sql.insert({ session, question, asked, body })}
-            ON CONFLICT (session, question, asked) DO NOTHING RETURNING question`)
+            ON CONFLICT (session, question, asked) DO NOTHING RETURNING ${durably(sql)}`)
         )
         return use(Effect.map(posted, (rows) => rows.length > 0))
       }
     }
-    return log
+    return withCheckedIds(sql, log)
   }).pipe(Effect.mapError(toLogError))

@@ -10,8 +10,7 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as SqlClient from "effect/sql/SqlClient"
 import { cannotOpen, persist, toLogError } from "./internal/failure.ts"
-import { existsSync, statSync } from "node:fs"
-import { pathToFileURL } from "node:url"
+import { layerReader } from "./internal/sqliteReader.ts"
 import * as SqlLog from "./SqlLog.ts"
 
 /**
@@ -20,7 +19,10 @@ import * as SqlLog from "./SqlLog.ts"
 export interface Options extends SqlLog.Options {
   /** How large the file may become, in bytes. Then the log fails as `Full`. Default: as large as the disk allows. */
   readonly maxBytes?: number
-  /** Opens an existing file to read it. This changes and creates no file, and works without the right to write. Default: `false`. */
+  /**
+   * Opens an existing file to read it. Each read sees what any process has stored by then. This changes and creates no
+   * file, and works without the right to write. Default: `false`.
+   */
   readonly readOnly?: boolean
 }
 
@@ -62,15 +64,8 @@ export const make = (filename: string, options: Options = {}): Effect.Effect<Sql
       )
   )
 
-const clientOf = (filename: string, { readOnly = false }: Options) => {
-  if (!readOnly) return SqliteClient.layer({ filename, busyTimeout })
-  // the file is empty: the process that created it has not written yet, or has died before that
-  if (statSync(filename, { throwIfNoEntry: false })?.size === 0) return SqliteClient.layer({ filename: ":memory:" })
-  // SQLite needs further files to read a log, unless we say that nobody writes it. Writers have a `-wal` file beside it
-  const isIdle = !existsSync(`${filename}-wal`)
-  const path = isIdle ? `${pathToFileURL(filename).href}?immutable=1` : filename
-  return SqliteClient.layer({ filename: path, busyTimeout, readonly: true })
-}
+const clientOf = (filename: string, { readOnly = false }: Options) =>
+  readOnly ? layerReader({ filename, busyTimeout }) : SqliteClient.layer({ filename, busyTimeout })
 
 const limit = (maxBytes: number | undefined) =>
   Effect.gen(function* () {

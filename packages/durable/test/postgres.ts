@@ -8,8 +8,8 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs
 import { setTimeout } from "node:timers/promises"
 
 export interface Postgres {
-  /** Creates an empty database. Returns its URL, for `PostgresLog.make` and any other client. */
-  readonly newDatabase: () => string
+  /** Creates an empty database with these default settings. Returns its URL, for `PostgresLog.make` and any other client. */
+  readonly newDatabase: (settings?: Readonly<Record<string, string>>) => string
   /** Ends the server at once, as a crash of its machine would. */
   readonly kill: () => Promise<void>
   readonly start: () => Promise<void>
@@ -51,7 +51,10 @@ const user = (): { readonly uid?: number; readonly gid?: number } => {
   return { uid: id("-u"), gid: id("-g") }
 }
 
-export const startPostgres = async (): Promise<Postgres> => {
+export const startPostgres = (): Promise<Postgres> => startPostgresWith([])
+
+/** `more` holds further settings of the server, each as `name=value`. */
+export const startPostgresWith = async (more: ReadonlyArray<string>): Promise<Postgres> => {
   const bin = binaries() ?? install()
   const as = user()
   // not in the temporary folder of the tests: the path of a socket has at most 107 characters, and the user of the server must reach it
@@ -72,7 +75,13 @@ export const startPostgres = async (): Promise<Postgres> => {
     }
   }
   const start = async () => {
-    const settings = ["listen_addresses=", `unix_socket_directories=${folder}`, "fsync=off", "max_connections=100"]
+    const settings = [
+      "listen_addresses=",
+      `unix_socket_directories=${folder}`,
+      "fsync=off",
+      "max_connections=100",
+      ...more
+    ]
     const args = ["-D", data, ...settings.flatMap((setting) => ["-c", setting])]
     server = spawn(`${bin}/postgres`, args, { ...options, stdio: "ignore" })
     while (!isReady()) {
@@ -90,9 +99,13 @@ export const startPostgres = async (): Promise<Postgres> => {
   await start()
   let databases = 0
   return {
-    newDatabase: () => {
+    newDatabase: (settings = {}) => {
       const name = `log_${++databases}`
       execFileSync(`${bin}/createdb`, ["-h", folder, "-U", "toolscope", name], options)
+      for (const [key, value] of Object.entries(settings)) {
+        const alter = `ALTER DATABASE ${name} SET ${key} = '${value}'`
+        execFileSync(`${bin}/psql`, ["-q", "-h", folder, "-U", "toolscope", "-c", alter, name], options)
+      }
       return `postgres://toolscope@localhost/${name}?host=${encodeURIComponent(folder)}`
     },
     kill,

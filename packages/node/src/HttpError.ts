@@ -213,7 +213,8 @@ const explain = (reason: Reason): string => {
     case "TooManyRequests":
       return `the server answered ${reason.status}: too many requests; try again ${later(reason)}`
     case "Refused":
-      if (reason.status === 408) return `the server answered 408: the request did not arrive in time; try again ${later(reason)}`
+      if (reason.status === 408)
+        return `the server answered 408: the request did not arrive in time; try again ${later(reason)}`
       return `the server refused the request with status ${reason.status}${bodyOf(reason)}`
     case "ServerFailed":
       return `the server failed with status ${reason.status}${reason.retryAfterMillis === undefined ? "" : `; try again ${later(reason)}`}${bodyOf(reason)}`

@@ -26,6 +26,7 @@ import * as Option from "effect/Option"
 import type * as Redacted from "effect/Redacted"
 import * as RpcSerialization from "effect/rpc/RpcSerialization"
 import * as SqlClient from "effect/sql/SqlClient"
+import { Widths } from "./ids.ts"
 import { socketServer } from "./sockets.ts"
 
 export type Cluster = Sharding | MessageStorage
@@ -84,11 +85,18 @@ export const several = (
         })
       )
       const beat = Duration.divideUnsafe(lease, 3)
+      const isAsynchronous = yield* Effect.provide(commitsAsynchronously, PgClient.layer({ url }))
       const client = PgClient.layer({
         url,
         maxMessageSize: maxBytes,
-        // a runner that was cut off in the middle of a transaction must not keep its locks: the next owner could not read the requests of its sessions
-        startupParameters: { idle_in_transaction_session_timeout: String(Math.ceil(Duration.toMillis(beat))) }
+        startupParameters: {
+          // a runner that was cut off in the middle of a transaction must not keep its locks: the next owner could not read the requests of its sessions
+          idle_in_transaction_session_timeout: String(Math.ceil(Duration.toMillis(beat))),
+          // the cluster's statements rely on row locks, and do not expect serialization failures
+          default_transaction_isolation: "read committed",
+          // a request that `start` has confirmed must survive a crash of the database
+          ...(isAsynchronous ? { synchronous_commit: "on" } : {})
+        }
       })
       const config = layerFromEnv({
         ...common({ drain }),
@@ -101,9 +109,19 @@ export const several = (
         refreshAssignmentsInterval: Duration.min(beat, Duration.seconds(3)),
         entityMessagePollInterval: Duration.min(beat, Duration.seconds(3))
       })
-      return Layer.effectDiscard(readAgain(beat)).pipe(Layer.provideMerge(overSockets), Layer.provide([config, client]))
+      return Layer.effectDiscard(readAgain(beat)).pipe(
+        Layer.merge(Layer.succeed(Widths, { name: 150, id: 255 })),
+        Layer.provideMerge(overSockets),
+        Layer.provide([config, client])
+      )
     })
   )
+
+const commitsAsynchronously = Effect.gen(function* () {
+  const sql = yield* SqlClient.SqlClient
+  const rows = yield* sql`SELECT 1 WHERE current_setting('synchronous_commit') = 'off'`
+  return rows.length > 0
+})
 
 /** The parts of `NodeClusterSocket.layer`, which has no option for another server. */
 const overSockets = SocketRunner.layer.pipe(

@@ -40,8 +40,10 @@ const retryWhile =
         : Effect.fail(error)
     )
 
+const conflicts = new Set(["LockTimeoutError", "SerializationError", "DeadlockError"])
+
 /** Tries again while other processes use the database. A statement that was refused for that reason has changed nothing. */
-export const whenFree = retryWhile((error) => isSqlError(error) && error.reason._tag === "LockTimeoutError")
+export const whenFree = retryWhile((error) => isSqlError(error) && conflicts.has(error.reason._tag))
 
 /** SQLite: the path names no file that can be opened. */
 export const cannotOpen = (error: unknown): boolean => hasCode(error, new Set([14]))

@@ -85,6 +85,6 @@ describe("a program killed with SIGKILL at any boundary of its log", () => {
 
   it(`${title}, on PostgreSQL`, async () => {
     await using server = await startPostgres()
-    await killAtEach(server.newDatabase)
+    await killAtEach(() => server.newDatabase())
   })
 })

@@ -15,6 +15,7 @@ import { ReasonError } from "./reasonError.ts"
  * | `Full` | the disk is full | make space, and run the session again |
  * | `NewerSchema` | a newer version of Toolscope has used this log | update Toolscope |
  * | `Unreadable` | the log is encrypted | open it with `@toolscope/durable` and its key |
+ * | `InvalidId` | the id of the session is not well-formed text | choose another id |
  *
  * @since 0.1.0
  */
@@ -24,6 +25,7 @@ export type LogRefusal =
   | { readonly _tag: "Unavailable" | "Full"; readonly cause: unknown }
   | { readonly _tag: "NewerSchema"; readonly found: number; readonly supported: number }
   | { readonly _tag: "Unreadable"; readonly session: string; readonly row: string; readonly why: string }
+  | { readonly _tag: "InvalidId"; readonly session: string; readonly why: string }
 
 /**
  * A stored session cannot continue here. `reason._tag` says why.

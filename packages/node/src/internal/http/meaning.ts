@@ -92,7 +92,8 @@ const maxBody = 2_000
 export const textOf = (bytes: Buffer): string => new TextDecoder().decode(bytes)
 
 /** True if a further attempt may succeed. */
-export const isPassing = (reason: Reason): boolean => reason._tag === "Refused" ? reason.status === 408 : passing.has(reason._tag)
+export const isPassing = (reason: Reason): boolean =>
+  reason._tag === "Refused" ? reason.status === 408 : passing.has(reason._tag)
 const passing = new Set<Reason["_tag"]>([
   "NotConnected",
   "AnswerLost",

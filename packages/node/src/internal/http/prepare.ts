@@ -23,7 +23,11 @@ const reserved = new Set(["connection", "content-length", "expect", "transfer-en
 export const prepare = ({ body, headers = {}, method = "GET", url }: Request, key: string | undefined): Prepared => {
   if (!token.test(method)) throw new Invalid(`invalid method ${JSON.stringify(method)}`)
   const target = parseUrl(url)
-  const own: { [name: string]: string } = { accept: "application/json", "accept-encoding": "identity", "user-agent": "toolscope" }
+  const own: { [name: string]: string } = {
+    accept: "application/json",
+    "accept-encoding": "identity",
+    "user-agent": "toolscope"
+  }
   const [bytes, type] = encode(body)
   if (type !== undefined) own["content-type"] = type
   if (key !== undefined) own["idempotency-key"] = key

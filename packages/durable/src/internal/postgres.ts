@@ -1,0 +1,32 @@
+/**
+ * Keeps the log's guarantees under any settings of a PostgreSQL server. Each override lasts for one transaction, so it
+ * also works with the user's own client and behind a connection pooler.
+ */
+import * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
+import type { Fragment } from "effect/sql/Statement"
+
+/**
+ * A condition that is always true, and makes its transaction wait for the disk. With `synchronous_commit = off`, a
+ * crash loses confirmed commits, and an effect would run twice. Stricter settings, such as `remote_apply`, stay.
+ */
+export const durably = (sql: SqlClient): Fragment =>
+  sql.onDialectOrElse({
+    pg: () => sql`CASE current_setting('synchronous_commit')
+      WHEN 'off' THEN set_config('synchronous_commit', 'on', true) = 'on' ELSE true END`,
+    orElse: () => sql`true`
+  })
+
+/** Runs a durable transaction in which each statement sees all earlier commits, whatever the default isolation is. */
+export const inTransaction = <A, E>(sql: SqlClient, effect: Effect.Effect<A, E>): Effect.Effect<A, E | SqlError> =>
+  sql.withTransaction(
+    sql.onDialectOrElse({
+      pg: () =>
+        sql`SET TRANSACTION ISOLATION LEVEL READ COMMITTED`.pipe(
+          Effect.andThen(sql`SELECT ${durably(sql)}`),
+          Effect.andThen(effect)
+        ),
+      orElse: (): Effect.Effect<A, E | SqlError> => effect
+    })
+  )

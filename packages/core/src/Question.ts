@@ -30,6 +30,7 @@ export const Json = Schema.Struct({
   prompt: Schema.String,
   schema: Schema.Json,
   params: Schema.optionalKey(Schema.Json),
+  effectiveParams: Schema.optionalKey(Schema.Json),
   state: Schema.Literals(["open", "answered", "denied", "expired", "withdrawn"]),
   askedAt: Schema.Number,
   expiresAt: Schema.optionalKey(Schema.Number),

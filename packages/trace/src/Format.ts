@@ -42,6 +42,7 @@ const CallJson = Schema.Struct({
   used: Schema.Boolean,
   value: Schema.optionalKey(Schema.Json),
   error: Schema.optionalKey(ErrorJson),
+  editedParams: Schema.optionalKey(Schema.Json),
   attempts: Schema.Int,
   effects: Schema.Array(
     Schema.Struct({
@@ -173,6 +174,7 @@ export const Event = Schema.Union([
     prompt: Schema.String,
     schema: Schema.Json,
     params: Schema.optionalKey(Schema.Json),
+    effectiveParams: Schema.optionalKey(Schema.Json),
     expiresAt: Schema.optionalKey(Schema.Number)
   }),
   event("question.answered", {
@@ -180,6 +182,7 @@ export const Event = Schema.Union([
     question: Schema.String,
     reply: Schema.Literals(["answer", "denied", "expired"]),
     answer: Schema.optionalKey(Schema.Json),
+    editedParams: Schema.optionalKey(Schema.Json),
     reason: Schema.optionalKey(Schema.String),
     by: Schema.optionalKey(Schema.String)
   }),

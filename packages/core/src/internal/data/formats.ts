@@ -188,6 +188,11 @@ export type CallReport = {
   readonly used: boolean
   readonly value?: Json
   readonly error?: Failure
+  /**
+   * The parameters with which a person approved the call, if they differ from those in the plan. They are in the input
+   * form of the tool's schema, with secrets masked.
+   */
+  readonly editedParams?: Json
   /** How many attempts were started. */
   readonly attempts: number
   readonly effects: ReadonlyArray<EffectReport>
@@ -286,13 +291,20 @@ export type Question = {
   readonly tool: string
   /**
    * `approval` asks whether the call may start with these `params`. The answer is `true`, `false`, or
-   * `{ "approved": boolean, "reason": string }`.
+   * `{ "approved": boolean, "reason"?: string, "params"?: … }`. The `params` of an answer replace all parameters of
+   * the call. Write them like the `params` of the question; a masked secret that you leave alone keeps its value.
    */
   readonly kind: "question" | "approval"
   readonly prompt: string
   /** JSON Schema of an answer, if the schema can be written as one. */
   readonly schema: Json
+  /** For an approval: the parameters as the planner wrote them, with secrets masked. */
   readonly params?: Json
+  /**
+   * The values that the tool will get, after the defaults and transforms of its schema, with secrets masked. Absent if
+   * they equal `params`.
+   */
+  readonly effectiveParams?: Json
   readonly state: "open" | "answered" | "denied" | "expired" | "withdrawn"
   /** Milliseconds since 1970. */
   readonly askedAt: number

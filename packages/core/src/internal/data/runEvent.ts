@@ -89,11 +89,15 @@ type Fields = {
   readonly "effect.compensationFailed": OfEffect & { readonly error: string }
   /** `attempt` is 0 if an approval rule asks before the first attempt. */
   readonly "question.asked": OfAttempt &
-    Pick<Question, "kind" | "prompt" | "schema" | "params" | "expiresAt"> & { readonly question: string }
+    Pick<Question, "kind" | "prompt" | "schema" | "params" | "effectiveParams" | "expiresAt"> & {
+      readonly question: string
+    }
   readonly "question.answered": OfCall & {
     readonly question: string
     readonly reply: "answer" | "denied" | "expired"
     readonly answer?: Json
+    /** The parameters with which the call was approved, if the answer has changed them. */
+    readonly editedParams?: Json
     readonly reason?: string
     readonly by?: string
   }

@@ -6,6 +6,7 @@
  *
  * @since 0.1.0
  */
+import { fromPath } from "./internal/data/json.ts"
 
 /**
  * JSON in which a long integer is a bigint.
@@ -150,4 +151,140 @@ const stringifyBigints = (value: unknown, indent: number | undefined): string =>
     indent
   )
   return marked === 0 ? text : text.replace(new RegExp(`"${mark}(-?\\d+)"`, "g"), "$1")
+}
+
+/**
+ * The keys that lead to a part of a value.
+ *
+ * @since 0.1.0
+ */
+export type Path = ReadonlyArray<string | number>
+
+interface Level {
+  readonly original: Container
+  /** `undefined` for an array. */
+  readonly keys: ReadonlyArray<string> | undefined
+  readonly size: number
+  at: number
+  copy: Container | undefined
+}
+
+const isContainer = (u: unknown): u is Container => {
+  if (typeof u !== "object" || u === null) return false
+  const prototype: unknown = Object.getPrototypeOf(u)
+  return Array.isArray(u) || prototype === Object.prototype || prototype === null
+}
+
+const levelOf = (original: Container): Level => {
+  const keys = Array.isArray(original) ? undefined : Object.keys(original)
+  return { original, keys, size: keys?.length ?? (original["length"] as number), at: 0, copy: undefined }
+}
+
+const keyOf = ({ at, keys }: Level): string | number => keys?.[at] ?? at
+
+/**
+ * Replaces the leaves of a value: all its parts except arrays and plain objects. Copies only what contains a changed
+ * leaf, so the result is the same object if nothing changes. The value may be nested to any depth, and a part that
+ * contains itself counts as a leaf. Call `path` before `replace` returns.
+ *
+ * @example
+ * ```ts
+ * import { ExactJson } from "@toolscope/core"
+ *
+ * console.log(ExactJson.map({ ids: [7n] }, (_leaf, path) => path().join("."))) // => { ids: [ 'ids.0' ] }
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) => unknown): unknown => {
+  if (!isContainer(value)) return replace(value, () => [])
+  const levels = [levelOf(value)]
+  const above = new Set<unknown>([value])
+  const path = () => levels.map(keyOf)
+  const put = (level: Level, before: unknown, after: unknown) => {
+    if (!Object.is(before, after)) {
+      const { original } = level
+      level.copy ??= (Array.isArray(original) ? original.slice() : { ...original }) as Container
+      level.copy[keyOf(level)] = after
+    }
+    level.at++
+  }
+  for (;;) {
+    const level = levels.at(-1)!
+    if (level.at < level.size) {
+      const part = level.original[keyOf(level)]
+      if (isContainer(part) && !above.has(part)) {
+        above.add(part)
+        levels.push(levelOf(part))
+      } else put(level, part, replace(part, path))
+      continue
+    }
+    const { copy, original } = levels.pop()!
+    above.delete(original)
+    if (levels.length === 0) return copy ?? original
+    put(levels.at(-1)!, original, copy ?? original)
+  }
+}
+
+/**
+ * Replaces each bigint by its digits as text, so that `JSON.stringify` and `Schema.Json` accept the value. A bigint that
+ * a number holds and prints exactly, such as 10^18, becomes that number.
+ *
+ * @example
+ * ```ts
+ * import { ExactJson } from "@toolscope/core"
+ *
+ * console.log(ExactJson.toJson([7n, 4100200300400500601n])) // => [ 7, '4100200300400500601' ]
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const toJson = (value: unknown): unknown =>
+  map(value, (leaf) => {
+    if (typeof leaf !== "bigint") return leaf
+    const number = Number(leaf)
+    return String(number) === String(leaf) && BigInt(number) === leaf ? number : String(leaf)
+  })
+
+/**
+ * Returns the number that is written with the same digits as this integer, or `undefined` if there is none.
+ *
+ * @example
+ * ```ts
+ * import { ExactJson } from "@toolscope/core"
+ *
+ * console.log(ExactJson.toNumber(5972000000000000000000000n)) // => 5.972e+24
+ * console.log(ExactJson.toNumber(4100200300400500601n)) // => undefined
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const toNumber = (integer: bigint): number | undefined => {
+  const number = Number(integer)
+  const [digits = "", exponent] = Math.abs(number).toExponential().replace(".", "").split("e+")
+  return digits.padEnd(Number(exponent) + 1, "0") === String(integer).replace("-", "") ? number : undefined
+}
+
+/**
+ * Finds the numbers that `JSON.parse` may have rounded, and returns their JSON Pointers. Use this if other code has
+ * parsed a text that you cannot get. Every number beyond `Number.MAX_SAFE_INTEGER` counts, except a quantity such as
+ * `6.02214076e23`: one of at least 10^21, with at most ten significant digits.
+ *
+ * @example
+ * ```ts
+ * import { ExactJson } from "@toolscope/core"
+ *
+ * console.log(ExactJson.roundedIn(JSON.parse(`{ "id": 4100200300400500601, "kg": 5.972e24 }`))) // => [ '/id' ]
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const roundedIn = (value: unknown): ReadonlyArray<string> => {
+  const pointers: Array<string> = []
+  map(value, (leaf, path) => {
+    const isUnsafe = typeof leaf === "number" && Number.isInteger(leaf) && !Number.isSafeInteger(leaf)
+    if (isUnsafe && (Math.abs(leaf) < 1e21 || Number(leaf.toPrecision(10)) !== leaf)) pointers.push(fromPath(path()))
+    return leaf
+  })
+  return pointers
 }

@@ -56,6 +56,21 @@ describe("ExactJson", () => {
     assert.throws(() => ExactJson.stringify(circular), TypeError)
   })
 
+  it("replaces leaves without changing the value, even if it contains itself", () => {
+    const value = ExactJson.parse(`{"__proto__":${id},"same":[1],"list":[0,${id}]}`) as any
+    const json = ExactJson.toJson(value) as any
+    assert.strictEqual(JSON.stringify(json), `{"__proto__":"${id}","same":[1],"list":[0,"${id}"]}`)
+    assert.strictEqual(json.same, value.same)
+    assert.strictEqual(value.list[1], id)
+    value.same.push(value)
+    assert.strictEqual((ExactJson.toJson(value) as any).same[1], value)
+  })
+
+  it("finds the numbers that may have been rounded", () => {
+    const parsed = JSON.parse(`{"a/b":[7,${id}],"near":1000000000000000001,"long":${id}${id},"mole":6.02214076e23}`)
+    assert.deepStrictEqual(ExactJson.roundedIn(parsed), ["/a~1b/1", "/near", "/long"])
+  })
+
   it("writes numbers even if the program has given bigints a toJSON", () => {
     Object.assign(BigInt.prototype, { toJSON: () => "text" })
     try {

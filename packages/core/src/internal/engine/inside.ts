@@ -9,6 +9,7 @@ import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
+import { decodeStored } from "../data/integers.ts"
 import { keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact } from "../run/event.ts"
 import { hasActed } from "../run/effects.ts"
@@ -76,7 +77,7 @@ const undosOf = ({ calls, compiled, opening }: Run, past: Past): ReadonlyArray<r
 export const undoFromJson = (tool: Tool.Any | undefined, key: string, json: unknown): BoundUndo | undefined => {
   const compensate = tool && compensateOf(tool.contract)
   if (tool === undefined || compensate === undefined) return undefined
-  const params = codec.of(tool.parameters).decode(json)
+  const params = decodeStored(codec.of(tool.parameters).decode, json)
   if (Result.isFailure(params)) return undefined
   // the gate stores the raw value of an effect, but the end of an attempt stores the encoded result
   const read = (value: unknown) =>

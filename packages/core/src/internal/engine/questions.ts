@@ -15,6 +15,7 @@ import { CallError, ContractViolation, Denied } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { Question } from "../../Question.ts"
 import * as codec from "../data/codec.ts"
+import { forAnswers } from "../data/integers.ts"
 import { defined, sanitize } from "../data/json.ts"
 import { toMillis } from "../plan/limits.ts"
 import type { CallSpec } from "../plan/node.ts"
@@ -58,7 +59,7 @@ const askAt = (
 ): Effect.Effect<Reaction> => {
   const { live, own: attempt } = caller
   const { spec } = attempt
-  const answers = codec.orThrow(options.schema)
+  const answers = forAnswers(codec.orThrow(options.schema))
   const known = live.callOf(attempt).history.answered.get(ordinal)
   if (known?.prompt === options.prompt) {
     const reaction = replay(known.reply, answers.decode)

@@ -7,6 +7,7 @@ import * as Schema from "effect/Schema"
 import type { SchemaError } from "effect/Schema"
 import type * as Tool from "../../Tool.ts"
 import { issuesOf } from "../data/codec.ts"
+import { fitParams } from "../data/integers.ts"
 import { isRecord, show } from "../data/json.ts"
 import type { Rules } from "../data/rules.ts"
 import { duplicateTool, type Faults, mustBe, type Settings } from "./limits.ts"
@@ -246,10 +247,18 @@ export const readDocument = (
         if (isByModel && key in options)
           faults.add(`${pointer}/${key}`, "BadSetting", `only the application may set ${key}: leave it out`)
       const tool = byName.get(call)
-      if (tool !== undefined)
-        return { policy: "call", tool, params, encoded: true, inline: false, options: options as CallNode["options"] }
-      faults.add(`${pointer}/call`, "UnknownTool", noSuchTool(call, [...byName.keys()]))
-      return faulty
+      if (tool === undefined) {
+        faults.add(`${pointer}/call`, "UnknownTool", noSuchTool(call, [...byName.keys()]))
+        return faulty
+      }
+      const fitted = rules === 1 ? Result.succeed(params) : fitParams(tool.parameters, params)
+      if (Result.isFailure(fitted)) {
+        for (const issue of fitted.failure)
+          faults.add(`${pointer}/params${issue.pointer}`, "BadParameters", `${quote(call)}: ${issue.message}`)
+        return faulty
+      }
+      const given = options as CallNode["options"]
+      return { policy: "call", tool, params: fitted.success, encoded: true, inline: false, options: given }
     },
     idsOf: (ids) => ids
   })

@@ -78,7 +78,7 @@ import {
   takeDirty,
   undoable
 } from "./internal/decision/state.ts"
-import type { Commands, Decision, Event, Phase, Program } from "./internal/decision/types.ts"
+import type { Commands, Decision, Event, Holds, Phase, Program } from "./internal/decision/types.ts"
 
 export { endOf, isClosed } from "./internal/decision/state.ts"
 export type {
@@ -86,6 +86,7 @@ export type {
   Commands,
   Decision,
   Event,
+  Holds,
   Phase,
   Policy,
   Program,
@@ -161,8 +162,9 @@ export const step = (state: State, events: Array<Event>, commands: Commands): vo
   }
   if (i < events.length) stopAll(state, commands, events.at(-1)!.type === "abandoned")
   beginUndos(state, commands)
-  admit(state, commands)
-  if (state.hasDeadline && (wasAsking || state.asking > 0)) pauseDeadlines(state, commands, events)
+  const held = admit(state, commands)
+  if (state.hasDeadline && (wasAsking || state.asking > 0))
+    pauseDeadlines(state, commands, [...events.map(({ node }) => node), ...held])
 }
 
 // ---- events
@@ -271,7 +273,8 @@ const recordEnd = (state: State, call: number, result: "success" | "failure" | "
   const asking = phase === phaseWaiting || phase === phaseReturning || phase === phaseLeaving
   if (phase !== phaseRunning && phase !== phaseStopping && !asking) return
   const undecided = state.status[call] === active
-  if (phase === phaseReturning) leaveQueue(state, call)
+  if (phase === phaseReturning && state.held[call] === 0) leaveQueue(state, call)
+  state.held[call] = 0
   state.phase[call] = undecided && result === "retry" ? phaseBackoff : phaseEnded
   if (undecided && result !== "retry") giveVerdict(state, call, result === "success" ? succeeded : failed)
   setEffect(state, call, effect)
@@ -304,12 +307,33 @@ export const startsPerInstant = 1_000
  */
 export const canStartMore = (state: State): boolean => state.queueSize > 0 && state.live < state.program.concurrency
 
-/** Gives free permits to waiting calls, first come, first served. */
-const admit = (state: State, commands: Commands): void => {
+const needsPermit = (state: State, call: number): boolean =>
+  state.phase[call] === phaseQueued || state.phase[call] === phaseReturning
+
+/** Queues the held calls that are free again. Returns all held calls for which something has changed. */
+const release = (state: State, holds: Holds): Array<number> => {
+  const changed = holds.changed().filter((call) => state.held[call] === 1 && needsPermit(state, call))
+  for (const call of changed) {
+    if (state.held[call] === 0 || holds.isHeld(call)) continue
+    state.held[call] = 0
+    enqueue(state, call)
+  }
+  return changed
+}
+
+/** Gives free permits to waiting calls, first come, first served. Returns the calls whose holds have changed. */
+const admit = (state: State, commands: Commands): ReadonlyArray<number> => {
+  const { holds } = state.program
+  const changed = holds === undefined ? [] : release(state, holds)
   for (let left = startsPerInstant; left > 0 && canStartMore(state); left--) {
     const call = dequeue(state)
     const phase = state.phase[call]
-    if (phase !== phaseQueued && phase !== phaseReturning) continue
+    if (!needsPermit(state, call)) continue
+    if (holds?.isHeld(call) === true) {
+      state.held[call] = 1
+      changed.push(call)
+      continue
+    }
     state.phase[call] = phaseRunning
     if (phase === phaseReturning) {
       countAsking(state, -1)
@@ -319,6 +343,7 @@ const admit = (state: State, commands: Commands): void => {
       commands.start(call)
     }
   }
+  return changed
 }
 
 // ---- undo
@@ -411,7 +436,7 @@ const recordUndone = (state: State, scope: number, result: "success" | "failure"
 
 /**
  * Whether only unanswered questions remain in this subtree: no call is queued, running or being undone, and no `grace`
- * or `stagger` timer runs.
+ * or `stagger` timer runs. A call that is held back until a person answers counts as waiting.
  *
  * @since 0.1.0
  */
@@ -426,10 +451,13 @@ export const isIdle = (state: State, root: number): boolean => {
         waits = true
         break
       case phaseQueued:
+      case phaseReturning:
+        if (state.held[i] === 0 || !state.program.holds!.waitsForPeople(i)) return false
+        waits = true
+        break
       case phaseRunning:
       case phaseStopping:
       case phaseBackoff:
-      case phaseReturning:
       case phaseLeaving:
         return false
     }
@@ -444,11 +472,11 @@ export const isIdle = (state: State, root: number): boolean => {
 
 const isPaused = (state: State, deadline: number): boolean => state.other[deadline] === 1
 
-/** Pauses the deadlines of idle subtrees, and continues the others. Only an event inside a subtree can change whether it is idle. */
-const pauseDeadlines = (state: State, commands: Commands, events: ReadonlyArray<Event>): void => {
+/** Pauses the deadlines of idle subtrees, and continues the others. Only a change inside a subtree can make it idle or busy. */
+const pauseDeadlines = (state: State, commands: Commands, changed: ReadonlyArray<number>): void => {
   const { nodes } = state.program
   const above = new Set<number>()
-  for (const { node } of events) for (let i = node; i !== -1 && !above.has(i); i = nodes[i]!.parent) above.add(i)
+  for (const node of changed) for (let i = node; i !== -1 && !above.has(i); i = nodes[i]!.parent) above.add(i)
   const deadlines = [...above].filter((i) => nodes[i]!.policy === "deadline" && state.status[i] === active)
   for (const deadline of deadlines.sort((a, b) => a - b)) {
     const pause = isIdle(state, deadline)

@@ -258,6 +258,10 @@ export class Admission {
     return this.permitsOf(spec).length > 0
   }
 
+  hasLimitOn(resource: string): boolean {
+    return this.limits.has(resourcePermit(resource))
+  }
+
   enqueue(ticket: Ticket): void {
     ticket.need = this.needOf(ticket.spec)
     ticket.phase = "queued"

@@ -62,7 +62,7 @@ class Memory {
 
   constructor(nodes: number) {
     this.nodes = nodes
-    this.memory = allocate(21 * nodes)
+    this.memory = allocate(22 * nodes)
   }
 
   protected perNode(): Int32Array {
@@ -140,6 +140,8 @@ export class State extends Memory {
   readonly queue = this.perNode()
   queueHead = 0
   queueSize = 0
+  /** Per call: 1 while it is held back outside the queue. */
+  readonly held = this.perNode()
   /** Nodes whose children changed: a max-heap of node indexes, so that children decide before their parents. */
   readonly dirty = this.perNode()
   readonly isDirty = this.perNode()

@@ -47,6 +47,23 @@ export interface Program {
    * cannot be compared, return `undefined`, which fails the quorum.
    */
   readonly agrees: (quorum: number, a: number, b: number) => boolean | undefined
+  /** Holds calls back for reasons that the policies do not know, such as their order on a resource. Default: none. */
+  readonly holds?: Holds | undefined
+}
+
+/**
+ * Holds back calls that are next for a permit. A held call keeps its phase, leaves the queue and takes no permit. The
+ * answers must follow from the events alone, and a snapshot does not cover them.
+ *
+ * @since 0.1.0
+ */
+export interface Holds {
+  /** Whether this call must wait. */
+  readonly isHeld: (call: number) => boolean
+  /** Whether only an answer of a person can release this held call. If so, it counts as idle. */
+  readonly waitsForPeople: (call: number) => boolean
+  /** Called once in each instant, after its stops and before its starts. Returns the calls whose answers may have changed. */
+  readonly changed: () => ReadonlyArray<number>
 }
 
 /**

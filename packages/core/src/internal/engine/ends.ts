@@ -45,8 +45,9 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   if (charged !== undefined) event.charged = charged
   live.member?.end(node, charged)
   const timeout = call.stop?.timeout
-  // an interruption by the timeout is not a bug in the handler, so it may be retried
-  const why = timeout !== undefined && end._tag === "noAnswer" ? { _tag: end._tag } : end
+  // an interruption by the timeout is not a bug in the handler, and a late value does not count, so both may be retried
+  const isTimeout = timeout !== undefined && (end._tag === "noAnswer" || end._tag === "success")
+  const why: AttemptEnd = isTimeout ? { _tag: "noAnswer" } : end
   // a pending stop drops the retry, unless this end is deferred until after the stop (V3)
   const mayRetry = spec.retry !== undefined && isOpen(live, node) && !attempt.signal.isAhead
   if (mayRetry && Retry.mayFollow(spec.contract, why, event.acted !== "no")) {

@@ -29,6 +29,7 @@ import { Faults, limitsOf, type Permits, permitsOf, type RunOptions } from "../p
 import { isSamePlan } from "../log/encode.ts"
 import { type Compiled, type Identity, type Node, type Opening } from "../plan/node.ts"
 import { Recorder } from "../report/recorder.ts"
+import { linesOf } from "../run/lines.ts"
 import { approvalOf } from "../run/questions.ts"
 import { Run } from "../run/run.ts"
 import { Telemetry } from "../telemetry/spans.ts"
@@ -196,7 +197,8 @@ const openingOf = (
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
   const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared }
-  const own = { id, place, keys, questionIds, top, epoch, ...settings }
+  const lines = linesOf(program, (resource) => context.admission.hasLimitOn(resource), approvals.size > 0)
+  const own = { id, place, keys, questionIds, top, epoch, ...settings, ...(lines && { lines }) }
   const inSession =
     placement === undefined ? own : { ...own, ...defined({ session: placement.session, pause: placement.pause }) }
   const isInBudget = engine.storage !== undefined && caller?.live.context.account !== undefined

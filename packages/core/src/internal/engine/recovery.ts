@@ -164,10 +164,12 @@ const restoreStart = (live: LiveRun, call: CallFacts): void => {
       live.waits.set(node, { state: "waiting", open: new Set([approval.id]), held: [] })
       if (phase === "running") live.push({ type: "asks", node })
       return restoreQuestion(live, node, approval, () => decideApproval(live, spec))
-    case "answered":
-      if (phase === "running" && !run.isShared) live.push({ type: "asks", node })
-      if (phase === "waiting" || !run.isShared) return live.push({ type: "answered", node })
+    case "answered": {
+      const returnsToQueue = !run.isShared || run.lines?.isBehind(node) === true
+      if (phase === "running" && returnsToQueue) live.push({ type: "asks", node })
+      if (phase === "waiting" || returnsToQueue) return live.push({ type: "answered", node })
       break
+    }
     default:
       return decideApproval(live, spec)
   }

@@ -216,6 +216,7 @@ export const stopChildren = (live: LiveRun, attempt: Attempt): void => {
 
 /** A child run begins: while it is open, its caller needs no permit of the session (invariant A3). */
 export const childHasBegun = (live: LiveRun, { spec: { index } }: Attempt): void => {
+  if (live.run.lines?.isAtFront(index) === true) live.push({ type: "yields", node: index })
   // a handler that was queued for that permit continues in the next tick, before the child run can close
   if (live.member?.pause(index) === true) live.push({ type: "granted", node: index })
   // a handler that has asked a question is busy again, and must not be suspended

@@ -310,6 +310,12 @@ export interface Opening extends Identity {
   readonly approvals: ReadonlyMap<number, string>
   /** Does every attempt need a grant of the session, because its permits or budgets are limited? */
   readonly isShared: boolean
+  /** The calls that keep their order on each resource. Rules 1 have none. */
+  readonly lines?: ReadonlyArray<{
+    readonly resource: string
+    readonly readers: ReadonlyArray<number>
+    readonly writers: ReadonlyArray<number>
+  }>
 }
 
 /** The idempotency key of an effect. */

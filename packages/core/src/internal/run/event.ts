@@ -101,6 +101,8 @@ export type Event =
   | { readonly type: "undone"; readonly node: number; readonly result: "success" | "failure" }
   /** `asks`: a call releases its permit to wait for people. `answered`: the call needs a permit again. */
   | { readonly type: "asks" | "answered"; readonly node: number }
+  /** A handler has begun a child run, and gives up its place on its resource. */
+  | { readonly type: "yields"; readonly node: number }
   /** `isTotal`: the `totalTimeout` of the attempt has elapsed, and not its `timeout`. */
   | { readonly type: "timeout"; readonly node: number; readonly isTotal?: true }
   | { readonly type: "retryDue" | "grace" | "stagger" | "deadline"; readonly node: number }

@@ -451,7 +451,9 @@ export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact
   const known = own.find(({ ordinal }) => ordinal === 0)
   const before = known?.state ?? "absent"
   const state = before === "committed" || effect.state === "absent" ? before : effect.state
-  return [{ ...known, ...effect, before, state, isTold: false }, ...own.slice(known === undefined ? 0 : 1)]
+  // an undo still needs the value of an attempt that answered after its timeout
+  const hasValue = effect.hasValue || known?.hasValue === true
+  return [{ ...known, ...effect, hasValue, before, state, isTold: false }, ...own.slice(known === undefined ? 0 : 1)]
 }
 
 /** Treats a running effect as unknown, for callers that cannot wait for its end. An earlier commit stays committed (F2). */

@@ -20,15 +20,19 @@ import type { Encoded } from "../data/codec.ts"
 import { comparable } from "../data/json.ts"
 import { atOnce } from "../plan/limits.ts"
 import type { CallSpec, Compiled, CompiledNode, Opening } from "../plan/node.ts"
+import { outermostDeadlines } from "./deadlines.ts"
 import { stopReason } from "./ending.ts"
 import type { Event, Instant, Note, Over } from "./event.ts"
 import { Agreements, type CallFacts, Calls, Commands, type Due, type Trace } from "./facts.ts"
+import { Lines } from "./lines.ts"
 
 export class Run {
   readonly opening: Opening
   readonly compiled: Compiled
   readonly core: Decision.State
   readonly calls: Calls
+  /** Absent if no two calls can conflict on a resource. */
+  readonly lines: Lines | undefined
   /** The prompts of the approvals that were added after a restart, by call. */
   private readonly addedApprovals = new Map<number, string>()
   readonly due = new Map<number, Due>()
@@ -69,8 +73,30 @@ export class Run {
     this.opening = opening
     this.isShared = opening.isShared
     this.compiled = compiled
-    this.core = Decision.make({ nodes: compiled.nodes, concurrency: opening.concurrency, agrees: this.agrees })
+    const { nodes } = compiled
+    this.lines =
+      opening.lines &&
+      new Lines(
+        opening.lines,
+        nodes.some(({ policy }) => policy === "deadline")
+      )
+    this.core = Decision.make({ nodes, concurrency: opening.concurrency, agrees: this.agrees, holds: this.holds() })
     this.calls = new Calls(compiled)
+  }
+
+  private holds(): Decision.Holds | undefined {
+    const { lines } = this
+    if (lines === undefined) return undefined
+    return {
+      // a call asks for its approval at once, so that a person sees all questions together
+      isHeld: (call) => lines.isBehind(call) && !this.needsApproval(call),
+      waitsForPeople: (call) => lines.isStalled(call),
+      changed: () => lines.advance()
+    }
+  }
+
+  private needsApproval(call: number): boolean {
+    return this.promptOf(call) !== undefined && this.calls.get(call)!.approval?.state !== "answered"
   }
 
   get id(): string {
@@ -101,9 +127,13 @@ export class Run {
     const answers = events.filter(isAnswer)
     const decisive = answers.length === 0 ? (events as Array<Decisive>) : events.filter(isDecisive)
     Decision.sortEvents(decisive)
+    const deciding = this.opening.rules === 1 ? decisive : outermostDeadlines(decisive, this.compiled, this.due)
     for (const event of decisive) this.record(event)
+    const yielded = answers.filter(({ type }) => type === "yields")
+    for (const { node } of yielded) this.lines!.leave(node)
     // an empty tick starts the calls that did not fit into the previous one
-    if (decisive.length > 0 || answers.length === 0) Decision.step(this.core, decisive, this.listener)
+    if (decisive.length > 0 || answers.length === 0 || yielded.length > 0)
+      Decision.step(this.core, deciding, this.listener)
     // last, because a call that was stopped in this instant does not start
     for (const answer of answers) {
       const { node } = answer
@@ -111,7 +141,7 @@ export class Run {
         this.arm("retryDue", node, answer.delay)
         continue
       }
-      if (Decision.phase(this.core, node) !== "running") continue
+      if (answer.type === "yields" || Decision.phase(this.core, node) !== "running") continue
       if (this.calls.get(node)!.isRunning) commands.resumes.push(node)
       else this.begin(node, answer.reserved)
     }
@@ -186,6 +216,7 @@ export class Run {
       this.arm("deadline", node, this.compiled.nodes[node]!.millis)
     },
     queued: (index) => {
+      this.lines?.join(index)
       this.trace?.queued(index, this.calls.queuedAttempt(index))
     },
     arm: (type, node) => {
@@ -207,12 +238,11 @@ export class Run {
       call.stop ??= { reason: this.reasonFor(cause) }
       this.trace?.stopRequested(call)
       this.commands.drops.push(index)
-      this.over.push(call)
+      this.markOver(call)
     },
     undo: (scope) => void this.commands.undos.push(scope),
     start: (index) => {
-      if (this.promptOf(index) !== undefined && this.calls.get(index)!.approval?.state !== "answered")
-        this.commands.approvals.push(index)
+      if (this.needsApproval(index)) this.commands.approvals.push(index)
       else if (this.isShared) this.commands.requests.push(index)
       else this.begin(index, undefined)
     },
@@ -266,9 +296,14 @@ export class Run {
       case "gaveUp": {
         const call = this.calls.get(event.node)!
         call.giveUp(event)
-        this.over.push(call)
+        this.markOver(call)
         break
       }
+      case "asks":
+      case "answered":
+        if (this.calls.get(event.node)!.isRunning) this.lines?.leave(event.node)
+        else this.lines?.setAwaitsApproval(event.node, event.type === "asks")
+        break
       case "undone":
         this.changed.push(event.node)
         break
@@ -306,12 +341,14 @@ export class Run {
     if (event.type === "leftBehind") this.leftBehind.add(call)
     this.isDrained &&= event.type !== "leftBehind"
     this.trace?.over(event, call, event.attempt)
-    if (event.result !== "retry") {
-      this.over.push(call)
-      return
-    }
+    if (event.result !== "retry") return this.markOver(call)
     call.retry(event)
     if (event.delay !== undefined) this.arm("retryDue", event.node, event.delay)
+  }
+
+  private markOver(call: CallFacts): void {
+    this.over.push(call)
+    this.lines?.leave(call.spec.index)
   }
 
   /** Writes the state of an effect to the journal once, before it is undone or its call settles. */
@@ -377,11 +414,12 @@ export class Run {
   }
 }
 
-/** Answers from admission or a retry schedule. They bypass the decision core. */
-type Answer = Extract<Event, { readonly type: "granted" | "backoff" }>
+/** Answers from admission or a retry schedule, and places that were given up. They bypass the decision core. */
+type Answer = Extract<Event, { readonly type: "granted" | "backoff" | "yields" }>
 type Decisive = Exclude<Event, Answer>
 
-const isAnswer = (event: Event): event is Answer => event.type === "granted" || event.type === "backoff"
+const isAnswer = (event: Event): event is Answer =>
+  event.type === "granted" || event.type === "backoff" || event.type === "yields"
 const isDecisive = (event: Event): event is Decisive => !isAnswer(event)
 
 // ---- values

@@ -173,7 +173,9 @@ const checkAtStart = (call: CallTrace, { effects, outcome }: CallJson, say: (mes
   const told = call.effects.flatMap(({ events }) => events)
   const committed = told.some(({ type }) => type === "effect.committed")
   if (answered && !committed) say("is Succeeded, but its effect is not committed")
-  if (committed && !answered && !wasFound) say(`is ${outcome}, but its effect is committed`)
+  // a retry may follow a value that came after its timeout
+  const wasLate = call.attempts.some(({ ended }) => ended[0]?.result === "success")
+  if (committed && !answered && !wasFound && !wasLate) say(`is ${outcome}, but its effect is committed`)
   if (told.some(({ type }) => type === "effect.unknown") && answered) say("is Succeeded, but its effect is unknown")
   const guilty = call.attempts.filter((attempt) => mayHaveActed(call, attempt) === "yes")
   if (guilty.length > 0 && effects.length === 0) say(`is ${outcome} and may have acted, but its report lists no effect`)

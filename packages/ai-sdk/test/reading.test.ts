@@ -114,3 +114,24 @@ it("the limit holds for the messages of a user interface, which have whole resul
   await generate({ model, tools: ts.tools, messages })
   assert.isTrue(readIn(shown[1]!)[0]!.startsWith(log.slice(30_000, 49_000)))
 })
+
+it("keeps the error type and the provider options of an output that it shortens", async () => {
+  const providerOptions = { any: { kept: true } }
+  const outputs = {
+    "error-text": log,
+    "error-json": { log },
+    text: log
+  }
+  const showing = Object.entries(outputs).map(([type, value]) => [
+    type,
+    tool({ inputSchema, execute: async () => 1, toModelOutput: () => ({ type, value, providerOptions }) as never })
+  ])
+  await using ts = await toolscope(Object.fromEntries(showing))
+  const { model, shown } = modelOf(Object.keys(outputs).map((type) => said(type)))
+  await generate({ model, tools: ts.tools })
+  assert.isAtMost(readIn(shown[1]!).join("").length, 200_000)
+  assert.deepStrictEqual(
+    shown[1]!.at(-1).content.map(({ output }: any) => [output.type, output.providerOptions]),
+    Object.keys(outputs).map((type) => [type, providerOptions])
+  )
+})

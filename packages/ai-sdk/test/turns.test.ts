@@ -147,7 +147,7 @@ for (const [name, run] of both) {
       const { model } = modelOf([said("b", "book"), said("t", "train")])
       const { results } = await run({ model, tools: ts.tools })
       assert.deepStrictEqual(results, {
-        b: ["succeeded, but was undone because the plan that it belongs to failed"],
+        b: ["succeeded, but was undone because its plan failed or did not need it"],
         t: ["no train"]
       })
       assert.strictEqual(rooms.size, 0)

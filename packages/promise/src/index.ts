@@ -31,6 +31,7 @@ export type {
 } from "@toolscope/core/Format"
 export * as ExactJson from "@toolscope/core/ExactJson"
 export * as Excerpt from "@toolscope/core/Excerpt"
+export * as Judgement from "@toolscope/core/Judgement"
 export { contract } from "./internal/contract.ts"
 export type { Contract, Done } from "./internal/contract.ts"
 export type { FanoutInside, FanoutOptions, InsideOptions } from "./internal/fanoutTypes.ts"

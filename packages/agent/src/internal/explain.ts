@@ -1,18 +1,19 @@
 /**
- * Tells the model what became of a call that did not succeed: what happened, as far as that is known, and what to do
- * next.
+ * Phrases the judgement of a call for the model: what happened, as far as that is known, and what to do next.
  */
-import { CallError, type Outcome, type PlanError, type Report } from "@toolscope/core"
+import { Judgement, type Outcome, type PlanError, type Report } from "@toolscope/core"
 import type * as Schema from "effect/Schema"
 
 /** The result that the model reads if there is no value. */
 export interface Explanation {
-  readonly outcome: "Failed" | "Cancelled" | "Unknown" | "Undone" | "Skipped" | "Denied" | "Suspended" | "Refused"
+  readonly outcome: Exclude<CallJson["outcome"], "Succeeded"> | "Undone" | "PartlyUndone" | "Refused"
   readonly message: string
   /** The fields of the error that the message does not have. */
   readonly error?: Schema.Json
   /** The keys of effects that may have happened. */
   readonly idempotencyKeys?: ReadonlyArray<string>
+  /** The answer of a call that was partly undone. It may name the changes that remain. */
+  readonly value?: Schema.Json
 }
 
 type CallJson = Report.Json["calls"][number]
@@ -34,28 +35,15 @@ export const faulty = (what: string, faults: ReadonlyArray<PlanError.Fault>, roo
       .join("; ")}`
   )
 
-type EffectState = CallJson["effects"][number]["state"]
-
-const has = ({ effects }: CallJson, ...states: ReadonlyArray<EffectState>): boolean =>
-  effects.some(({ state }) => states.includes(state))
-
-const keysOf = ({ effects }: CallJson, ...states: ReadonlyArray<EffectState>): ReadonlyArray<string> =>
-  effects.filter(({ state }) => states.includes(state)).map(({ key }) => key)
-
-/**
- * Whether the call succeeded and its plan has not undone it. An undone effect alone proves nothing, because a handler
- * may undo changes in a fan-out of its own.
- */
-export const isSuccess = (call: CallJson): boolean =>
-  call.outcome === "Succeeded" &&
-  (call.used || has(call, "committed") || !has(call, "compensated", "compensationFailed"))
+export const isSuccess = (call: CallJson): boolean => Judgement.of(call).stands
 
 /**
  * Ranks several runs of one call that did not succeed: the model reads about the one that may have changed the most.
  */
 export const gravity = (call: CallJson): number => {
-  if (call.outcome === "Unknown" || has(call, "unknown", "compensationFailed")) return 4
-  if (has(call, "committed")) return 3
+  const { changes, remaining } = Judgement.of(call)
+  if (changes === "inDoubt" || changes === "undoFailed") return 4
+  if (remaining.length > 0) return 3
   if (call.leftBehind) return 2
   return call.outcome === "Skipped" ? 0 : 1
 }
@@ -69,29 +57,40 @@ export const explain = (
   outcome: Outcome.Outcome<unknown, unknown>,
   readable: (text: string) => string
 ): Explanation => {
-  const keys = keysOf(call, "unknown", "compensationFailed")
-  const message = messageOf(call, outcome, readable)
-  const error = restOf(call.error?.details, message)
+  const judgement = Judgement.of(call)
+  const { changes, check: keys, remaining } = judgement
+  const message = [messageOf(call, judgement, outcome, readable), ...editOf(call, judgement)].join(" ")
+  const error = restOf(Judgement.withoutStacks(call).error?.details, message)
+  const undone = changes === "undone" ? "Undone" : changes === "partlyUndone" ? "PartlyUndone" : "Unknown"
   return {
-    outcome:
-      call.outcome !== "Succeeded" ? call.outcome : has(call, "compensationFailed", "unknown") ? "Unknown" : "Undone",
+    outcome: call.outcome === "Succeeded" ? undone : call.outcome,
     message,
     ...(error === undefined ? {} : { error }),
-    ...(keys.length === 0 ? {} : { idempotencyKeys: keys })
+    ...(keys.length === 0 ? {} : { idempotencyKeys: keys }),
+    ...(call.value === undefined || remaining.length === 0 ? {} : { value: call.value })
   }
 }
 
-/** Warns the model if the call answered after a stop, or if its value may be wrong about which changes remain. */
+/** Warns the model about a value that stands: a person edited the call, it answered after a stop, or the value may be wrong about its changes. */
 export const caveatOf = (call: CallJson, readable: (text: string) => string): string | undefined => {
+  const judgement = Judgement.of(call)
+  const { changes } = judgement
   const why = reasonOf(call)
-  const failed = keysOf(call, "compensationFailed").join(", ")
-  const caveats: Array<string> = []
+  const keys = `(key ${judgement.check.join(", ")})`
+  const caveats = [...editOf(call, judgement)]
   if (why !== undefined)
     caveats.push(`${sentence(`Stopped: ${readable(why)}`)} The call answered after that. Its value may be incomplete.`)
-  if (failed !== "")
-    caveats.push(`Undoing some of its changes failed, so they may still be in effect (key ${failed}). ${check}`)
-  else if (!call.used && has(call, "compensated")) caveats.push("Some of its changes were undone, but not all.")
+  if (changes === "inDoubt") caveats.push(`One of its changes is in doubt ${keys}. ${check}`)
+  if (changes === "undoFailed")
+    caveats.push(`Undoing some of its changes failed, so they may still be in effect ${keys}. ${check}`)
+  if (changes === "partlyUndone") caveats.push("Some of its changes were undone, but not all.")
   return caveats.length === 0 ? undefined : caveats.join(" ")
+}
+
+const editOf = ({ attempts }: CallJson, { editedParams }: Judgement.Judgement): ReadonlyArray<string> => {
+  if (editedParams === undefined) return []
+  const how = attempts === 0 ? "approved" : "the call ran with"
+  return [`A person changed the parameters, and ${how} ${JSON.stringify(editedParams)}.`]
 }
 
 /** The parts of an error that the message does not have, with its tag. */
@@ -110,35 +109,37 @@ const check = "Check before you repeat it."
 
 const messageOf = (
   call: CallJson,
+  judgement: Judgement.Judgement,
   outcome: Outcome.Outcome<unknown, unknown>,
   readable: (text: string) => string
 ): string => {
-  const { error, leftBehind } = call
+  const { changes, error, remaining } = judgement
   const why = reasonOf(call)
   const stop = why === undefined ? undefined : readable(why)
-  const failure = error === undefined ? undefined : failureOf(error, outcome)
   const say = (what: string, why: string | undefined, ...more: ReadonlyArray<string>) =>
-    [sentence(why === undefined ? what : `${what}: ${why}`), ...more].join(" ")
-  const running = leftBehind ? ["It may still be running."] : []
+    [sentence(why === undefined ? what : `${what}: ${why}`), changesOf(call, judgement), ...more].join(" ")
+  const running = call.leftBehind ? ["It may still be running."] : []
   switch (call.outcome) {
     case "Skipped":
-      return say("Not started", stop, "Nothing was changed.")
+      return say("Not started", stop)
     case "Cancelled":
-      return say("Stopped", stop, effectsOf(call), ...running)
+      return say("Stopped", stop, ...running)
     case "Unknown":
-      return say("Outcome unknown", failure ?? stop, "It may have happened.", check, ...running)
+      return say(changes === "inDoubt" ? "Outcome unknown" : "No result", error ?? stop, ...running)
     case "Failed":
-      return say("Failed", failure, effectsOf(call), ...running)
+      return say("Failed", error, ...running)
     case "Denied": {
       const why = outcome._tag === "Denied" ? outcome.why : undefined
-      return say("Not allowed", why ?? "a person refused", effectsOf(call), "Ask before you repeat it.")
+      return say("Not allowed", why ?? "a person refused", "Ask before you repeat it.")
     }
     case "Suspended":
       return "Waiting for a person to answer."
     case "Succeeded":
-      return has(call, "compensationFailed", "unknown")
-        ? `Succeeded, but should have been undone, and that failed. It may still be in effect. ${check}`
-        : "Succeeded, but was undone, because the rest of its plan failed or did not need it."
+      if (changes === "undone")
+        return "Succeeded, but was undone, because the rest of its plan failed or did not need it."
+      return remaining.length > 0
+        ? `Succeeded, but some of its changes were undone, and others remain. ${check}`
+        : `Succeeded, but should have been undone, and that failed. It may still be in effect. ${check}`
   }
 }
 
@@ -150,19 +151,25 @@ const reasonOf = ({ id, stoppedBy }: CallJson): string | undefined => {
   return call === undefined || call === id ? reason : `${reason} (${call})`
 }
 
-/** The message of an error. The tag of a tool's own error belongs to it; those of Toolscope's errors add nothing. */
-const failureOf = ({ _tag, message }: NonNullable<CallJson["error"]>, outcome: Outcome.Outcome<unknown, unknown>) => {
-  const isOurs = "error" in outcome && CallError.isCallError(outcome.error)
-  return [_tag === "Error" || isOurs ? "" : _tag, message].filter((part) => part !== "").join(": ") || _tag
-}
-
 /** Says what a call that did not succeed has changed. */
-const effectsOf = (call: CallJson): string => {
-  if (has(call, "unknown")) return `It may have happened anyway. ${check}`
-  if (has(call, "compensationFailed")) return `Undoing it failed, so it may still be in effect. ${check}`
-  if (has(call, "committed")) return "It had already changed something, and that remains."
-  if (has(call, "compensated")) return "What it had changed was undone."
-  return "Nothing was changed."
+const changesOf = (call: CallJson, { changes, isFromEarlierAttempt, remaining }: Judgement.Judgement): string => {
+  const remains = `${isFromEarlierAttempt ? "An earlier attempt" : "It"} had already changed something, and that remains.`
+  switch (changes) {
+    case "none":
+      return "Nothing was changed."
+    case "undone":
+      return "What it had changed was undone."
+    case "remain":
+      return remains
+    case "partlyUndone":
+      return "Some of its changes were undone, and others remain."
+    case "undoFailed":
+      return `Undoing it failed, so it may still be in effect. ${check}`
+    case "inDoubt":
+      if (remaining.length > 0) return `${remains} Another of its changes is in doubt. ${check}`
+      if (isFromEarlierAttempt) return `An earlier attempt may have happened. ${check}`
+      return `It may have happened${call.outcome === "Unknown" ? "" : " anyway"}. ${check}`
+  }
 }
 
 const sentence = (text: string): string => (/[.!?]$/.test(text) ? text : `${text}.`)

@@ -1,11 +1,11 @@
 /**
  * A call that waits for its result, from the moment in which the AI SDK runs its `execute`.
  */
-import type { CallReport, ExecuteContext, Outcome } from "@toolscope/promise"
+import { type CallReport, type ExecuteContext, Judgement, type Outcome, type Question } from "@toolscope/promise"
 import type { ToolExecutionOptions } from "ai"
 import { ToolCallError } from "./error.ts"
 import type { Reading } from "./reading.ts"
-import { caveatOf, stands, wordingOf } from "./wording.ts"
+import { caveatOf, wordingOf } from "./wording.ts"
 
 /** The result of a call, given once. */
 export type Result =
@@ -60,15 +60,18 @@ export class Arrival {
     this.resolve(result)
   }
 
-  settle(report: CallReport): void {
+  /** `questions` are those of its fan-out. */
+  settle(report: CallReport, questions: ReadonlyArray<Question>): void {
     if (this.given !== undefined) return
-    if (stands(report)) {
-      const caveat = caveatOf(report)
+    const judgement = Judgement.of(report)
+    if (judgement.stands) {
+      const caveat = caveatOf(report, judgement)
       if (caveat !== undefined) this.reading.warn(this.id, caveat)
       this.give({ _tag: "Value", value: this.value, report })
       return
     }
-    this.give({ _tag: "Error", error: this.error(wordingOf(report), report.outcome, report, report.error?.cause) })
+    const message = wordingOf(report, questions)
+    this.give({ _tag: "Error", error: this.error(message, report.outcome, report, report.error?.cause) })
   }
 
   /** The call did not start. */

@@ -69,13 +69,15 @@ export class Reading {
       const short = this.shorten(id, text.length, (room) => this.excerpt(id, text, room))
       if (short === text) return output
       return {
-        type: "content",
+        ...output,
         value: [textPart(String(short)), ...output.value.filter((part) => !isText(part))]
       }
     }
     const short = this.shorten(id, Excerpt.lengthOf(output.value), (room) => this.excerpt(id, output.value, room))
     if (short === output.value) return output
-    return typeof short === "string" ? { type: "text", value: short } : { type: "json", value: short as never }
+    // JSON that is cut as a whole becomes text, but an error stays an error
+    const [text, json] = output.type.startsWith("error") ? ["error-text", "error-json"] : ["text", "json"]
+    return { ...output, type: typeof short === "string" ? text : json, value: short } as Output
   }
 
   /** The tool for the rest. How much fits is known when the turn has ended. */
@@ -137,8 +139,10 @@ const usual = (output: unknown): Output =>
 const withMessage = (output: Output, message: string): Output => {
   switch (output.type) {
     case "text":
+    case "error-text":
       return { ...output, value: `${message}\n${output.value}` }
     case "json":
+    case "error-json":
       return { ...output, value: { message, value: output.value } }
     case "content":
       return { ...output, value: [textPart(message), ...output.value] }

@@ -29,7 +29,6 @@ import type { Gathered } from "./gather.ts"
 import { pathsOf } from "./paths.ts"
 import { whenAborted, wholeOf } from "./signals.ts"
 import type { Call, CallSettings, Options, Turn } from "./types.ts"
-import { hasUndo } from "./wording.ts"
 
 /** The turn whose fan-out the session is running. */
 interface Running {
@@ -276,7 +275,7 @@ export class Turns {
     if (state.report.status === "refused") {
       throw new Error(`the plan was refused: ${state.report.faults.map(({ message }) => message).join("; ")}`)
     }
-    for (const report of state.report.calls) byPath.get(report.id)?.settle(report)
+    for (const report of state.report.calls) byPath.get(report.id)?.settle(report, state.report.questions)
     for (const arrival of arrivals) arrival.refuse("the plan of the application does not include it")
   }
 
@@ -324,7 +323,9 @@ export class Turns {
   private async giveAsTheySettle(): Promise<void> {
     for await (const { call, runId } of this.session.outcomes) {
       // wait for the report of an undone call: if the plan used its value, the handler itself must have run the undo
-      if (runId === this.running?.runId && !hasUndo(call)) this.running.byPath.get(call.id)?.settle(call)
+      if (runId !== this.running?.runId || hasUndo(call)) continue
+      const questions = call.outcome === "Denied" ? this.session.questions().filter((one) => one.runId === runId) : []
+      this.running.byPath.get(call.id)?.settle(call, questions)
     }
   }
 
@@ -377,6 +378,9 @@ const wordingOf = (error: Error): string => {
       return error.message
   }
 }
+
+const hasUndo = ({ effects, outcome }: CallReport): boolean =>
+  outcome === "Succeeded" && effects.some(({ state }) => state === "compensated" || state === "compensationFailed")
 
 const neverStarted = ({ given }: Arrival): boolean => given?._tag === "Error" && given.error.outcome === "Skipped"
 

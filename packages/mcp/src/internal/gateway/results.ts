@@ -1,16 +1,16 @@
 /**
  * Turns reports into results of `tools/call`. Pure.
  *
- * A successful call returns exactly what its server returned. Every other call returns an error as text, with the details under `_meta`, because
+ * A successful call returns exactly what its server returned, followed by a warning if a person edited it or one of its changes is in doubt. Every other call returns an error as text, with the details under `_meta`, because
  * structured content would have to fit the output schema of the tool.
  *
  * The text of a plan has every outcome and value, because some hosts show a model nothing else. Others show only structured content, so a small report is
  * there, too. Images, audio and links are blocks of their own.
  */
 import type { CallToolResult, ContentBlock } from "@modelcontextprotocol/server"
-import { type PlanError, Report } from "@toolscope/core"
+import { Judgement, type PlanError, type Report } from "@toolscope/core"
 import { isDeepStrictEqual } from "node:util"
-import { callText, isDoubtful, reportText } from "./words.ts"
+import { callText, needsWarning, reportText } from "./words.ts"
 
 /** The key in `_meta` for the call's part of the report. */
 const metaKey = "toolscope/call"
@@ -19,23 +19,23 @@ const text = (line: string): ContentBlock => ({ type: "text", text: line })
 
 /** The result of a single call. `raw`: the answer of its server, if there is one. */
 export const ofCall = (report: Report.Json, raw: CallToolResult | undefined): CallToolResult => {
-  const [call] = report.calls
+  const [call] = report.calls.map(Judgement.withoutStacks)
   if (call === undefined) return { content: [text(reportText(report))], isError: true }
   const { value, ...details } = call
   const said = `${call.tool}: ${callText(call, report)}`
   if (call.outcome === "Succeeded" && report.status === "succeeded") {
-    if (raw !== undefined) return forOlderHosts(raw)
-    const result = ofValue(value)
-    // the handler's own fan-out may have left a change in doubt, and the value may not say so
-    return call.effects.some(isDoubtful) ? { ...result, content: [...result.content, text(said)] } : result
+    const result = raw === undefined ? ofValue(value) : forOlderHosts(raw)
+    return needsWarning(call) ? { ...result, content: [...result.content, text(said)] } : result
   }
   // the tool's own words about its failure
   const own = raw?.isError === true && ["Failed", "Unknown"].includes(call.outcome) ? raw.content : []
+  const { changes, editedParams } = Judgement.of(call)
   const isPlain =
     own.length > 0 &&
     call.outcome === "Failed" &&
     !call.leftBehind &&
-    call.effects.every(({ state }) => state === "compensated")
+    (changes === "none" || changes === "undone") &&
+    editedParams === undefined
   // a call may succeed after its timeout, and its caller may need the value to find the effect
   const json = value === undefined ? undefined : JSON.stringify(value)
   const late = json === undefined ? "" : `; value: ${json.slice(0, maxTwice)}${json.length > maxTwice ? "…" : ""}`
@@ -69,7 +69,7 @@ const maxTwice = 16_384
 /** The result of a plan. `raws`: the answers of the servers, by call. */
 export const ofPlan = (whole: Report.Json, raws: ReadonlyMap<string, CallToolResult> = new Map()): CallToolResult => {
   const blocks = [...raws.values()].flatMap(({ content }) => content)
-  const report = withoutMedia(whole, blocks) as Report.Json
+  const report = withoutMedia({ ...whole, calls: whole.calls.map(Judgement.withoutStacks) }, blocks) as Report.Json
   const content = report.calls.flatMap(({ id, outcome, used }) => {
     const media = (raws.get(id)?.content ?? []).filter((part) => isMedia(part))
     // a plan without a value shows the values of all successful calls

@@ -1,9 +1,9 @@
 /**
- * Turns reports into text for a model: what happened, what may have happened, and what to check before repeating it. Pure.
+ * Phrases reports and the judgements of their calls for a model: what happened, what may have happened, and what to check before repeating it. Pure.
  *
  * Text of tools, servers and people appears in quotes and on one line, so that it cannot pass for our own.
  */
-import type { Report } from "@toolscope/core"
+import { Judgement, type Report } from "@toolscope/core"
 
 export type Call = Report.Json["calls"][number]
 
@@ -17,76 +17,80 @@ const quote = (text: string): string =>
 const word = (text: string): string => (/^[\w./#:-]{1,200}$/.test(text) ? text : quote(text))
 
 /** Describes the outcome of a call in one line. */
-export const callText = (call: Call, report: Pick<Report.Json, "questions">): string => {
-  const parts = [outcomeText(call, report), ...effectTexts(call), ...undoTexts(call)]
+export const callText = (call: Call, { questions }: Pick<Report.Json, "questions">): string => {
+  const judgement = Judgement.of(call, questions)
+  const { editedParams, mayStillAct } = judgement
+  const parts = [outcomeText(call, judgement), ...effectTexts(call, judgement), ...undoTexts(call, judgement)]
   if (call.stoppedBy !== undefined) parts.push(`stopped: ${quote(call.stoppedBy.reason)}`)
-  if (call.leftBehind) {
-    const acts = call.contract.effect !== "none"
-    parts.push(`left behind while still running${acts ? ": it may still act" : ", but it only reads"}`)
+  if (call.leftBehind)
+    parts.push(`left behind while still running${mayStillAct ? ": it may still act" : ", but it only reads"}`)
+  if (editedParams !== undefined) {
+    const how = call.attempts === 0 ? "approved" : "it ran with"
+    parts.push(`a person changed the parameters, and ${how} ${JSON.stringify(editedParams)}`)
   }
   return parts.join("; ")
 }
 
 /** A tagged error often has fields instead of a message. */
-const errorText = ({ _tag, details, message }: NonNullable<Call["error"]>): string =>
-  message !== "" ? message : `${_tag}${details === undefined ? "" : ` ${JSON.stringify(details)}`}`
+const errorText = ({ error }: Call, judgement: Judgement.Judgement): string => {
+  if (error === undefined) return ""
+  const fields = error.message === "" && error.details !== undefined ? ` ${JSON.stringify(error.details)}` : ""
+  return `: ${quote(`${judgement.error!}${fields}`)}`
+}
 
-const outcomeText = (call: Call, { questions }: Pick<Report.Json, "questions">): string => {
-  const error = call.error === undefined ? "" : `: ${quote(errorText(call.error))}`
+const actorOf = ({ isFromEarlierAttempt }: Judgement.Judgement): string =>
+  isFromEarlierAttempt ? "an earlier attempt" : "it"
+
+/** Whether nothing at all is known about the changes of a call that gave no answer. */
+const isUnknown = ({ outcome }: Call, { changes, remaining }: Judgement.Judgement): boolean =>
+  outcome === "Unknown" && changes === "inDoubt" && remaining.length === 0
+
+const outcomeText = (call: Call, judgement: Judgement.Judgement): string => {
+  const error = errorText(call, judgement)
   switch (call.outcome) {
     case "Succeeded":
       return call.used ? "succeeded" : "succeeded, but its value was not used"
     case "Failed":
       return `failed${error}`
     case "Cancelled":
-      return `cancelled${call.effects.length === 0 ? " without an effect" : ""}${error}`
+      return `cancelled${judgement.changes === "none" ? " without an effect" : ""}${error}`
     case "Unknown":
-      return `OUTCOME UNKNOWN${error}; it may have acted: check before you repeat it`
+      if (!isUnknown(call, judgement)) return `no result${error}`
+      return `OUTCOME UNKNOWN${error}; ${actorOf(judgement)} may have acted: check before you repeat it`
     case "Skipped":
       return "not started"
     case "Suspended":
       return "waiting for an answer"
-    case "Denied": {
-      const question = questions.find(({ call: id, state }) => id === call.id && state !== "answered")
-      const given = questions.find(({ call: id }) => id === call.id)
-      const reason = question?.reason ?? given?.reason ?? denialOf(given?.answer)
-      return `denied${reason === undefined ? "" : `: ${quote(reason)}`}`
-    }
+    case "Denied":
+      return `denied${judgement.denial === undefined ? "" : `: ${quote(judgement.denial)}`}`
   }
 }
 
-/** The answer to an approval contains the reason. */
-const denialOf = (answer: unknown): string | undefined => {
-  const { reason } = (answer ?? {}) as { readonly reason?: unknown }
-  return typeof reason === "string" ? reason : undefined
-}
-
-const effectTexts = ({ effects, outcome }: Call): ReadonlyArray<string> =>
-  effects.flatMap(({ error, key, state }): ReadonlyArray<string> => {
+const effectTexts = (call: Call, judgement: Judgement.Judgement): ReadonlyArray<string> =>
+  call.effects.flatMap(({ error, key, state }): ReadonlyArray<string> => {
     const under = `(key ${word(key)})`
     switch (state) {
-      case "unknown":
-        if (outcome === "Unknown") return [under.slice(1, -1)]
-        return [
-          `${outcome === "Succeeded" ? "one of its effects is in doubt" : "it may have acted anyway"}: check before you repeat it ${under}`
-        ]
+      case "unknown": {
+        if (isUnknown(call, judgement)) return [under.slice(1, -1)]
+        const isOneOfSeveral = call.outcome === "Succeeded" || judgement.remaining.length > 0
+        const doubt = isOneOfSeveral ? "one of its effects is in doubt" : `${actorOf(judgement)} may have acted anyway`
+        return [`${doubt}: check before you repeat it ${under}`]
+      }
       case "committed":
-        return outcome === "Succeeded" ? [] : [`it has acted ${under}`]
+        return call.outcome === "Succeeded" ? [] : [`${actorOf(judgement)} has acted ${under}`]
       case "compensated":
         return []
       case "compensationFailed":
         return [
-          `${effects.length === 1 ? "its effect" : "one of its effects"} could not be undone${error === undefined ? "" : `: ${quote(error)}`}: check before you repeat it ${under}`
+          `${call.effects.length === 1 ? "its effect" : "one of its effects"} could not be undone${error === undefined ? "" : `: ${quote(error)}`}: check before you repeat it ${under}`
         ]
     }
   })
 
-/** A plan never undoes a call whose value it uses. Any undo in such a call came from its handler, so the value is still valid. */
-const undoTexts = ({ effects, outcome, used }: Call): ReadonlyArray<string> => {
-  const undone = effects.filter(({ state }) => state === "compensated").length
-  if (undone === 0 || (used && outcome === "Succeeded")) return []
-  if (undone < effects.length) return ["some of its effects were undone, but not all"]
-  return [undone === 1 ? "its effect was undone" : "its effects were undone"]
+const undoTexts = ({ effects, used }: Call, { changes }: Judgement.Judgement): ReadonlyArray<string> => {
+  if (changes === "undone") return [effects.length === 1 ? "its effect was undone" : "its effects were undone"]
+  const isPartly = !used && effects.some(({ state }) => state === "compensated")
+  return isPartly ? ["some of its effects were undone, but not all"] : []
 }
 
 /** Describes a whole report. */
@@ -117,7 +121,7 @@ const verdict = (report: Report.Json): string => {
         .filter(({ leftBehind }) => leftBehind)
         .map(({ id }) => word(id))
         .join(", ")}.`
-  const doubt = calls.filter(({ effects, outcome }) => outcome === "Unknown" || effects.some(isDoubtful))
+  const doubt = calls.filter(needsCheck)
   return [
     status === "interrupted" ? `The plan was stopped${why}.` : `The plan ${status}${why}.`,
     ended,
@@ -128,8 +132,10 @@ const verdict = (report: Report.Json): string => {
   ].join(" ")
 }
 
-export const isDoubtful = ({ state }: Call["effects"][number]): boolean =>
-  state === "unknown" || state === "compensationFailed"
+const needsCheck = (call: Call): boolean => ["inDoubt", "undoFailed"].includes(Judgement.of(call).changes)
+
+/** Whether the model must read more than the value of a successful call. */
+export const needsWarning = (call: Call): boolean => needsCheck(call) || Judgement.of(call).editedParams !== undefined
 
 const valueText = (report: Report.Json): string => {
   if ("value" in report) return `value: ${JSON.stringify(report.value)}`

@@ -1,0 +1,150 @@
+/**
+ * The **judgement** of a call tells a model what it may rely on: whether the value stands, which changes remain, and which idempotency keys to check
+ * before it repeats the call. The agent, the AI SDK bridge and the gateway all use it, and only choose their own words. Use it to write such an adapter.
+ *
+ * Everything here is pure, and reads the JSON form of a report.
+ *
+ * @since 0.1.0
+ */
+import type * as Format from "./Format.ts"
+import { failureText, withoutFrames, withoutStackFields } from "./internal/data/failureText.ts"
+
+/**
+ * What became of the changes of a call. If several apply, the last one in this table counts.
+ *
+ * | | |
+ * | --- | --- |
+ * | `none` | nothing was changed |
+ * | `undone` | every change was undone |
+ * | `remain` | the changes certainly happened, and are in effect |
+ * | `partlyUndone` | some changes were undone, and others remain |
+ * | `undoFailed` | an undo failed, so its change may still be in effect |
+ * | `inDoubt` | nobody knows whether a change happened |
+ *
+ * @since 0.1.0
+ */
+export type Changes = "none" | "undone" | "remain" | "partlyUndone" | "undoFailed" | "inDoubt"
+
+/**
+ * @since 0.1.0
+ */
+export interface Judgement {
+  /** Whether the call succeeded and its plan has undone none of it. Only then is its value the result. */
+  readonly stands: boolean
+  readonly changes: Changes
+  /** The keys of the changes that certainly remain. */
+  readonly remaining: ReadonlyArray<string>
+  /** The keys to check before the call is repeated: changes in doubt, and those whose undo failed. */
+  readonly check: ReadonlyArray<string>
+  /** Whether the last attempt changed nothing, so that `changes` describes an earlier attempt. */
+  readonly isFromEarlierAttempt: boolean
+  /** Whether the call was left behind, and may still change something. */
+  readonly mayStillAct: boolean
+  /** The error in one phrase, with its tag unless the message says the same. Never contradicts `changes`. */
+  readonly error: string | undefined
+  /** Why the call was denied, if a reason was given. */
+  readonly denial: string | undefined
+  /** The parameters that a person approved in place of the model's own. */
+  readonly editedParams: Format.Json | undefined
+}
+
+/**
+ * Judges a call. Pass the `questions` of its report to learn why it was denied.
+ *
+ * The outcome alone is not enough. An `Unknown` call has certainly acted if its probe said yes, a `Failed` call may have acted in an earlier attempt,
+ * and a call that `Succeeded` may have been undone.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Judgement, Plan, Report } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const mail = Plan.effect(Effect.fail("the server hung up"), Contract.irreversible)
+ * const error = await Effect.runPromise(Effect.flip(Fanout.run(mail)))
+ * if (error._tag === "FanoutError") {
+ *   const { changes, check, stands } = Judgement.of(Report.toJson(error.report).calls[0]!)
+ *   console.log(stands, changes, check.length) // => false inDoubt 1
+ * }
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const of = (call: Format.CallReport, questions: ReadonlyArray<Format.Question> = []): Judgement => {
+  const changes = changesOf(call)
+  const remaining = keysOf(call, "committed")
+  return {
+    stands: stands(call),
+    changes,
+    remaining,
+    check: keysOf(call, "unknown", "compensationFailed"),
+    isFromEarlierAttempt: changes !== "none" && call.attempts > 1 && lastAttemptDidNothing(call),
+    mayStillAct: call.leftBehind && call.contract.effect !== "none",
+    error: call.error && failureText(call.error, { changed: changes !== "none", remaining }),
+    denial: call.outcome === "Denied" ? denialOf(call, questions) : undefined,
+    editedParams: (call as { readonly editedParams?: Format.Json }).editedParams
+  }
+}
+
+/**
+ * Removes the stack traces from a call, which name files and lines of your code. The text that a tool puts into its own error stays as it is.
+ *
+ * @since 0.1.0
+ */
+export const withoutStacks = <C extends Format.CallReport>(call: C): C => {
+  const { afterStop, cleanup, effects, error } = call
+  return {
+    ...call,
+    ...(error === undefined ? {} : { error: withoutStackFields(error) }),
+    ...(afterStop === undefined ? {} : { afterStop: withoutStackFields(afterStop) }),
+    ...(cleanup === undefined ? {} : { cleanup: withoutFrames(cleanup) }),
+    effects: effects.map((effect) =>
+      effect.error === undefined ? effect : { ...effect, error: withoutFrames(effect.error) }
+    )
+  }
+}
+
+type State = Format.EffectReport["state"]
+
+const keysOf = ({ effects }: Format.CallReport, ...states: ReadonlyArray<State>): ReadonlyArray<string> =>
+  effects.flatMap(({ key, state }) => (states.includes(state) ? [key] : []))
+
+const has = ({ effects }: Format.CallReport, ...states: ReadonlyArray<State>): boolean =>
+  effects.some(({ state }) => states.includes(state))
+
+/**
+ * An undo alone proves nothing, because a handler may undo changes in a fan-out of its own. A plan never undoes a call whose value it uses, nor one
+ * whose contract has no `compensate`.
+ */
+const stands = (call: Format.CallReport): boolean =>
+  call.outcome === "Succeeded" &&
+  (call.used ||
+    !has(call, "compensated", "compensationFailed") ||
+    (has(call, "committed") && call.contract.compensate === undefined))
+
+const changesOf = (call: Format.CallReport): Changes => {
+  if (has(call, "unknown")) return "inDoubt"
+  if (has(call, "compensationFailed")) return "undoFailed"
+  // the value of a used call already accounts for the undos of its handler
+  const wasUndone = has(call, "compensated") && !(call.used && call.outcome === "Succeeded")
+  if (has(call, "committed")) return wasUndone ? "partlyUndone" : "remain"
+  if (call.outcome === "Unknown") return "inDoubt"
+  return wasUndone ? "undone" : "none"
+}
+
+const lastAttemptDidNothing = ({ contract: { commit, failure }, error, outcome }: Format.CallReport): boolean => {
+  if (error?._tag === "NotReached") return true
+  // a handler with a gate may pass it, and fail with a harmless error afterwards
+  if (error === undefined || outcome !== "Failed" || commit === "marked" || error._tag === "MalformedResult")
+    return false
+  return (typeof failure === "object" ? failure[error._tag] : failure) === "nothing"
+}
+
+/** The question that ended the call is the one that was not answered, or else an approval that was answered with no. */
+const denialOf = ({ id }: Format.CallReport, questions: ReadonlyArray<Format.Question>): string | undefined => {
+  const own = questions.filter(({ call }) => call === id)
+  const refused = own.findLast(({ state }) => state !== "answered") ?? own.find(({ kind }) => kind === "approval")
+  if (refused === undefined) return undefined
+  const { reason } = Object(refused.answer) as { readonly reason?: unknown }
+  if (refused.reason !== undefined || typeof reason === "string") return refused.reason ?? (reason as string)
+  return refused.state === "expired" ? "nobody answered in time" : undefined
+}

@@ -1,0 +1,80 @@
+/**
+ * Turns a reported error into one phrase. An error describes a single attempt, so its claim about what happened can be wrong for the whole call.
+ */
+import type { Reason } from "../../CallError.ts"
+import type { Failure, Json } from "../../Format.ts"
+import { isRecord } from "./json.ts"
+
+/** The messages of Toolscope's own errors already say what their tags say. */
+const ownTags: Record<Reason["_tag"], true> = {
+  TimedOut: true,
+  MalformedResult: true,
+  Threw: true,
+  Defect: true,
+  Rejected: true,
+  Interrupted: true,
+  RetryDied: true,
+  JournalRefused: true,
+  ContractViolation: true,
+  Overloaded: true,
+  Denied: true,
+  NotRepeated: true,
+  ProcessEnded: true,
+  NotReached: true
+}
+
+/** A tool may use one of our tags. The details of its error then repeat the tag. */
+const isOwn = ({ _tag, details }: Failure): boolean =>
+  Object.hasOwn(ownTags, _tag) && !(isRecord(details) && details["_tag"] === _tag)
+
+/** What is known about all attempts of a call. */
+export interface Known {
+  readonly changed: boolean
+  /** The keys of the changes that certainly remain. */
+  readonly remaining: ReadonlyArray<string>
+}
+
+export const failureText = (failure: Failure, known: Known): string => {
+  const { _tag } = failure
+  const message = messageOf(failure, known)
+  if (message === "") return _tag
+  return _tag === "Error" || isOwn(failure) || beginsWithTag(message, _tag) ? message : `${_tag}: ${message}`
+}
+
+/** "sold out today" begins with `SoldOut`. */
+const beginsWithTag = (message: string, tag: string): boolean => {
+  const words = (text: string) => text.replaceAll(/(?<=\p{Ll})(?=\p{Lu})/gu, " ").toLowerCase()
+  const [start, own] = [words(message.slice(0, 2 * tag.length + 1)), words(tag)]
+  return start.startsWith(own) && !/^[\p{L}\p{N}]/u.test(start.slice(own.length))
+}
+
+/** The message of an error, without its claim about what happened. */
+export const messageOf = (failure: Failure, { changed, remaining }: Known): string => {
+  const { _tag, details, message } = failure
+  // the errors of HTTP tools end with their claim
+  if (_tag === "HttpNotDone" || _tag === "HttpMaybeDone") return message.replace(/ \([^()]*\)$/, "")
+  if (!isOwn(failure) || !isRecord(details)) return message
+  const { key, why } = details
+  if (_tag === "NotReached" && changed && typeof why === "string") return `not reached: ${why}`
+  if (_tag === "NotRepeated" && typeof key === "string" && remaining.includes(key))
+    return `effect ${key} has already happened, and the contract forbids repeating it`
+  return message
+}
+
+export const withoutFrames = (text: string): string => text.replaceAll(/\n[ \t]+at [^\n]*/g, "")
+
+/** Some libraries make the `stack` of their errors enumerable, and the report of a child run has the stack of a failed cleanup. */
+export const withoutStackFields = (failure: Failure): Failure =>
+  failure.details === undefined ? failure : { ...failure, details: clean(failure.details) }
+
+const clean = (json: Json): Json => {
+  if (Array.isArray(json)) return json.map(clean)
+  if (typeof json !== "object" || json === null) return json
+  return Object.fromEntries(
+    Object.entries(json).flatMap(([key, value]: [string, Json]) => {
+      if (typeof value !== "string") return [[key, clean(value)]]
+      if (key === "stack" && withoutFrames(value) !== value) return []
+      return [[key, key === "cleanup" ? withoutFrames(value) : value]]
+    })
+  )
+}

@@ -1,0 +1,162 @@
+/**
+ * One table for the judgement of a call, and for the words in which the agent, the AI SDK bridge and the gateway tell it to a model.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Judgement } from "@toolscope/core"
+import { call, type Contract, type ExecuteContext, run, tool } from "@toolscope/promise"
+import { setTimeout as sleep } from "node:timers/promises"
+import { entries, planOf, type Scene, toolsOf } from "./entries.ts"
+
+interface Row extends Scene {
+  readonly judged: Pick<Judgement.Judgement, "stands" | "changes"> & Partial<Judgement.Judgement>
+  /** What the agent, the AI SDK and the gateway say. Keys appear as `KEY`. */
+  readonly told: readonly [agent: string, aiSdk: string, gateway: string]
+}
+
+const undoable = { effect: "additive", compensate: () => {} } satisfies Contract
+const marked = { effect: "additive", commit: "marked" } satisfies Contract
+const fail = (message: string) => Promise.reject(new Error(message))
+const hang = ({ signal }: ExecuteContext) => sleep(60_000, undefined, { signal })
+const mail = tool({ name: "mail", contract: { effect: "additive" }, execute: () => fail("reset") })
+
+const table: Record<string, Row> = {
+  "a success": {
+    contract: undoable,
+    execute: () => "done",
+    judged: { stands: true, changes: "remain" },
+    told: ["done", "done", "succeeded"]
+  },
+  "a success with a change in doubt": {
+    contract: marked,
+    execute: async ({ fanout }) => (await fanout(call(mail), { tools: [mail] }), "done"),
+    judged: { stands: true, changes: "inDoubt" },
+    told: [
+      "One of its changes is in doubt (key KEY). Check before you repeat it.",
+      "one of its changes is in doubt; check before you repeat it (key KEY)\ndone",
+      "succeeded; one of its effects is in doubt: check before you repeat it (key KEY)"
+    ]
+  },
+  "the undone loser of a race that succeeded": {
+    contract: undoable,
+    execute: () => sleep(50, "done"),
+    beside: "winner",
+    judged: { stands: false, changes: "undone" },
+    told: [
+      "Succeeded, but was undone, because the rest of its plan failed or did not need it.",
+      "succeeded, but was undone because its plan failed or did not need it",
+      'succeeded, but its value was not used; its effect was undone; stopped: "another call succeeded"'
+    ]
+  },
+  "a success whose undo failed": {
+    contract: { ...undoable, compensate: () => fail("closed") },
+    execute: () => "done",
+    beside: "failure in atomic",
+    judged: { stands: false, changes: "undoFailed" },
+    told: [
+      "Succeeded, but should have been undone, and that failed. It may still be in effect. Check before you repeat it.",
+      "succeeded, but its effect was no longer wanted and could not be undone; check before you repeat it (key KEY)",
+      'succeeded, but its value was not used; its effect could not be undone: "closed": check before you repeat it (key KEY)'
+    ]
+  },
+  "a success that was partly undone": {
+    contract: { ...marked, compensate: "atCommit" },
+    execute: async ({ commit, fanout }) => {
+      const send = tool({ name: "send", contract: { effect: "additive" }, execute: () => "sent" })
+      await commit(() => "room", { compensate: () => {} })
+      return (await fanout(call(send), { tools: [send] }), "done")
+    },
+    beside: "failure in atomic",
+    judged: { stands: false, changes: "partlyUndone" },
+    told: [
+      "Succeeded, but some of its changes were undone, and others remain. Check before you repeat it.",
+      "succeeded, but some of its changes were undone, and others remain; check before you repeat it (key KEY)",
+      "succeeded, but its value was not used; some of its effects were undone, but not all"
+    ]
+  },
+  "a failure that changed nothing": {
+    contract: { effect: "additive", failure: "nothing" },
+    execute: () => fail("sold out"),
+    judged: { stands: false, changes: "none", error: "rejected: Error: sold out" },
+    told: ["Failed: rejected: Error: sold out. Nothing was changed.", "sold out", 'failed: "rejected: Error: sold out"']
+  },
+  "a failure that may have acted": {
+    contract: { effect: "additive" },
+    execute: () => fail("reset"),
+    judged: { stands: false, changes: "inDoubt", isFromEarlierAttempt: false },
+    told: [
+      "Failed: rejected: Error: reset. It may have happened anyway. Check before you repeat it.",
+      "reset; it may still have acted; check before you repeat it (key KEY)",
+      'failed: "rejected: Error: reset"; it may have acted anyway: check before you repeat it (key KEY)'
+    ]
+  },
+  "a harmless failure after an attempt in doubt": {
+    contract: { effect: "destructive", repeat: "natural", failure: "nothing" },
+    execute: (context) => (context.attempt === 1 ? hang(context) : fail("not found")),
+    settings: { timeout: 20, retry: 1 },
+    judged: { stands: false, changes: "inDoubt", isFromEarlierAttempt: true },
+    told: [
+      "Failed: rejected: Error: not found. An earlier attempt may have happened. Check before you repeat it.",
+      "not found; an earlier attempt may still have acted; check before you repeat it (key KEY)",
+      'failed: "rejected: Error: not found"; an earlier attempt may have acted anyway: check before you repeat it (key KEY)'
+    ]
+  },
+  "a timeout without a probe": {
+    contract: { effect: "additive" },
+    execute: hang,
+    settings: { timeout: 20 },
+    judged: { stands: false, changes: "inDoubt" },
+    told: [
+      "Outcome unknown: no answer within 20 ms. It may have happened. Check before you repeat it.",
+      "outcome unknown (no answer within 20 ms): it may have acted; check before you repeat it (key KEY)",
+      'OUTCOME UNKNOWN: "no answer within 20 ms"; it may have acted: check before you repeat it; key KEY; stopped: "no answer within 20 ms"'
+    ]
+  },
+  "a timeout whose probe said yes": {
+    contract: { effect: "additive", probe: () => true },
+    execute: hang,
+    settings: { timeout: 20 },
+    judged: { stands: false, changes: "remain", check: [] },
+    told: [
+      "No result: no answer within 20 ms. It had already changed something, and that remains.",
+      "no result (no answer within 20 ms); it had already acted; check before you repeat it (key KEY)",
+      'no result: "no answer within 20 ms"; it has acted (key KEY); stopped: "no answer within 20 ms"'
+    ]
+  },
+  "a failure after one commit, in the next": {
+    contract: marked,
+    execute: async ({ commit }) => (await commit(() => "paid"), commit(() => fail("reset"))),
+    judged: { stands: false, changes: "inDoubt" },
+    told: [
+      "Failed: rejected: Error: reset. It had already changed something, and that remains. Another of its changes is in doubt. Check before you repeat it.",
+      "reset; it had already acted, and another of its changes is in doubt; check before you repeat it (key KEY)",
+      'failed: "rejected: Error: reset"; it has acted (key KEY); one of its effects is in doubt: check before you repeat it (key KEY)'
+    ]
+  },
+  "a question that a person refused": {
+    contract: marked,
+    execute: ({ ask }) => ask({ prompt: "Sure?", schema: { type: "boolean" } }),
+    judged: { stands: false, changes: "none", denial: "not today" },
+    told: [
+      "Not allowed: not today. Nothing was changed. Ask before you repeat it.",
+      "not allowed: not today",
+      'denied: "the user declined"'
+    ]
+  }
+}
+
+for (const [name, row] of Object.entries(table))
+  describe(name, () => {
+    it("is judged once", async () => {
+      const { calls, questions } = await run(planOf(row), {
+        tools: toolsOf(row),
+        onQuestion: ({ id }, { deny }) => deny(id, { reason: "not today" })
+      })
+      assert.deepInclude(Judgement.of(calls[0]!, questions), row.judged)
+    })
+
+    entries.forEach(([entry, tell], i) => {
+      it(`reads the same through ${entry}`, async () => {
+        assert.strictEqual((await tell(row)).replaceAll(/key [^);]+/g, "key KEY"), row.told[i])
+      })
+    })
+  })

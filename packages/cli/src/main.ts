@@ -7,14 +7,13 @@
  * @since 0.1.0
  */
 import type { Report } from "@toolscope/core"
+import { version } from "@toolscope/support/version"
 import { exitCodes } from "./internal/exitCodes.ts"
 import type { Invocation } from "./internal/arguments.ts"
 import { type Foreign, watch } from "./internal/foreign.ts"
 import { make, type Output } from "./internal/output.ts"
 import { describe } from "./internal/refusal.ts"
 import { printable } from "./internal/text.ts"
-
-const version = "0.1.0"
 
 /**
  * @since 0.1.0

@@ -29,9 +29,6 @@ import { join } from "node:path"
 import { SqlLog } from "../src/index.ts"
 
 const folder = join(import.meta.dirname, "golden")
-const { version } = JSON.parse(readFileSync(join(import.meta.dirname, "../package.json"), "utf8")) as {
-  version: string
-}
 
 const acts = { effect: "additive", repeat: "keyed", compensate: () => Effect.void } as const
 const keyed = Contract.make(acts)
@@ -133,7 +130,7 @@ describe("a log of an earlier version", () => {
         vi.setSystemTime(0)
         yield* Random.withSeed(play(yield* SqlLog.make()), "golden")
         const text = yield* dump
-        yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, `${version}-rules-2.sql`)))
+        yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, "0.1.0-rules-2.sql")))
       })
     )
   )

@@ -27,6 +27,7 @@ import {
 } from "@modelcontextprotocol/server"
 import { serveStdio } from "@modelcontextprotocol/server/stdio"
 import type { Tool } from "@toolscope/core"
+import { version } from "@toolscope/support/version"
 import * as Data from "effect/Data"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -216,7 +217,7 @@ const sharedOf = (
   tell: (notice: Notification) => void
 ): Effect.Effect<Shared, GatewayError, Scope.Scope> =>
   Effect.gen(function* () {
-    const { approval, info = { name: "toolscope", version: "0.1.0" }, schema = "inline", servers, tools } = options
+    const { approval, info = { name: "toolscope", version }, schema = "inline", servers, tools } = options
     yield* check(hosted(tools))
     const offer = new Offer(tools, servers, schema)
     const logs: Shared["logs"] = new Set()

@@ -2,8 +2,7 @@
  * Toolscope's MCP gateway. A host in the same process calls `fanout`. As the protocol demands, a cancelled request gets no answer; the claims
  * then come from the journal of the gateway.
  */
-import { Client } from "@modelcontextprotocol/sdk/client/index.js"
-import { InMemoryTransport } from "@modelcontextprotocol/sdk/inMemory.js"
+import { Client, InMemoryTransport } from "@modelcontextprotocol/client"
 import { Journal, type Report } from "@toolscope/core"
 import { Gateway } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
@@ -31,7 +30,7 @@ export default Runner.make({
       const plan = { all: turn.calls.map(({ id, tool }) => ({ id, settled: { call: tool } })) }
       const request = { name: "fanout", arguments: { plan, ...optionsOf(turn) } }
       const answer = yield* Effect.promise(() =>
-        host.callTool(request, undefined, { signal: turn.signal }).catch((error: unknown) => {
+        host.callTool(request, { signal: turn.signal }).catch((error: unknown) => {
           if (turn.signal.aborted) return undefined
           throw error
         })

@@ -31,6 +31,7 @@ import {
   Unreachable,
   UnsupportedVersion
 } from "../McpError.ts"
+import { version } from "@toolscope/support/version"
 import { type Connection, failed, Lost, NotSent, Refused } from "./connection.ts"
 import { initializeFirst } from "./firstQuestion.ts"
 import type { Secrets } from "./secrets.ts"
@@ -46,7 +47,7 @@ const maxWords = 2_000
 const patience = 15_000
 /** Pause before we subscribe again to a server that has ended the subscription. */
 const subscribeMillis = 1_000
-const info = { name: "toolscope", version: "0.1.0" }
+const info = { name: "toolscope", version }
 const capabilities = { elicitation: { form: {} } }
 
 const late = Symbol("late")

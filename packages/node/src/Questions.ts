@@ -16,7 +16,7 @@ import { userInfo } from "node:os"
 import type { Readable, Writable } from "node:stream"
 import { hint, read } from "./internal/terminal/answer.ts"
 import * as Lines from "./internal/terminal/lines.ts"
-import { describe, says } from "./internal/terminal/text.ts"
+import { describe, parameterLines, says } from "./internal/terminal/text.ts"
 
 export * from "@toolscope/core/Questions"
 
@@ -34,8 +34,11 @@ export interface TerminalOptions {
 
 /**
  * Asks on the terminal. Shows the question with its call and tool, and the parameters of a call that needs approval.
+ * If the tool will get other values, because of defaults or transforms, the terminal shows those too. Invisible characters
+ * appear as codes.
  *
- * Answer an approval with `y`, `n`, or `n` and a reason. Answer other questions with JSON, or with plain text if the schema
+ * Answer an approval with `y`, `n`, or `n` and a reason. `y {"euros": 80}` approves with that parameter changed, and keeps
+ * the others. Answer other questions with JSON, or with plain text if the schema
  * wants text. If an answer is invalid, the terminal says why and asks again. Ctrl-D leaves a question open. When only such
  * questions remain, the fan-out is suspended.
  *
@@ -132,6 +135,14 @@ export const readAnswer = (question: Question.Question, line: string): Result.Re
  * @since 0.1.0
  */
 export const describeAnswer = (question: Question.Question): string => hint(question)
+
+/**
+ * Describes what an approval covers, as {@link terminal} does: the parameters, and the values that the tool will get if they
+ * differ. The text is safe for a terminal. Returns no entries for other questions.
+ *
+ * @since 0.1.0
+ */
+export const describeParams = (question: Question.Question): ReadonlyArray<string> => parameterLines(question)
 
 /** Some systems have no name for the user. */
 const userName = (): string | undefined => {

@@ -4,6 +4,7 @@
  */
 import type { ElicitRequestFormParams, ElicitResult } from "@modelcontextprotocol/server"
 import type { Question, Questions } from "@toolscope/core"
+import { escape } from "@toolscope/support/text"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { noReply } from "../asked.ts"
@@ -60,13 +61,16 @@ const through = (
   })
 
 const messageOf = (question: Question.Question, hint: string | undefined, wrong: string | undefined): string => {
-  const { call, kind, params, prompt, tool } = question
+  const { call, effectiveParams, expiresAt, kind, params, prompt, tool } = question
   const where = call === "/" ? "" : ` (call ${call})`
-  return [
+  const lines = [
     ...(wrong === undefined ? [] : [`Your last answer was invalid: ${wrong}`]),
     prompt,
     `Asked by tool ${JSON.stringify(tool)}${where}.`,
     ...(kind === "approval" && params !== undefined ? [`Parameters: ${JSON.stringify(params)}`] : []),
+    ...(effectiveParams === undefined ? [] : [`The tool will get: ${JSON.stringify(effectiveParams)}`]),
+    ...(kind === "approval" && expiresAt !== undefined ? [`Answer before ${new Date(expiresAt).toISOString()}.`] : []),
     ...(hint === undefined ? [] : [hint])
-  ].join("\n")
+  ]
+  return escape(lines.join("\n"))
 }

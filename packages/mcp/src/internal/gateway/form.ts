@@ -3,7 +3,8 @@
  */
 import { PrimitiveSchemaDefinitionSchema } from "@modelcontextprotocol/core"
 import type { ElicitRequestFormParams, PrimitiveSchemaDefinition } from "@modelcontextprotocol/server"
-import type { Question } from "@toolscope/core"
+import { ExactJson, type Question } from "@toolscope/core"
+import { escape } from "@toolscope/support/text"
 import { isObject } from "effect/Predicate"
 import * as Result from "effect/Result"
 
@@ -17,8 +18,8 @@ export interface Form {
 
 type Json = { readonly [key: string]: unknown }
 
-export const formOf = (question: Pick<Question.Question, "kind" | "schema">): Form => {
-  if (question.kind === "approval") return approval
+export const formOf = (question: Pick<Question.Question, "kind" | "schema" | "params">): Form => {
+  if (question.kind === "approval") return approval(question.params)
   const schema = isObject(question.schema) ? question.schema : {}
   const field = fieldOf(schema)
   if (field !== undefined) {
@@ -31,18 +32,37 @@ export const formOf = (question: Pick<Question.Question, "kind" | "schema">): Fo
   return flat(schema) ?? asText(schema)
 }
 
-const approval: Form = {
+const approval = (params: unknown): Form => ({
   schema: {
     type: "object",
     properties: {
       approved: { type: "boolean", title: "Allow this call?" },
-      reason: { type: "string", title: "If not, why?" }
+      reason: { type: "string", title: "If not, why?" },
+      params: {
+        type: "string",
+        title: "Changes to the parameters",
+        description: 'Optional. JSON such as {"name": "value"}. Parameters that you leave out stay as they are.'
+      }
     },
     required: ["approved"]
   },
   hint: undefined,
-  read: ({ approved, reason }) =>
-    Result.succeed({ approved: approved === true, ...(typeof reason === "string" && reason !== "" ? { reason } : {}) })
+  // the core refuses further fields that look like an edit
+  read: ({ approved, params: changes = "", reason, ...others }) => {
+    const answer = { ...others, approved: approved === true, ...(typeof reason === "string" && reason !== "" ? { reason } : {}) }
+    if (!answer.approved || (typeof changes === "string" && changes.trim() === "")) return Result.succeed(answer)
+    return Result.map(changesIn(changes), (changed) => ({
+      ...answer,
+      params: { ...(isObject(params) ? params : {}), ...changed }
+    }))
+  }
+})
+
+const changesIn = (text: unknown): Result.Result<Json, string> => {
+  const json = Result.getOrUndefined(Result.try(() => ExactJson.parse(String(text))))
+  return isObject(json)
+    ? Result.succeed(json)
+    : Result.fail('the changes must be a JSON object such as {"name": "value"}, or empty')
 }
 
 /** A form for an object whose properties are all fields. */
@@ -74,7 +94,13 @@ const fieldOf = (schema: Json): PrimitiveSchemaDefinition | undefined => {
   // many hosts cannot show several choices, or choices that are no text
   if (schema.type === "array" || (schema.type !== "string" && "enum" in schema)) return undefined
   const { data } = PrimitiveSchemaDefinitionSchema.safeParse(schema)
-  return data === undefined && format !== undefined ? fieldOf(rest) : data
+  if (data === undefined) return format === undefined ? undefined : fieldOf(rest)
+  const { description, title } = data
+  return {
+    ...data,
+    ...(title === undefined ? {} : { title: escape(title) }),
+    ...(description === undefined ? {} : { description: escape(description) })
+  }
 }
 
 const asText = (schema: Json): Form => {

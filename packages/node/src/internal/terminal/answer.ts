@@ -1,7 +1,8 @@
 /**
  * Turns the text that a person typed into an answer, guided by the JSON Schema of the question. Pure. The schema itself checks the answer later.
  */
-import type { Question } from "@toolscope/core"
+import { ExactJson, type Question } from "@toolscope/core"
+import { isObject } from "effect/Predicate"
 import * as Result from "effect/Result"
 
 /** One of the forms that an answer may have. */
@@ -51,7 +52,7 @@ const no = /^(n|no)$/i
 /** Reads JSON, or plain text if the question wants text. `y` and `n` answer a yes-or-no question. */
 export const read = (question: Question.Question, line: string): Result.Result<unknown, string> => {
   const text = line.trim()
-  if (question.kind === "approval") return readApproval(text)
+  if (question.kind === "approval") return readApproval(question, text)
   const all = ofQuestion(question)
   const said = yes.test(text) ? true : no.test(text) ? false : undefined
   if (said !== undefined && !takes(all, text) && takes(all, said)) return Result.succeed(said)
@@ -63,14 +64,27 @@ export const read = (question: Question.Question, line: string): Result.Result<u
   return Result.mapError(json, (why) => (isStructure ? `not valid JSON (${why}); ${wanted}` : wanted))
 }
 
-/** Reads `y`, `n`, `n` with a reason, or the same as JSON. */
-const readApproval = (text: string): Result.Result<unknown, string> => {
+/** Reads `y`, `y` with changes, `n`, `n` with a reason, or the whole answer as JSON. */
+const readApproval = (question: Question.Question, text: string): Result.Result<unknown, string> => {
   if (yes.test(text)) return Result.succeed(true)
   if (no.test(text)) return Result.succeed(false)
   const refused = /^(?:n|no)\b[\s,:;-]*(.+)$/i.exec(text)
   if (refused !== null) return Result.succeed({ approved: false, reason: refused[1] })
-  return Result.mapError(parse(text), () => "answer with y or n; you may add a reason after n")
+  const [, changes] = /^(?:y|yes)\s*(\{.*)$/is.exec(text) ?? []
+  if (changes === undefined) return Result.mapError(parseExactly(text), () => `answer with ${hint(question)}`)
+  const { params } = question
+  return Result.mapBoth(parseExactly(changes), {
+    onFailure: (why) => `the changes after y are not valid JSON (${why})`,
+    // a parameter that the person does not mention must not fall back to its default
+    onSuccess: (changed) => ({ approved: true, params: { ...(isObject(params) ? params : {}), ...(changed as object) } })
+  })
 }
+
+/** An integer that a number cannot hold becomes text, so that an edit loses no digit. */
+const parseExactly = (text: string): Result.Result<unknown, string> =>
+  Result.flatMap(parse(text), () =>
+    parse(JSON.stringify(ExactJson.parse(text), (_, u: unknown) => (typeof u === "bigint" ? String(u) : u)))
+  )
 
 const parse = (text: string): Result.Result<unknown, string> => {
   try {

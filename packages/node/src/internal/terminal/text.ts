@@ -17,16 +17,28 @@ export const foreign = (text: string): string => {
 
 const line = (text: string): string => foreign(text.replaceAll(/(?<!\s)\s*\n\s*/g, " "))
 
+/** What an approval covers: the parameters as they were written, and what the tool gets if that differs. */
+export const parameterLines = ({ effectiveParams, kind, params }: Question.Question): ReadonlyArray<string> => {
+  if (kind !== "approval") return []
+  const shown = (label: string, json: unknown) => `${label}: ${foreign(JSON.stringify(json, null, 2))}`
+  const written = shown("parameters", params ?? {})
+  return effectiveParams === undefined ? [written] : [written, shown("the tool will get", effectiveParams)]
+}
+
+const isEditable = ({ effectiveParams, kind, params }: Question.Question): boolean =>
+  kind === "approval" && Object.keys(effectiveParams ?? params ?? {}).length > 0
+
 export const describe = (question: Question.Question): string => {
-  const { call, expiresAt, id, kind, params, prompt, tool } = question
+  const { call, expiresAt, id, prompt, tool } = question
   const by = [`call ${call}`, ...(tool === "" ? [] : [`tool ${tool}`]), id].map(line)
   if (expiresAt !== undefined) by.push(`until ${new Date(expiresAt).toISOString()}`)
   return [
     "",
     `? ${foreign(prompt)}`,
     `  ${by.join(" · ")}`,
-    ...(kind === "approval" ? [`  parameters: ${foreign(JSON.stringify(params ?? {}, null, 2))}`] : []),
+    ...parameterLines(question).map((text) => `  ${text}`),
     `  answer with ${line(hint(question))}`,
+    ...(isEditable(question) ? ['  to approve with changes, add them after y: y {"name": value}'] : []),
     ""
   ].join("\n")
 }

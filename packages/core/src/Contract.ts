@@ -18,11 +18,11 @@ export type { FailureMeaning } from "./Format.ts"
  *
  * @since 0.1.0
  */
-export interface Done<out A = unknown> {
+export interface Done<out A = unknown, out P = unknown> {
   /** The idempotency key that the effect itself was given. */
   readonly key: string
-  /** The parameters of the call. */
-  readonly params: unknown
+  /** The parameters of the call. They are typed if `compensate` and `probe` are options of the tool. */
+  readonly params: P
   /**
    * The result of the effect. `None` if it gave none, so that it may not have happened. For a tool that commits at
    * start, this is the value of the call.

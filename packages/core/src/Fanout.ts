@@ -13,17 +13,20 @@ import type * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import { Current } from "./Attempt.ts"
 import type { FanoutError } from "./FanoutError.ts"
+import { defined } from "./internal/data/json.ts"
 import { callerOf, type Closed, type LiveRun } from "./internal/engine/live.ts"
 import { execute, prepare, questionsInView, valueComes } from "./internal/engine/open.ts"
 import type { RunOptions } from "./internal/plan/limits.ts"
 import { isAtOrInside } from "./internal/plan/node.ts"
 import { callsInValue, valueOf } from "./internal/run/run.ts"
 import { inHandler } from "./internal/session/receive.ts"
+import * as Unwrap from "./internal/session/unwrap.ts"
 import type { Journal } from "./Journal.ts"
 import * as Plan from "./Plan.ts"
 import type { PlanError } from "./PlanError.ts"
 import type { Questions } from "./Questions.ts"
 import type { Report } from "./Report.ts"
+import type { Tool } from "./Tool.ts"
 
 export type { RunOptions as Options } from "./internal/plan/limits.ts"
 
@@ -109,6 +112,82 @@ export const start = <A, E, R, O>(
   options: RunOptions = {}
 ): Effect.Effect<Handle<A, E>, PlanError, R | Scope.Scope> =>
   Effect.withFiber((owner) => inBackground(request(plan, options, true), owner, options.signal)) as never
+
+/**
+ * Fails with the error of the call that decided a fan-out, instead of its `FanoutError`, so that `Effect.catchTag` can
+ * match it. {@link reportOf} finds the report, which says what the other calls did.
+ *
+ * Only an error that the tool declares comes out. The `FanoutError` stays if the call timed out, died or was denied,
+ * and if a stop, a deadline or the budget ended the fan-out. `Report.deciderOf` says which call counts if several failed.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Plan } from "@toolscope/core"
+ * import * as Data from "effect/Data"
+ * import * as Effect from "effect/Effect"
+ *
+ * class SoldOut extends Data.TaggedError("SoldOut") {}
+ *
+ * const seat = Plan.effect(Effect.fail(new SoldOut()), Contract.readOnly)
+ * const program = Fanout.run(Plan.all({ seat })).pipe(
+ *   Fanout.unwrap,
+ *   Effect.catchTag("SoldOut", (error) => Effect.succeed(`${Fanout.reportOf(error)?.calls[0]?.id} is sold out`))
+ * )
+ * console.log(await Effect.runPromise(program)) // => /seat is sold out
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const unwrap = <A, E, R>(self: Effect.Effect<A, E, R>): Effect.Effect<A, E | ErrorOfCalls<E>, R> =>
+  Unwrap.unwrap(self) as never
+
+/**
+ * The errors that the calls behind a `FanoutError` declare.
+ *
+ * @since 0.2.0
+ */
+export type ErrorOfCalls<E> = E extends FanoutError<infer Declared> ? Declared : never
+
+/**
+ * Returns the report behind a `FanoutError`, an error that came out of {@link unwrap} or {@link call}, or the `Cause`
+ * of either. Returns `undefined` for anything else.
+ *
+ * Pass the `Cause` if the error is no object, or if several fan-outs fail with the same object.
+ *
+ * @since 0.2.0
+ */
+export const reportOf = (errorOrCause: unknown): Report | undefined => Unwrap.reportOf(errorOrCause)
+
+/**
+ * Runs one call, and returns its value or fails with its error. This is {@link run} of a `Plan.call`, with
+ * {@link unwrap}, so the call has its approval, budget, timeout and log. Takes the options of both.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ * import * as Schema from "effect/Schema"
+ *
+ * const Double = Tool.make("double", {
+ *   parameters: Schema.Struct({ n: Schema.Number }),
+ *   contract: Contract.readOnly,
+ *   handler: ({ n }) => Effect.succeed(2 * n)
+ * })
+ * console.log(await Effect.runPromise(Fanout.call(Double, { n: 21 }))) // => 42
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const call = <Name extends string, I, A, E, R>(
+  tool: Tool<Name, I, A, E, R>,
+  ...[params, options = {}]: {} extends I
+    ? [params?: NoInfer<I>, options?: Plan.CallOptions<E> & RunOptions]
+    : [params: NoInfer<I>, options?: Plan.CallOptions<E> & RunOptions]
+): Effect.Effect<A, E | FanoutError<E> | PlanError, R> => {
+  const { idempotencyKey, retry, timeout, totalTimeout, ...settings } = options
+  const own = defined({ idempotencyKey, retry, timeout, totalTimeout })
+  return unwrap(run(Plan.call(tool as Tool<Name, unknown, A, E, R>, params, own), settings))
+}
 
 const request = (plan: Plan.Any, options: RunOptions, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>
   Effect.withFiber((fiber) => {

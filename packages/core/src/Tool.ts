@@ -15,10 +15,13 @@ import * as Layer from "effect/Layer"
 import { type Pipeable, pipeArguments } from "effect/Pipeable"
 import type * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
+import type * as Types from "effect/Types"
 import type { Amounts } from "./Budget.ts"
 import type { CallError, NotReached } from "./CallError.ts"
-import type { Contract } from "./Contract.ts"
+import type { Contract, Done } from "./Contract.ts"
 import { guarded as guardedHandler, withDefaults } from "./internal/tool/running.ts"
+import { withUndo } from "./internal/tool/undoOptions.ts"
 import { parametersOf } from "./internal/tool/parametersSchema.ts"
 import {
   type PromiseCommit,
@@ -102,6 +105,7 @@ export interface Tool<out Name extends string, in I, out A, out E, out R> extend
   readonly retry: Retry<never> | undefined
   readonly cost: Amounts | ((params: never) => Amounts) | undefined
   readonly approval: Approval<never> | undefined
+  readonly approvalExpires?: Duration.Input | undefined
   readonly toModelOutput: ((value: never) => ModelOutput) | undefined
   /** Whether the handler returns the value itself, or what the `success` schema decodes. */
   readonly answers: "value" | "encoded"
@@ -120,7 +124,13 @@ export interface Any extends Tool<string, never, unknown, unknown, unknown> {}
  *
  * @since 0.1.0
  */
-export interface Definition<Name extends string, I, V, A, E> extends Tool<Name, I, A, E, Handler<Name>> {
+export interface Definition<Name extends string, I, V, A, E, RUndo = never> extends Tool<
+  Name,
+  I,
+  A,
+  E,
+  Handler<Name> | RUndo
+> {
   /**
    * Makes the layer that provides the handler. The handler gets the services of both the layer and the fan-out. If both
    * provide the same service, the one from the fan-out wins.
@@ -173,9 +183,53 @@ export interface Options<P extends AnySchema, S extends AnySchema, F extends Sch
   readonly cost?: Cost<P>
   /** Whether a person must agree before a call starts. Asked once per call, not per attempt. Default `"never"`. */
   readonly approval?: Approval<Value<P>>
+  /**
+   * How long a person has to approve a call of this tool. After that, the call is `Denied`, and a late yes is refused.
+   * If the fan-out has a limit too, the shorter one counts. Default: no limit.
+   */
+  readonly approvalExpires?: Duration.Input
   /** Makes what a language model reads of a success. Default: the value as JSON. */
   readonly toModelOutput?: (value: Value<S>) => ModelOutput
 }
+
+/**
+ * The undo and the probe of a tool, written beside its handler. Here they get the typed parameters of the call, and may
+ * need services, which every plan that calls the tool then requires. They become part of the tool's contract, and take
+ * precedence over those that it has. Making the tool throws a `TypeError` if its contract only reads.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
+ * import * as Context from "effect/Context"
+ * import * as Effect from "effect/Effect"
+ * import * as Schema from "effect/Schema"
+ *
+ * class Rooms extends Context.Service<Rooms, Set<number>>()("Rooms") {}
+ *
+ * const Hold = Tool.make("hold", {
+ *   parameters: Schema.Struct({ room: Schema.Number }),
+ *   contract: Contract.make({ effect: "additive" }),
+ *   handler: ({ room }) => Rooms.useSync((rooms) => void rooms.add(room)),
+ *   compensate: ({ params }) => Rooms.useSync((rooms) => rooms.delete(params.room))
+ * })
+ * const pay = Plan.effect(Effect.delay(Effect.fail("declined"), 10), Contract.readOnly)
+ * const rooms = new Set<number>()
+ * const trip = Fanout.run(Plan.atomic(Plan.all([Plan.call(Hold, { room: 7 }), pay])))
+ * await Effect.runPromise(Effect.ignore(Effect.provideService(trip, Rooms, rooms)))
+ * console.log(rooms.size) // => 0
+ * ```
+ *
+ * @since 0.2.0
+ */
+export interface UndoOptions<P, RCompensate = never, RProbe = never> {
+  /** Undoes one effect, by its key. It must work if nothing had happened, and if it runs again after a crash. */
+  readonly compensate?: (done: Done<unknown, P>) => Effect.Effect<unknown, unknown, RCompensate>
+  /** Finds out, by its key, whether an effect in doubt has happened. Answer `false` only if it can no longer happen. */
+  readonly probe?: (done: Done<unknown, P>) => Effect.Effect<boolean, unknown, RProbe>
+}
+
+/** An undo and a probe each run in a scope of their own. A tool without them must not infer services from its use. */
+type UndoServices<RCompensate, RProbe> = Exclude<Types.NoInfer<RCompensate | RProbe>, Scope.Scope>
 
 const Nothing = Schema.Struct({})
 
@@ -193,11 +247,15 @@ interface Core {
   readonly drives: Any["drives"]
 }
 
-const build = (name: string, options: Options<any, any, any>, core: Core): object =>
+const build = (
+  name: string,
+  options: Options<any, any, any> & UndoOptions<never, unknown, unknown>,
+  core: Core
+): object =>
   Object.assign(Object.create(Proto), {
     name,
     description: options.description ?? "",
-    contract: options.contract,
+    contract: withUndo(name, options),
     parameters: options.parameters ?? Nothing,
     success: options.success ?? Schema.Unknown,
     failure: options.failure ?? Schema.Never,
@@ -206,6 +264,7 @@ const build = (name: string, options: Options<any, any, any>, core: Core): objec
     retry: options.retry,
     cost: options.cost,
     approval: options.approval,
+    approvalExpires: options.approvalExpires,
     toModelOutput: options.toModelOutput,
     ...core
   })
@@ -238,22 +297,27 @@ export const make: {
     R,
     P extends AnySchema = typeof Nothing,
     A = unknown,
-    F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never
+    F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never,
+    RCompensate = never,
+    RProbe = never
   >(
     name: Name,
-    options: Options<P, Schema.ConstraintCodec<A, any>, F> & {
-      readonly handler: (params: Value<P>) => Effect.Effect<A, F["Type"], R>
-    }
-  ): Tool<Name, Input<P>, A, F["Type"], R>
+    options: Options<P, Schema.ConstraintCodec<A, any>, F> &
+      UndoOptions<Value<P>, RCompensate, RProbe> & {
+        readonly handler: (params: Value<P>) => Effect.Effect<A, F["Type"], R>
+      }
+  ): Tool<Name, Input<P>, A, F["Type"], R | UndoServices<RCompensate, RProbe>>
   <
     const Name extends string,
     P extends AnySchema = typeof Nothing,
     S extends AnySchema = typeof Schema.Unknown,
-    F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never
+    F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never,
+    RCompensate = never,
+    RProbe = never
   >(
     name: Name,
-    options: Options<P, S, F>
-  ): Definition<Name, Input<P>, Value<P>, Value<S>, F["Type"]>
+    options: Options<P, S, F> & UndoOptions<Value<P>, RCompensate, RProbe>
+  ): Definition<Name, Input<P>, Value<P>, Value<S>, F["Type"], UndoServices<RCompensate, RProbe>>
 } = (
   name: string,
   options: Options<any, any, any> & { readonly handler?: (params: any) => Effect.Effect<any, any, any> }
@@ -326,14 +390,17 @@ export const fromPromise = <
   const Name extends string,
   P extends AnySchema = typeof Nothing,
   S extends AnySchema = typeof Schema.Unknown,
-  F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never
+  F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never,
+  RCompensate = never,
+  RProbe = never
 >(
   name: Name,
-  options: Options<P, S, F> & {
-    readonly execute: (params: Value<P>, context: PromiseContext) => PromiseLike<unknown>
-    readonly catch?: (rejection: unknown) => F["Type"]
-  }
-): Tool<Name, Input<P>, Value<S>, F["Type"], never> =>
+  options: Options<P, S, F> &
+    UndoOptions<Value<P>, RCompensate, RProbe> & {
+      readonly execute: (params: Value<P>, context: PromiseContext) => PromiseLike<unknown>
+      readonly catch?: (rejection: unknown) => F["Type"]
+    }
+): Tool<Name, Input<P>, Value<S>, F["Type"], UndoServices<RCompensate, RProbe>> =>
   build(name, options as Options<any, any, any>, {
     handler: Effect.succeed(promiseHandler(options.execute, options.catch)),
     answers: "encoded",

@@ -140,7 +140,7 @@ export const describeAnswer = (question: Question.Question): string => hint(ques
  * Describes what an approval covers, as {@link terminal} does: the parameters, and the values that the tool will get if they
  * differ. The text is safe for a terminal. Returns no entries for other questions.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const describeParams = (question: Question.Question): ReadonlyArray<string> => parameterLines(question)
 

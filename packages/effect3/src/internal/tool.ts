@@ -32,13 +32,14 @@ export interface HandlerContext extends Omit<Promised.ExecuteContext, "commit" |
 /**
  * @since 0.1.0
  */
-export interface HandlerOptions<
-  Name extends string,
-  P extends Promised.AnySchema,
-  S,
-  A,
-  R
-> extends Promised.ToolOptions<Name, P> {
+export interface HandlerOptions<Name extends string, P extends Promised.AnySchema, S, A, R> extends Omit<
+  Promised.ToolOptions<Name, P>,
+  "compensate" | "probe"
+> {
+  /** The `compensate` of the contract, with typed parameters and the services of the handler. */
+  readonly compensate?: (done: Promised.Done<Promised.OutputOf<P>>) => Effect.Effect<unknown, unknown, R>
+  /** The `probe` of the contract, with typed parameters and the services of the handler. */
+  readonly probe?: (done: Promised.Done<Promised.OutputOf<P>>) => Effect.Effect<boolean, unknown, R>
   /** Checks the value of the handler. Default: any value is accepted. */
   readonly result?: S
   readonly handler: (params: Promised.OutputOf<P>, context: HandlerContext) => Effect.Effect<A, unknown, R>
@@ -70,7 +71,9 @@ export const tool = <
   Effect.map(Effect.runtime<R>(), (runtime): any => {
     const { handler, ...rest } = options
     return Promised.tool({
-      ...(rest as Promised.ToolOptions<Name, P> & { readonly result: Promised.AnySchema }),
+      ...(withEffects(runtime, rest) as unknown as Promised.ToolOptions<Name, P> & {
+        readonly result: Promised.AnySchema
+      }),
       contract: withEffects(runtime, options.contract),
       execute: async (params, context) => {
         const { ask, askResult, commit: _, fanout, signal, ...others } = context

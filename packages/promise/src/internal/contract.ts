@@ -9,11 +9,11 @@ import type { FailureMeaning } from "@toolscope/core/Format"
  *
  * @since 0.1.0
  */
-export interface Done {
+export interface Done<P = any> {
   /** The idempotency key that the effect was given. */
   readonly key: string
-  /** The parameters of the call. */
-  readonly params: any
+  /** The parameters of the call. They are typed if `compensate` and `probe` are options of the tool. */
+  readonly params: P
   /** The answer of the effect, if that is known. */
   readonly value?: any
 }

@@ -6,12 +6,13 @@ import * as Result from "effect/Result"
 import * as Core from "@toolscope/core/Tool"
 import { answerSchema, check } from "./answer.ts"
 import { approvalOf, checkApproval } from "./answering.ts"
-import { checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
+import { checkFunction, checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
 import { CurrentSession, within } from "./around.ts"
 import { askingOf, refusalOf } from "./asking.ts"
 import type { Amounts, Duration, Progress } from "@toolscope/core/Format"
-import type { Contract } from "./contract.ts"
+import type { Contract, Done } from "./contract.ts"
 import { toCore } from "./contractOf.ts"
+import { pick } from "./fanout.ts"
 import type { FanoutInside } from "./fanoutTypes.ts"
 import { commitIn, fanoutInside } from "./inside.ts"
 import { readSchema } from "./jsonSchema.ts"
@@ -116,6 +117,10 @@ export interface ToolOptions<Name extends string, P extends AnySchema> {
   readonly parameters?: P
   /** Says what the tool does to the world, what its failure means, and how it stops. */
   readonly contract: Contract
+  /** The `compensate` of the contract, with typed parameters. It takes precedence over the one in the contract. */
+  readonly compensate?: (done: Done<OutputOf<P>>) => unknown
+  /** The `probe` of the contract, with typed parameters. It takes precedence over the one in the contract. */
+  readonly probe?: (done: Done<OutputOf<P>>) => boolean | PromiseLike<boolean>
   /** How long an attempt may take without progress. Default: the timeout of the run, 30 seconds. */
   readonly timeout?: Duration
   /** How long an attempt may take, whatever its progress. Default: no limit. */
@@ -132,6 +137,8 @@ export interface ToolOptions<Name extends string, P extends AnySchema> {
   readonly cost?: Amounts | ((params: OutputOf<P>) => Amounts)
   /** Says which calls a person must approve before they start. We ask once for each call, not for each attempt. Default `"never"`. */
   readonly approval?: Approval<OutputOf<P>>
+  /** How long a person has to approve a call. After that, the call is `Denied`, and a late yes is refused. Default: no limit. */
+  readonly approvalExpires?: Duration
   /** Makes what a language model reads of the result: text, or texts and files. Default: the result as JSON. */
   readonly toModelOutput?: (result: any) => ModelOutput
 }
@@ -159,11 +166,14 @@ const known = [
   "parameters",
   "result",
   "contract",
+  "compensate",
+  "probe",
   "timeout",
   "totalTimeout",
   "retry",
   "cost",
   "approval",
+  "approvalExpires",
   "toModelOutput",
   "execute"
 ]
@@ -231,7 +241,13 @@ export const tool: {
   if ((options as { readonly contract?: unknown }).contract === undefined) {
     throw wrong(where, "contract is required: it says what the tool does to the world, for example contract.readOnly")
   }
-  const contract = toCore(options.contract)
+  const undo = pick(options, ["compensate", "probe"])
+  for (const [key, callback] of Object.entries(undo)) {
+    checkFunction(where, key, callback)
+    if (options.contract.effect === "none")
+      throw wrong(where, `${key} needs a contract with side effects, such as { effect: "additive" }`)
+  }
+  const contract = toCore(isObject(options.contract) ? { ...options.contract, ...undo } : options.contract)
   if (Result.isFailure(contract)) throw wrong(where, `contract is not valid: ${contract.failure}`)
   return Core.fromPromise(name, {
     ...(description === undefined ? {} : { description }),
@@ -242,6 +258,7 @@ export const tool: {
     ...(cost === undefined ? {} : { cost }),
     ...(toModelOutput === undefined ? {} : { toModelOutput }),
     ...(approval === undefined ? {} : { approval: approvalOf(approval) }),
+    ...pick(options, ["approvalExpires"]),
     contract: contract.success,
     success: answerSchema(result),
     execute: (params, context) => {

@@ -49,7 +49,11 @@ const approval = (params: unknown): Form => ({
   hint: undefined,
   // the core refuses further fields that look like an edit
   read: ({ approved, params: changes = "", reason, ...others }) => {
-    const answer = { ...others, approved: approved === true, ...(typeof reason === "string" && reason !== "" ? { reason } : {}) }
+    const answer = {
+      ...others,
+      approved: approved === true,
+      ...(typeof reason === "string" && reason !== "" ? { reason } : {})
+    }
     if (!answer.approved || (typeof changes === "string" && changes.trim() === "")) return Result.succeed(answer)
     return Result.map(changesIn(changes), (changed) => ({
       ...answer,

@@ -76,7 +76,10 @@ const readApproval = (question: Question.Question, text: string): Result.Result<
   return Result.mapBoth(parseExactly(changes), {
     onFailure: (why) => `the changes after y are not valid JSON (${why})`,
     // a parameter that the person does not mention must not fall back to its default
-    onSuccess: (changed) => ({ approved: true, params: { ...(isObject(params) ? params : {}), ...(changed as object) } })
+    onSuccess: (changed) => ({
+      approved: true,
+      params: { ...(isObject(params) ? params : {}), ...(changed as object) }
+    })
   })
 }
 

@@ -1,0 +1,43 @@
+/**
+ * Replaces a `FanoutError` by the error of the call that decided it, and remembers the report.
+ */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { isObjectKeyword, isTagged } from "effect/Predicate"
+import { isCallError } from "../../CallError.ts"
+import type { FanoutError } from "../../FanoutError.ts"
+import { deciderOf, type Report } from "../../Report.ts"
+
+/** `catchTag` passes on only the error, so we find the report by it. We must not add a field to the user's error. */
+const reports = new WeakMap<object, Report>()
+
+/** A cause can also carry the report of an error that is no object, or that several fan-outs share. */
+class Unwrapped extends Context.Service<Unwrapped, Report>()("@toolscope/core/Fanout/Unwrapped") {}
+
+const isFanoutError = (u: unknown): u is FanoutError<unknown> => isTagged(u, "FanoutError") && "report" in u
+
+const declaredIn = ({ reason, report }: FanoutError<unknown>): unknown => {
+  const decider = deciderOf(report)
+  const error = reason.calls.find(({ id }) => id === decider?.id)?.error
+  return isCallError(error) ? undefined : error
+}
+
+const unwrapped = (reason: Cause.Reason<unknown>): ReadonlyArray<Cause.Reason<unknown>> => {
+  if (!Cause.isFailReason(reason) || !isFanoutError(reason.error)) return [reason]
+  const { report } = reason.error
+  const error = declaredIn(reason.error)
+  if (error === undefined) return [reason]
+  if (isObjectKeyword(error)) reports.set(error, report)
+  return Cause.annotate(Cause.fail(error), Context.add(Cause.reasonAnnotations(reason), Unwrapped, report), {
+    overwrite: true
+  }).reasons
+}
+
+export const unwrap = <A, R>(self: Effect.Effect<A, unknown, R>): Effect.Effect<A, unknown, R> =>
+  Effect.catchCause(self, ({ reasons }) => Effect.failCause(Cause.fromReasons(reasons.flatMap(unwrapped))))
+
+export const reportOf = (u: unknown): Report | undefined => {
+  if (Cause.isCause(u)) return Context.getOrUndefined(Cause.annotations(u), Unwrapped) ?? reportOf(Cause.squash(u))
+  return isObjectKeyword(u) ? (reports.get(u) ?? (isFanoutError(u) ? u.report : undefined)) : undefined
+}

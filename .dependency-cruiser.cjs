@@ -20,7 +20,19 @@ const mayImport = {
 
 // The layers of the core, from the bottom up, as in docs/design.md: a folder below `internal`, and its public modules.
 const layers = [
-  ["data", "Format", "Budget", "CallError", "Contract", "Outcome", "Attempt", "Excerpt", "Judgement"],
+  [
+    "data",
+    "ExactJson",
+    "TextFile",
+    "Format",
+    "Budget",
+    "CallError",
+    "Contract",
+    "Outcome",
+    "Attempt",
+    "Excerpt",
+    "Judgement"
+  ],
   ["tool", "Tool", "Toolset", "Commit", "Question", "QuestionError", "Questions"],
   ["decision", "Decision"],
   ["plan", "Plan", "PlanError", "PlanDocument"],

@@ -69,7 +69,8 @@ const handlers = (tools: Options["tools"]) =>
       const provided = Effect.provideService(Runner, runner)
       /** Refuses a plan that has faults, or differs from the one in the session. */
       const checkPlan = Effect.fnUntraced(function* (own: string, document: unknown) {
-        const { plan } = yield* Plans.decode(document, tools)
+        const rules = yield* Effect.orElseSucceed(Session.rules(log, own), () => undefined)
+        const { plan } = yield* Plans.decode(document, tools, rules === undefined ? {} : { rules })
         // refuse now, or this client would follow the other plan, and could stop it
         const isOther = Effect.zipWith(
           Session.runs(log, own),

@@ -6,14 +6,16 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { parseDuration } from "./internal/data/duration.ts"
-import { currentRules } from "./internal/data/rules.ts"
 import { compile } from "./internal/plan/compile.ts"
 import { Document, readDocument } from "./internal/plan/document.ts"
 import { encodeNode } from "./internal/plan/encode.ts"
 import { budgetWith, Faults, limitsOf, type Settings } from "./internal/plan/limits.ts"
 import { planSchemaOf } from "./internal/plan/planSchema.ts"
+import { DocumentRules } from "./internal/plan/sessionRules.ts"
+import { documentLimits, excessOf, isTooLong, tooDeep, tooLong } from "./internal/plan/size.ts"
 import * as Plan from "./Plan.ts"
 import { type Fault, PlanError } from "./PlanError.ts"
+import { parseJson } from "./TextFile.ts"
 import type * as Tool from "./Tool.ts"
 
 export type { Settings } from "./internal/plan/limits.ts"
@@ -40,13 +42,24 @@ export interface Options {
    */
   readonly author?: "application" | "model"
   /**
-   * The version of the rules by which the document is judged. Default 2. If you store a document and judge it again in
-   * a replay, store the version too, and pass it here: a plan that was refused once must be refused again.
+   * The version of the rules by which the document is judged. Default 2, or under `Session.run` the version with which
+   * the session began, so that a replay refuses the same plans.
    *
    * Rules 1 accept only Effect's spelling of a duration (`"300 millis"`), refuse `$schema`, and have no limits.
    */
   readonly rules?: 1 | 2
+  /** Lifts the {@link limits}, for a document that your own code has built. Default `false`. */
+  readonly unlimited?: boolean
 }
+
+/**
+ * The limits of a document: the `bytes` of its text, the `depth` of its objects and lists (parameters included), and
+ * the number of its `calls` and of all its `nodes`. A larger document is refused with one short fault. Plans that are
+ * built in code have no limits.
+ *
+ * @since 0.2.0
+ */
+export const limits: { readonly [Limit in "bytes" | "depth" | "calls" | "nodes"]: number } = documentLimits
 
 /**
  * Returns the JSON Schema of the plan format. The schema does not know your tools: {@link decode} checks parameters,
@@ -112,9 +125,11 @@ export const decode = <T extends Tool.Any>(
   tools: ReadonlyArray<T>,
   options: Options = {}
 ): Effect.Effect<Decoded<T extends Tool.Tool<any, any, any, any, infer R> ? R : never>, PlanError> =>
-  Effect.suspend(() => {
+  Effect.withFiber((fiber) => {
+    const { author, rules = fiber.getRef(DocumentRules), unlimited = false } = options
+    const excess = rules === 1 || unlimited ? undefined : excessOf(document)
+    if (excess !== undefined) return fail([excess])
     const faults = new Faults()
-    const { author, rules = currentRules } = options
     const { node, settings } = readDocument(document, tools, { isByModel: author === "model", rules }, faults)
     limitsOf(settings, faults)
     compile(node, faults)
@@ -124,7 +139,8 @@ export const decode = <T extends Tool.Any>(
   })
 
 /**
- * Makes a plan from JSON text; see {@link decode}.
+ * Makes a plan from JSON text; see {@link decode}. The text may have comments and trailing commas. A repeated key is a
+ * `BadJson` fault with its line and column, as is everything else that `TextFile.parseJson` refuses.
  *
  * @since 0.1.0
  */
@@ -133,10 +149,14 @@ export const parse = <T extends Tool.Any>(
   tools: ReadonlyArray<T>,
   options?: Options
 ): ReturnType<typeof decode<T>> =>
-  Effect.suspend(() => {
+  Effect.withFiber((fiber) => {
+    const { rules = fiber.getRef(DocumentRules), unlimited = false } = options ?? {}
     try {
-      return decode(JSON.parse(text), tools, options)
+      if (rules === 1) return decode(JSON.parse(text), tools, options)
+      if (!unlimited && isTooLong(text)) return fail([tooLong])
+      return decode(parseJson(text, unlimited ? {} : { maxDepth: limits.depth }), tools, options)
     } catch (error) {
+      if (error instanceof RangeError) return fail([tooDeep])
       return fail([{ pointer: "", _tag: "BadJson", message: error instanceof Error ? error.message : String(error) }])
     }
   })
@@ -154,7 +174,7 @@ export const parse = <T extends Tool.Any>(
  * console.log(["300 ms", "5s", "2 Minutes", "1h 30m"].map(PlanDocument.millisOf)) // => [ 300, 5000, 120000, 5400000 ]
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const millisOf: (text: string) => number | undefined = parseDuration
 

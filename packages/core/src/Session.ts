@@ -12,7 +12,7 @@ import * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { post, questionsIn } from "./internal/session/mail.ts"
-import type { Status } from "./internal/log/encode.ts"
+import { rulesIn, type Status } from "./internal/log/encode.ts"
 import { send as sendMessage } from "./internal/log/mailbox.ts"
 import { run as runProgram, step as runStep } from "./internal/session/run.ts"
 import { open } from "./internal/session/open.ts"
@@ -235,6 +235,25 @@ export const runs = (log: Log, id: string): Effect.Effect<ReadonlyArray<StoredRu
  * @since 0.1.0
  */
 export const status = (log: Log, id: string): Effect.Effect<Status, LogError> => Effect.map(log.read(id), statusIn)
+
+/**
+ * Reads the version of the rules under which a session began. A session that the log does not have would begin under
+ * the current rules. Fails with a `LogError` if the log cannot be read.
+ *
+ * Under {@link run}, `PlanDocument.decode` applies this version by itself. If you decode a session's plan before you
+ * run it, pass the version as `rules`.
+ *
+ * @example
+ * ```ts
+ * import { Log, Session } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * console.log(await Effect.runPromise(Session.rules(Log.memory(), "new"))) // => 2
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const rules = (log: Log, id: string): Effect.Effect<1 | 2, LogError> => Effect.map(log.read(id), rulesIn)
 
 /**
  * Reads from the log whether the first thing that a session ran was this plan, with the same parameters and secrets.

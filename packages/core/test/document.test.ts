@@ -247,16 +247,16 @@ describe("a hostile document", () => {
     })
   )
 
-  it.effect("with 20,000 nested nodes is read, checked and run", () =>
+  it.effect("with 20,000 nested nodes is read, checked and run if its limits are lifted", () =>
     Effect.gen(function* () {
       let node: object = good
       for (let i = 0; i < 20_000; i++) node = { settled: node }
-      const { plan: decoded } = yield* PlanDocument.decode(plan(node), tools)
+      const { plan: decoded } = yield* PlanDocument.decode(plan(node), tools, { unlimited: true })
       assert.strictEqual((yield* reportOf(decoded)).status, "succeeded")
       let bad: object = { call: "nobody" }
       for (let i = 0; i < 5_000; i++) bad = { all: [{ id: "x", ...bad }] }
-      const [fault] = yield* faultsOf(plan(bad))
-      assert.strictEqual(fault![0], `/plan${"/all/0".repeat(5_000)}/call`)
+      const { faults } = yield* Effect.flip(PlanDocument.decode(plan(bad), tools, { unlimited: true }))
+      assert.strictEqual(faults[0]!.pointer, `/plan${"/all/0".repeat(5_000)}/call`)
     })
   )
 

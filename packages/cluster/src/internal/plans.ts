@@ -24,8 +24,8 @@ const runs = Metric.counter("toolscope_runs", { description: "Plans that have en
 
 type Tools = ReadonlyArray<Tool.Tool<string, any, any, any, never>>
 
-/** A report grows with the square of the depth of its plan, and `JSON.stringify` runs out of stack after a few thousand levels. */
-const maxDepth = 500
+/** `JSON.stringify` runs out of stack after a few thousand levels. */
+const maxDepth = PlanDocument.limits.depth
 
 const isDeeperThan = (levels: number, json: unknown): boolean =>
   typeof json === "object" &&
@@ -39,9 +39,9 @@ export const checkDepth = (what: string, values: ReadonlyArray<unknown>): Effect
 }
 
 /** Checks a plan against the tools of this process. */
-export const decode = (document: unknown, tools: Tools) =>
+export const decode = (document: unknown, tools: Tools, options?: PlanDocument.Options) =>
   Effect.andThen(checkDepth("the document", [document]), () =>
-    Effect.mapError(PlanDocument.decode(document, tools), ({ faults }) => new Refused({ faults }))
+    Effect.mapError(PlanDocument.decode(document, tools, options), ({ faults }) => new Refused({ faults }))
   )
 
 export const layer = (tools: Tools): Layer.Layer<never, never, Runner> =>

@@ -17,6 +17,7 @@ import type * as Scope from "effect/Scope"
 import { approvalOf, checkApproval } from "./answering.ts"
 import { isObject, mustBe } from "./arguments.ts"
 import type { FanoutOptions, InsideOptions } from "./fanoutTypes.ts"
+import { wasBuilt } from "./plan.ts"
 import { plainReport, refused } from "./plainReport.ts"
 import type { Report } from "./report.ts"
 import { checkSignal } from "./signals.ts"
@@ -64,8 +65,10 @@ export const prepare = (
 ): Effect.Effect<Prepared, PlanError> => {
   const isDocument = isObject(plan) && (Object.hasOwn(plan, "toolscope") || Object.hasOwn(plan, "plan"))
   const document = { ...(isDocument ? plan : { toolscope: 1, plan }), ...pick(options, documented) }
-  return Effect.map(PlanDocument.decode(document, coreTools(tools), pick(options, ["author"])), (decoded) => {
-    const parts = partsOf((document as { readonly plan?: unknown }).plan)
+  const root = (document as { readonly plan?: unknown }).plan
+  const trust = { ...pick(options, ["author"]), unlimited: wasBuilt(root) }
+  return Effect.map(PlanDocument.decode(document, coreTools(tools), trust), (decoded) => {
+    const parts = partsOf(root)
     return {
       plan: decoded.plan,
       settings: {

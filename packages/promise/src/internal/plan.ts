@@ -106,7 +106,15 @@ const lists = new WeakSet<object>()
 
 export const wasList = (children: object): boolean => lists.has(children)
 
-const make = (data: Data): any => data
+const built = new WeakSet<object>()
+
+/** Whether a builder made this plan. The limits of documents do not apply to it. */
+export const wasBuilt = (plan: unknown): boolean => isObject(plan) && built.has(plan)
+
+const make = (data: Data): any => {
+  built.add(data)
+  return data
+}
 
 const given = (options: object | undefined): Data =>
   Object.fromEntries(Object.entries(options ?? {}).filter(([, value]) => value !== undefined))

@@ -8,6 +8,7 @@ import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
 import { defined, isPlain, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
+import { currentRules, type Rules } from "../data/rules.ts"
 import { type CallSpec, type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
 import type { AttemptEnd } from "../run/ending.ts"
 import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
@@ -74,6 +75,8 @@ export interface Tick {
   readonly input?: Input
   /** Only in the first tick: the random part of the session's idempotency keys. */
   readonly salt?: string
+  /** Only in the first tick: the rules under which the session began. Absent under rules 1. */
+  readonly rules?: Rules
   /** Only in the first tick of each later owner of the session. */
   readonly isResumed?: true
   /** How the program has ended. Every later tick of the same owner repeats this. */
@@ -298,3 +301,7 @@ const restoreEnd = (saved: SavedEnd, tool: Tool.Any): AttemptEnd => {
   const value = Result.getOrElse(codec.restore(tool.success, json), () => json)
   return { _tag: end, value, json, ...defined({ shown }) }
 }
+
+/** The rules under which a session began. A session without ticks begins now. */
+export const rulesIn = (ticks: ReadonlyArray<unknown>): Rules =>
+  ticks.length === 0 ? currentRules : ((ticks[0] as Tick).rules ?? 1)

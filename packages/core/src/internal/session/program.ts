@@ -19,6 +19,7 @@ import { type Log, LogError, type Mail, type Opened, Unavailable } from "../../L
 import * as Quarantine from "../../Quarantine.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
 import { Admission } from "../admission/admission.ts"
+import { currentRules } from "../data/rules.ts"
 import { bounded } from "../engine/timers.ts"
 import { Board } from "../engine/board.ts"
 import { isIdle, TheEngine } from "../engine/engine.ts"
@@ -275,7 +276,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "input" | "turn">): void {
     if (this.isHalted) return
-    const first = this.hasAppended ? {} : this.seq === 0 ? { salt: this.salt } : { isResumed: true as const }
+    const start = this.seq === 0 ? { salt: this.salt, rules: currentRules } : { isResumed: true as const }
+    const first = this.hasAppended ? {} : start
     const end = this.status === "open" ? {} : { end: this.status }
     try {
       this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest, ...end } satisfies Tick as unknown as Json)

@@ -24,7 +24,8 @@ import { execute, placeOfSession, prepare, programOf, tracerOf } from "../engine
 import { CurrentProgram } from "../engine/program.ts"
 import { bounded } from "../engine/timers.ts"
 import { mustBe, notADuration, toMillis } from "../plan/limits.ts"
-import type { Status } from "../log/encode.ts"
+import { DocumentRules } from "../plan/sessionRules.ts"
+import { rulesIn, type Status } from "../log/encode.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
 import type { Run } from "../run/run.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
@@ -91,7 +92,9 @@ const runNow = <A, E, R>(
         // detach from an enclosing handler, which has another log or none
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
-        const services = Context.add(span?.within(own) ?? own, CurrentProgram, host)
+        const services = Context.add(span?.within(own) ?? own, CurrentProgram, host).pipe(
+          Context.add(DocumentRules, rulesIn(opened.ticks))
+        )
         // the log may fail or diverge before `runForkWith` returns
         const start = Effect.withFiber((own) => {
           started = own

@@ -1,0 +1,107 @@
+/**
+ * Reads files as people and their editors save them. The command reads plans, configurations, environment files and
+ * journals with this module. It never guesses: whatever could be misread is refused, with its line and column.
+ *
+ * @since 0.2.0
+ */
+import * as ExactJson from "./ExactJson.ts"
+import { placeIn } from "./internal/data/place.ts"
+import { strictJson } from "./internal/data/strictJson.ts"
+
+/**
+ * The encodings that {@link decode} reads, as `TextDecoder` names them.
+ *
+ * @since 0.2.0
+ */
+export type Encoding = "utf-8" | "utf-16le" | "utf-16be"
+
+const others: ReadonlyArray<readonly [start: RegExp, name: string]> = [
+  [/^(?:\xff\xfe\0\0|\0\0\xfe\xff|[^\0]\0\0\0|\0\0\0[^\0])/, "UTF-32"],
+  [/^\+\/v[89+/]/, "UTF-7"],
+  [/^\x1f\x8b/, "compressed with gzip"],
+  [/^PK\x03\x04/, "a ZIP archive"]
+]
+
+/**
+ * Recognises the encoding of a file by its first four bytes. UTF-16 needs no byte order mark if the text begins with an
+ * ASCII character.
+ *
+ * Throws a `SyntaxError` that names any other encoding that these bytes reveal, such as UTF-32.
+ *
+ * @since 0.2.0
+ */
+export const encodingOf = (bytes: Uint8Array): Encoding => {
+  const start = String.fromCharCode(...bytes.subarray(0, 4))
+  const other = others.find(([pattern]) => pattern.test(start))
+  if (other !== undefined) throw new SyntaxError(`it is ${other[1]}: save it as UTF-8 text`)
+  if (/^(?:\xff\xfe|[^\0]\0)/.test(start)) return "utf-16le"
+  return /^(?:\xfe\xff|\0[^\0])/.test(start) ? "utf-16be" : "utf-8"
+}
+
+/**
+ * Returns the text of a file in UTF-8 or UTF-16, without its byte order mark.
+ *
+ * Throws a `SyntaxError` that names the place of the first byte in another encoding, such as Windows-1252.
+ *
+ * @example
+ * ```ts
+ * import { TextFile } from "@toolscope/core"
+ *
+ * console.log(TextFile.decode(Buffer.from("\ufeffGrüße", "utf16le"))) // => Grüße
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const decode = (bytes: Uint8Array): string => {
+  const encoding = encodingOf(bytes)
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error
+    const text = new TextDecoder(encoding, { ignoreBOM: true }).decode(bytes)
+    const why = encoding === "utf-8" ? "its encoding is not UTF-8, but perhaps Windows-1252" : "its UTF-16 is damaged"
+    const place = placeIn(text, firstInvalid(text, bytes, encoding))
+    throw new SyntaxError(`${place}: ${why}: save it as UTF-8`, { cause: error })
+  }
+}
+
+/** The decoder writes U+FFFD for invalid bytes, but the file may also contain that character itself. */
+const firstInvalid = (text: string, bytes: Uint8Array, encoding: Encoding): number => {
+  const genuine = { "utf-8": [0xef, 0xbf, 0xbd], "utf-16le": [0xfd, 0xff], "utf-16be": [0xff, 0xfd] }[encoding]
+  let [at, offset] = [0, 0]
+  for (let next = text.indexOf("\ufffd"); next !== -1; next = text.indexOf("\ufffd", next + 1)) {
+    offset += encoding === "utf-8" ? new TextEncoder().encode(text.slice(at, next)).length : 2 * (next - at)
+    at = next
+    if (genuine.some((byte, i) => bytes[offset + i] !== byte)) break
+  }
+  return at
+}
+
+/**
+ * @since 0.2.0
+ */
+export interface JsonOptions {
+  /** How many objects and lists may be nested in each other. Default: no limit. */
+  readonly maxDepth?: number
+  /** Pass `JSON5.parse` to accept single quotes, bare keys and the other literals of JSON5 as well. */
+  readonly json5?: (literal: string) => unknown
+}
+
+/**
+ * Parses JSON that may have comments, trailing commas, a byte order mark and any line ends. The result is that of
+ * `ExactJson.parse` for the clean text, so a long integer is a bigint.
+ *
+ * Throws a `SyntaxError` with line and column, also for a repeated key, and for a Windows path with single backslashes.
+ * Throws a `RangeError` beyond `maxDepth`. Messages never show a value, because it may be secret.
+ *
+ * @example
+ * ```ts
+ * import { TextFile } from "@toolscope/core"
+ *
+ * console.log(TextFile.parseJson('{ "retry": 2, // the API is flaky\n }')) // => { retry: 2 }
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const parseJson = (text: string, options: JsonOptions = {}): ExactJson.Value =>
+  ExactJson.parse(strictJson(text, options))

@@ -1,0 +1,55 @@
+/**
+ * The limits of a plan document. We check them before anything else, because the other checks need time and memory for
+ * every node, and a report grows with the square of its plan's depth.
+ */
+import type { Fault } from "../../PlanError.ts"
+import { isRecord } from "../data/json.ts"
+import { keyBelow } from "./node.ts"
+
+export const documentLimits = { bytes: 32 * 1024 * 1024, depth: 500, calls: 100_000, nodes: 300_000 } as const
+
+const tooLarge = (message: string): Fault => ({ pointer: "", _tag: "BadShape", message })
+
+const figure = (count: number): string => count.toLocaleString("en")
+
+export const tooDeep = tooLarge(`the document is nested too deeply: at most ${documentLimits.depth} levels`)
+
+export const tooLong = tooLarge(
+  `the document is too large: at most ${documentLimits.bytes / 1024 / 1024} MiB. Split the plan, or pass large values as files`
+)
+
+/** Whether the text is longer than the limit in UTF-8, which needs one to three bytes for each of its units. */
+export const isTooLong = (text: string): boolean =>
+  text.length > documentLimits.bytes ||
+  (3 * text.length > documentLimits.bytes && new TextEncoder().encode(text).length > documentLimits.bytes)
+
+/** The recursion ends at the limit, also if the value contains itself. */
+const isDeeperThan = (levels: number, json: unknown): boolean => {
+  if (typeof json !== "object" || json === null || ArrayBuffer.isView(json)) return false
+  const children: ReadonlyArray<unknown> = Array.isArray(json) ? json : Object.values(json)
+  return levels === 0 || children.some((child) => isDeeperThan(levels - 1, child))
+}
+
+const keysBelow = [...new Set(Object.values(keyBelow))].filter((key) => key !== undefined)
+
+/** Returns the limit that a document exceeds, if any. The document may have any other fault. */
+export const excessOf = (document: unknown): Fault | undefined => {
+  if (isDeeperThan(documentLimits.depth, document)) return tooDeep
+  const tooMany = (what: "calls" | "nodes") =>
+    tooLarge(`the plan has too many ${what}: at most ${figure(documentLimits[what])}. Split it, or build it in code`)
+  const nodes: Array<unknown> = isRecord(document) ? [document["plan"]] : []
+  let calls = 0
+  for (const node of nodes) {
+    if (!isRecord(node)) continue
+    if ("call" in node && ++calls > documentLimits.calls) return tooMany("calls")
+    for (const key of keysBelow) {
+      const below = node[key]
+      if (below === undefined) continue
+      const children: ReadonlyArray<unknown> = Array.isArray(below) ? below : [below]
+      if (nodes.length + children.length > documentLimits.nodes)
+        return tooMany(isRecord(children[0]) && "call" in children[0] ? "calls" : "nodes")
+      for (const child of children) nodes.push(child)
+    }
+  }
+  return undefined
+}

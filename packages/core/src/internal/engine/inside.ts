@@ -144,8 +144,9 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
 }
 
 /** Whether the effects of this call must be undone if its run stops now. That includes an orphan whose undo has begun. */
-const isDiscarded = ({ core }: Run, { history, spec }: CallFacts): boolean =>
+const isDiscarded = ({ core }: Run, { history, isRunning, spec }: CallFacts): boolean =>
   history.orphan === "undoing" ||
+  (isRunning && history.own.some(({ isUndoing }) => isUndoing === true)) ||
   Decision.scopesOf(core, spec.index).some(
     (scope) => Decision.isDiscarded(core, scope) || Decision.decision(core, scope) === undefined
   )

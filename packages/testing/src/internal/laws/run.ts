@@ -190,7 +190,7 @@ const sort = (draft: Draft, event: Event, before: () => ReadonlyArray<Event>): v
 /** A restart does not continue such an attempt. If another one follows, it is an ordinary retry. */
 const hasFailed = ({ ended, leftBehind, stops }: AttemptTrace): boolean =>
   ended.some(({ result }) => result === "failure" || result === "noAnswer" || result === "timeout") ||
-  (leftBehind.length > 0 && stops.some(({ source }) => source === "timeout"))
+  (ended.length + leftBehind.length > 0 && stops.some(({ source }) => source === "timeout"))
 
 const suspend = (draft: Draft, resumed: Of<"fanout.resumed"> | undefined): void => {
   const last = lastOf(draft)

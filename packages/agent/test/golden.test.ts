@@ -5,8 +5,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Log, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import { continueGolden } from "./golden.ts"
-import { resultsOf } from "./support.ts"
+import { calls, resultsOf } from "./support.ts"
 
 const counted = () => {
   const ran: Array<string> = []
@@ -24,6 +25,24 @@ describe("a session that 0e67a7d4 suspended", () => {
       assert.strictEqual(resultsOf(end, 2)["2"]?.result, "confirmed")
       assert.deepStrictEqual(ran, [])
     })
+  )
+
+  it.effect(
+    "still refuses the call that it refused as a loop after a change, and allows it after the next change",
+    () =>
+      Effect.gen(function* () {
+        let checks = 0
+        const Edit = Tool.make("edit", { contract: Contract.idempotent, handler: () => Effect.void })
+        const Check = Tool.make("check", {
+          contract: Contract.readOnly,
+          handler: () => Effect.sync(() => ++checks),
+          failure: Schema.String
+        })
+        const script = [calls(["a", "edit"]), calls(["b", "check"]), "Done."]
+        const end = yield* continueGolden("0e67a7d4/loop", [Edit, Check], script)
+        assert.match(resultsOf(end, 5)["5"]?.result.message, /^Not run: it has already failed 3 times/)
+        assert.deepStrictEqual([end._tag, resultsOf(end, 8)["b"]?.result, checks], ["Answered", 1, 1])
+      })
   )
 })
 

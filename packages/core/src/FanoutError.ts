@@ -7,8 +7,10 @@ import * as Data from "effect/Data"
 import type { Shortage } from "./Budget.ts"
 import { type CallError, Denied, isCallError, setCause } from "./CallError.ts"
 import { describeShortage } from "./internal/admission/account.ts"
+import { messageOf } from "./internal/data/failureText.ts"
+import * as Judgement from "./Judgement.ts"
 import type { Question } from "./Question.ts"
-import type { Report, StopReason } from "./Report.ts"
+import { type CallReport, callToJson, type Report, type StopReason } from "./Report.ts"
 
 /**
  * A call that caused the failure, and its error if it has one. `id` is its path in the plan.
@@ -138,8 +140,9 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
         outcome._tag === "Denied" ? [[id, new Denied({ ...outcome, expired: false })]] : []
       )
     )
+    const acted = new Map(this.report.calls.flatMap((call) => (call.effects.length > 0 ? [[call.id, call]] : [])))
     const calls = this.reason.calls.map(({ error, id }) => {
-      const why = denials.get(id) ?? error
+      const why = denials.get(id) ?? corrected(acted.get(id)) ?? error
       return why === undefined ? id : `${id}: ${describe(why)}`
     })
     const causes = causedByAgree.has(this) ? [...calls, `agree threw: ${describe(this.cause)}`] : calls
@@ -149,6 +152,17 @@ export class FanoutError<E> extends Data.TaggedError("FanoutError")<{
 
 /** @internal */
 export const causedByAgree = new WeakSet<object>()
+
+/** The error of the last attempt may say that nothing happened, or that something may have, while the report knows better. */
+const corrected = (call: CallReport | undefined): string | undefined => {
+  if (call === undefined || !("error" in call.outcome)) return undefined
+  const json = callToJson(call)
+  const { changes, check, isFromEarlierAttempt } = Judgement.of(json)
+  const message = messageOf(json.error!, json.effects)
+  if (isFromEarlierAttempt && changes !== "undone")
+    return `${message || json.error!._tag}, but an earlier attempt ${check.length > 0 ? "may have" : "has"} acted`
+  return changes === "remain" && message !== json.error!.message ? `${message}; its change remains` : undefined
+}
 
 const describe = (error: unknown): string => {
   try {

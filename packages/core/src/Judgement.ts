@@ -4,7 +4,7 @@
  *
  * Everything here is pure, and reads the JSON form of a report.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type * as Format from "./Format.ts"
 import { failureText, withoutFrames, withoutStackFields } from "./internal/data/failureText.ts"
@@ -21,12 +21,12 @@ import { failureText, withoutFrames, withoutStackFields } from "./internal/data/
  * | `undoFailed` | an undo failed, so its change may still be in effect |
  * | `inDoubt` | nobody knows whether a change happened |
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export type Changes = "none" | "undone" | "remain" | "partlyUndone" | "undoFailed" | "inDoubt"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface Judgement {
   /** Whether the call succeeded and its plan has undone none of it. Only then is its value the result. */
@@ -67,28 +67,27 @@ export interface Judgement {
  * }
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const of = (call: Format.CallReport, questions: ReadonlyArray<Format.Question> = []): Judgement => {
   const changes = changesOf(call)
-  const remaining = keysOf(call, "committed")
   return {
     stands: stands(call),
     changes,
-    remaining,
+    remaining: keysOf(call, "committed"),
     check: keysOf(call, "unknown", "compensationFailed"),
     isFromEarlierAttempt: changes !== "none" && call.attempts > 1 && lastAttemptDidNothing(call),
     mayStillAct: call.leftBehind && call.contract.effect !== "none",
-    error: call.error && failureText(call.error, { changed: changes !== "none", remaining }),
+    error: call.error && failureText(call.error, call.effects),
     denial: call.outcome === "Denied" ? denialOf(call, questions) : undefined,
-    editedParams: (call as { readonly editedParams?: Format.Json }).editedParams
+    editedParams: call.editedParams
   }
 }
 
 /**
  * Removes the stack traces from a call, which name files and lines of your code. The text that a tool puts into its own error stays as it is.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const withoutStacks = <C extends Format.CallReport>(call: C): C => {
   const { afterStop, cleanup, effects, error } = call

@@ -146,7 +146,8 @@ const about = { method: Schema.String, url: Schema.String, reason: Reason }
  */
 export class NotDone extends Schema.TaggedError<NotDone>()("HttpNotDone", about) {
   override get message(): string {
-    return describe(this, "nothing happened")
+    // an earlier request of the same call may be in doubt
+    return describe(this, "this request changed nothing")
   }
 }
 

@@ -176,7 +176,7 @@ describe("a session", () => {
     const reason = await refusal(session.fanout(call(fails)))
     assert.deepStrictEqual(reason, {
       _tag: "LoopDetected",
-      calls: [{ id: "/", tool: "fails", times: 2, error: "Rejected: rejected: Error: 503" }]
+      calls: [{ id: "/", tool: "fails", times: 2, error: "rejected: Error: 503" }]
     })
   })
 

@@ -230,6 +230,7 @@ export const Event = Schema.Union([
   }),
   event("session.replanned", { reason: Schema.String, despite: Schema.Array(Schema.String) }),
   event("session.overridden", { leftBehind: Schema.Array(Schema.String) }),
+  event("session.failuresForgotten", {}),
   event("session.closed", { cohorts: Schema.Int, budget: Schema.Record(Schema.String, Entry) }),
   event("journal.dropped", { count: Schema.Int })
 ]) satisfies Schema.Codec<Journal.Event>

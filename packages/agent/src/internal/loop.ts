@@ -92,6 +92,8 @@ export const begin = (options: Options<any>, reader: Sink | undefined): Effect.E
     const history = Ai.Prompt.make(options.prompt ?? [])
     yield* checkPrompt(history)
     const run = yield* open(options, history, yield* sinkOf(reader))
+    // a session that the application passes may have counted failures before this message
+    if (history.content.at(-1)?.role === "user") yield* run.session.forgetFailures
     const state: State = {
       history,
       turns: 0,
@@ -128,7 +130,7 @@ const loop = (run: Run, state: State): Effect.Effect<End.End, RunError, any> =>
     while (state.turns < last) {
       const own = run.texts.size === 0 ? [] : [more]
       run.tools = yield* toolsOf(run.options.tools, own, declarationsOf(run.options), run.tools)
-      yield* deliver(run, state)
+      if (yield* deliver(run, state)) state.refusals = 0
       const answered = yield* ask(run, state)
       const end = "_tag" in answered ? answered : yield* afterAnswer(run, state, answered)
       const { tokens, usage } = commonOf(run, state)

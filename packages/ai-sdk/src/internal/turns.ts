@@ -23,6 +23,7 @@ import {
   type Session,
   type Tool
 } from "@toolscope/promise"
+import type { ModelMessage } from "ai"
 import { type Approval, approvalsIn, claimHere, giveBack, hold, remember, remembered, takeHeld } from "./approvals.ts"
 import type { Arrival, Inside } from "./arrival.ts"
 import type { Gathered } from "./gather.ts"
@@ -68,6 +69,8 @@ export class Turns {
   private readonly madeInside = new WeakMap<Arrival, Map<string, string>>()
   private running: Running | undefined
   private begun = 0
+  /** The messages of the last turn, and how many of them the user wrote. */
+  private heard: { readonly messages: object; readonly count: number } | undefined
 
   constructor(session: Session, tools: ReadonlyMap<string, Tool>, byKey: Map<string, Arrival>, options: Options<any>) {
     this.session = session
@@ -234,6 +237,7 @@ export class Turns {
       }
       await before.ended
     }
+    this.noticeUser(messages)
     let end = () => {}
     const ended = new Promise<void>((resolve) => {
       end = resolve
@@ -245,6 +249,15 @@ export class Turns {
       this.running = undefined
       end()
     }
+  }
+
+  /** A new message of the user lifts the loop guard. An application may send the whole conversation, or only its end. */
+  private noticeUser(messages: object): void {
+    if (!Array.isArray(messages) || this.heard?.messages === messages) return
+    const isUsers = (messages as ReadonlyArray<ModelMessage>).map(({ role }) => role === "user")
+    const count = isUsers.filter(Boolean).length
+    if (isUsers.at(-1) === true || count > (this.heard?.count ?? 0)) this.session.forgetFailures()
+    this.heard = { messages, count }
   }
 
   private async fanout(arrivals: ReadonlyArray<Arrival>, state: State, running?: Running): Promise<void> {

@@ -84,6 +84,7 @@ export class Scene {
       case "session.opened":
       case "session.replanned":
       case "session.overridden":
+      case "session.failuresForgotten":
       case "session.closed":
         return
       default:

@@ -148,6 +148,9 @@ class State {
           return core.cancel(reason)
         }),
       drained: (given = {}) => until("drained()", given, () => core.drained),
+      forgetFailures: () => {
+        Effect.runSync(core.forgetFailures)
+      },
       outcomes: outcomesOf(core),
       reports: () => {
         const reports = core.reports()

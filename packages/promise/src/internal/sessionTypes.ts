@@ -136,6 +136,11 @@ export interface Session extends AsyncDisposable, Answers {
   readonly questionStream: AsyncIterable<Question>
   /** Stops what runs, and waits until it has ended. The session stays open. Aborting the signal ends only the wait. */
   readonly cancel: (reason?: string, options?: WaitOptions) => Promise<void>
+  /**
+   * Allows calls again that the session refuses as a loop, and starts their counts again. Call it when something has changed that the session cannot
+   * see, such as a new message of a person. A successful call that changed something has the same effect.
+   */
+  readonly forgetFailures: () => void
   /** Waits until nothing runs. Does not wait for what was left behind. */
   readonly drained: (options?: WaitOptions) => Promise<void>
   /**

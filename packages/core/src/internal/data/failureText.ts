@@ -2,7 +2,7 @@
  * Turns a reported error into one phrase. An error describes a single attempt, so its claim about what happened can be wrong for the whole call.
  */
 import type { Reason } from "../../CallError.ts"
-import type { Failure, Json } from "../../Format.ts"
+import type { EffectReport, Failure, Json } from "../../Format.ts"
 import { isRecord } from "./json.ts"
 
 /** The messages of Toolscope's own errors already say what their tags say. */
@@ -27,16 +27,10 @@ const ownTags: Record<Reason["_tag"], true> = {
 const isOwn = ({ _tag, details }: Failure): boolean =>
   Object.hasOwn(ownTags, _tag) && !(isRecord(details) && details["_tag"] === _tag)
 
-/** What is known about all attempts of a call. */
-export interface Known {
-  readonly changed: boolean
-  /** The keys of the changes that certainly remain. */
-  readonly remaining: ReadonlyArray<string>
-}
-
-export const failureText = (failure: Failure, known: Known): string => {
+/** `effects` are those of the whole call. */
+export const failureText = (failure: Failure, effects: ReadonlyArray<EffectReport> = []): string => {
   const { _tag } = failure
-  const message = messageOf(failure, known)
+  const message = messageOf(failure, effects)
   if (message === "") return _tag
   return _tag === "Error" || isOwn(failure) || beginsWithTag(message, _tag) ? message : `${_tag}: ${message}`
 }
@@ -49,15 +43,16 @@ const beginsWithTag = (message: string, tag: string): boolean => {
 }
 
 /** The message of an error, without its claim about what happened. */
-export const messageOf = (failure: Failure, { changed, remaining }: Known): string => {
+export const messageOf = (failure: Failure, effects: ReadonlyArray<EffectReport>): string => {
   const { _tag, details, message } = failure
   // the errors of HTTP tools end with their claim
   if (_tag === "HttpNotDone" || _tag === "HttpMaybeDone") return message.replace(/ \([^()]*\)$/, "")
   if (!isOwn(failure) || !isRecord(details)) return message
   const { key, why } = details
-  if (_tag === "NotReached" && changed && typeof why === "string") return `not reached: ${why}`
-  if (_tag === "NotRepeated" && typeof key === "string" && remaining.includes(key))
-    return `effect ${key} has already happened, and the contract forbids repeating it`
+  if (_tag === "NotReached" && effects.length > 0 && typeof why === "string") return `not reached: ${why}`
+  const done = effects.find((effect) => effect.key === key && effect.state === "committed")
+  if (_tag === "NotRepeated" && done !== undefined)
+    return `effect ${done.key} has already happened, and the contract forbids repeating it`
   return message
 }
 

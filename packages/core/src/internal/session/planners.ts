@@ -4,18 +4,24 @@
  * - **K1 Same call, same error.** A count grows only while a tool fails in the same way with equal parameters. A
  *   success or a different error resets it.
  * - **K2 Replanning is retrying.** A failed call that is planned again costs a token, as a retry does.
+ * - **K3 A change lifts the guard.** After a successful call that changed something, or a new message of a person, the same call may end
+ *   differently. So all counts start again. The retry tokens stay as they are.
  */
 import type { Shortage } from "../../Budget.ts"
 import { isCallError } from "../../CallError.ts"
 import { furtherAttempts } from "../admission/account.ts"
 import type { Pace } from "../admission/admission.ts"
+import { failureText } from "../data/failureText.ts"
 import * as json from "../data/json.ts"
+import type { Rules } from "../data/rules.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
 import type { CallFacts } from "../run/facts.ts"
 
 interface Failures {
   readonly error: string
-  times: number
+  readonly times: number
+  /** How often the guard had been lifted when they were counted. */
+  readonly lifts: number
 }
 
 interface Looping {
@@ -33,6 +39,8 @@ export class Loops {
   private readonly failures = new Map<string, Failures>()
   /** The tools that have failed. For all others, we avoid the cost of turning parameters into a key. */
   private readonly tools = new Set<string>()
+  private lifts = 0
+  private hasCounts = false
 
   /** Refuses a call after it has failed `limit` times in the same way. */
   constructor(limit: number) {
@@ -45,15 +53,23 @@ export class Loops {
     for (const spec of compiled.calls()) {
       if (spec.node.inline) continue
       const failures = this.failuresOf(spec)
-      if (failures === undefined || failures.times < this.limit) continue
+      if (failures?.lifts !== this.lifts || failures.times < this.limit) continue
       found.push({ id: spec.id, tool: spec.tool.name, times: failures.times, error: failures.error })
     }
     return found
   }
 
-  /** Counts how often this call has failed in the same way since its last success. */
-  timesOf(spec: CallSpec): number {
-    return this.failuresOf(spec)?.times ?? 0
+  /** Whether this call has failed since its last success. */
+  hasFailed(spec: CallSpec): boolean {
+    return this.failuresOf(spec) !== undefined
+  }
+
+  /** Starts all counts again (A change lifts the guard). Returns whether there were any. */
+  lift(): boolean {
+    const { hasCounts } = this
+    this.lifts++
+    this.hasCounts = false
+    return hasCounts
   }
 
   private failuresOf(spec: CallSpec): Failures | undefined {
@@ -61,8 +77,10 @@ export class Loops {
   }
 
   /** Records a settled call (K1). Calls that were stopped, never started, or held back by a guard do not count. */
-  note({ attempts, conclusion, spec }: CallFacts): void {
+  note({ attempts, conclusion, reported = [], spec }: CallFacts, rules: Rules): void {
     const { outcome } = conclusion!
+    // an early log lacks its refusals, so a replay has to find them again
+    if (rules > 1 && outcome._tag === "Succeeded" && reported.some(({ state }) => state === "committed")) this.lift()
     if (attempts === 0 || spec.node.inline) return
     if (outcome._tag === "Succeeded") {
       if (this.tools.has(spec.tool.name)) this.failures.delete(keyOf(spec))
@@ -70,12 +88,14 @@ export class Loops {
     }
     if (outcome._tag !== "Failed" && !(outcome._tag === "Unknown" && outcome.error !== undefined)) return
     if (isCallError(outcome.error) && outcome.error.reason._tag === "NotReached") return
-    const error = json.describeError(outcome.error)
+    const error = failureText(json.error(outcome.error, () => undefined))
     const key = keyOf(spec)
     this.tools.add(spec.tool.name)
     const before = this.failures.get(key)
+    const isSame = before?.error === error && before.lifts === this.lifts
     this.failures.delete(key)
-    this.failures.set(key, { error, times: before?.error === error ? before.times + 1 : 1 })
+    this.failures.set(key, { error, times: isSame ? before.times + 1 : 1, lifts: this.lifts })
+    this.hasCounts = true
     if (this.failures.size > memory) this.failures.delete(this.failures.keys().next().value!)
   }
 }
@@ -102,7 +122,7 @@ export const paceOf = (ratio: number, loops: Loops): Pace => {
     forCall: (spec) => {
       const { name } = spec.tool
       tokens.set(name, Math.min(fullest, tokensOf(name) + ratio))
-      return loops.timesOf(spec) === 0 ? undefined : take(name)
+      return loops.hasFailed(spec) ? take(name) : undefined
     },
     forRetry: ({ tool }) => take(tool.name)
   }

@@ -99,6 +99,7 @@ export class State {
       replan: (plan, options = {}) => this.traced(this.replan(plan, options)) as never,
       cancel: (reason = "stop requested") => this.cancel(reason),
       drained: this.cohorts.drained,
+      forgetFailures: Effect.sync(() => this.forgetFailures()),
       receive: this.receive,
       waiting: Effect.suspend(() => this.mailbox?.waiting ?? Effect.succeed([])),
       once: (part, { success }) => this.once(enclosed(part), success),
@@ -143,8 +144,17 @@ export class State {
   private readonly receive: Effect.Effect<ReadonlyArray<Message>> = Effect.withFiber((fiber) => {
     if (this.mailbox === undefined) return Effect.succeed([])
     this.mustBeReplayed(fiber)
-    return receive(this.at(`${this.place}.receive${++this.receives}`))
+    return Effect.map(receive(this.at(`${this.place}.receive${++this.receives}`)), (messages) => {
+      if (messages.length > 0) this.forgetFailures()
+      return messages
+    })
   })
+
+  private forgetFailures(): void {
+    // under rules 1 nothing lifted the guard, and an early log lacks its refusals
+    if (this.engine.storage?.past.openingOf(this.placeOf(this.epoch + 1))?.opening.rules === 1) return
+    if (this.loops.lift()) this.write({ type: "session.failuresForgotten" })
+  }
 
   private at(place: string): InputPlace {
     return { storage: this.engine.storage!, caller: this.shared.caller, place }
@@ -411,7 +421,7 @@ export class State {
   private placement(epoch: number, request: number): Placement {
     const runId = this.runId(epoch)
     const onSettled: Placement["onSettled"] = (run, call) => {
-      this.loops.note(call)
+      this.loops.note(call, run.opening.rules)
       this.outcomes.tell(() => ({ runId, epoch, call: callReport(run, call) }))
     }
     const session = { id: this.shared.id, epoch, request }

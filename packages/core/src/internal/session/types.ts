@@ -42,6 +42,7 @@ export interface Options {
   /**
    * How often the same call may fail in the same way, without a success in between, before the session refuses plans
    * that contain it. Two calls are the same if tool and parameters are equal. Default 3. `Infinity` switches this off.
+   * All counts start again after a successful call that changed something, after a new message, and after `forgetFailures`.
    */
   readonly loop?: number
   /**
@@ -178,6 +179,11 @@ export interface Session extends Questions {
    * for itself, until its timeout.
    */
   readonly drained: Effect.Effect<void>
+  /**
+   * Allows calls again that the session refuses as a loop, and starts their counts again. Use it when something has changed that the session cannot
+   * see, such as a new message of a person. `receive` does this itself whenever it returns a message.
+   */
+  readonly forgetFailures: Effect.Effect<void>
   /**
    * Takes the messages that were sent to the program with `Session.send`, in order. It does not wait for any. Only a
    * session under `Session.run` gets messages. Let one session at a time take them. Do not race this or give it a

@@ -135,7 +135,7 @@ const verdict = (report: Report.Json): string => {
 const needsCheck = (call: Call): boolean => ["inDoubt", "undoFailed"].includes(Judgement.of(call).changes)
 
 /** Whether the model must read more than the value of a successful call. */
-export const needsWarning = (call: Call): boolean => needsCheck(call) || Judgement.of(call).editedParams !== undefined
+export const needsWarning = (call: Call): boolean => needsCheck(call) || call.editedParams !== undefined
 
 const valueText = (report: Report.Json): string => {
   if ("value" in report) return `value: ${JSON.stringify(report.value)}`

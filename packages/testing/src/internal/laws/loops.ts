@@ -1,14 +1,14 @@
 /**
- * Limits a planner: it must not repeat a call that keeps failing in the same way, and a tool has a limited number of further attempts.
+ * Limits a planner: it must not repeat a call that keeps failing in the same way while nothing changes, and a tool has a limited number of further attempts.
  */
 import type { Complain } from "./law.ts"
-import { began, type CallTrace, type Event } from "./run.ts"
+import { began, type CallTrace, type Event, type Run } from "./run.ts"
 import type { Session } from "./whole.ts"
 
 export const checkLoops = (session: Session, complain: Complain): void => {
   const { loop = Infinity, retryRatio } = session.opened?.limits ?? {}
   const failures = new Map<string, { readonly way: string; readonly events: ReadonlyArray<Event> }>()
-  for (const { index } of session.cohorts) {
+  const planned = ({ index }: Run) => {
     for (const call of index.calls) {
       const failed = failures.get(keyOf(call) ?? "")
       if (failed !== undefined && failed.events.length >= loop)
@@ -17,19 +17,28 @@ export const checkLoops = (session: Session, complain: Complain): void => {
           index.opened
         ])
     }
-    const settled = index.calls.flatMap((call) => call.settled.slice(0, 1).map((event) => ({ call, event })))
-    settled.sort((a, b) => session.whole.place(a.event) - session.whole.place(b.event))
-    for (const { call, event } of settled) {
-      const key = keyOf(call)
-      const { error, outcome } = call.report ?? {}
-      if (key === undefined || !call.attempts.some(began)) continue
-      if (outcome === "Succeeded") failures.delete(key)
-      if (error === undefined || (outcome !== "Failed" && outcome !== "Unknown")) continue
-      const way = `${error._tag}: ${error.message}`
-      const before = failures.get(key)
-      failures.set(key, { way, events: [...(before?.way === way ? before.events : []), event] })
-    }
   }
+  const settled = (call: CallTrace, event: Event) => {
+    const key = keyOf(call)
+    const { effects = [], error, outcome } = call.report ?? {}
+    if (outcome === "Succeeded" && effects.some(({ state }) => state === "committed")) failures.clear()
+    if (key === undefined || !call.attempts.some(began)) return
+    if (outcome === "Succeeded") failures.delete(key)
+    if (error === undefined || (outcome !== "Failed" && outcome !== "Unknown")) return
+    const way = `${error._tag}: ${error.message}`
+    const before = failures.get(key)
+    failures.set(key, { way, events: [...(before?.way === way ? before.events : []), event] })
+  }
+  const steps: Array<readonly [at: Event, step: () => void]> = []
+  for (const event of session.events)
+    if (event.type === "session.failuresForgotten") steps.push([event, () => failures.clear()])
+  for (const run of session.cohorts) {
+    const { calls, opened } = run.index
+    if (opened !== undefined) steps.push([opened, () => planned(run)])
+    for (const call of calls)
+      for (const event of call.settled.slice(0, 1)) steps.push([event, () => settled(call, event)])
+  }
+  for (const [, step] of steps.sort(([a], [b]) => session.whole.place(a) - session.whole.place(b))) step()
   if (retryRatio !== undefined) checkPace(session, retryRatio, complain)
 }
 

@@ -18,7 +18,7 @@ import { questionError } from "./questionErrorOf.ts"
  * Opens the log in an SQLite file, and creates the file if it is missing. Without a file the log is in memory, and ends with the process.
  *
  * Several processes may use one file. Each session in it belongs to the process that ran it last. Protect the file: it holds parameters,
- * values and answers. The promise rejects with a `LogError` if the file cannot be used.
+ * values and answers. The promise rejects with a `LogError` if the file cannot be used, as in a browser or an edge worker.
  *
  * @example
  * ```ts
@@ -49,7 +49,7 @@ export const openLog = async (file?: string): Promise<Log> => {
   const log: Log = { close, [Symbol.asyncDispose]: close }
   if (file === undefined) keepLog(log, Core.memory())
   else {
-    const { make } = await import("@toolscope/durable/SqliteLog")
+    const { make } = await import("#sqlite")
     const opened = await Effect.runPromise(Effect.result(Scope.provide(make(file), scope)))
     if (Result.isFailure(opened)) {
       await close()

@@ -17,6 +17,7 @@ import type { FanoutInside } from "./fanoutTypes.ts"
 import { commitIn, fanoutInside } from "./inside.ts"
 import { readSchema } from "./jsonSchema.ts"
 import type { Approval, Ask, AskForResult } from "./question.ts"
+import type { CheckedAgainst } from "./resultType.ts"
 import type { AnySchema, InputOf, OutputOf, StandardSchema } from "./schema.ts"
 
 /**
@@ -182,6 +183,7 @@ const known = [
  * Makes a tool from a function. Its schemas are Standard Schemas (zod, valibot, arktype, …) or JSON Schemas.
  *
  * With `result`, the schema checks what the function returns, and may transform it. Without, any value is accepted as it is.
+ * A function whose return type can never pass `result` does not compile; `unknown` and wider types do.
  *
  * When a call is stopped, we abort its `signal` and wait for the promise until the bound (`drain`). A promise that ignores the signal is
  * then left behind, and the report says so.
@@ -207,19 +209,20 @@ const known = [
  * @since 0.1.0
  */
 export const tool: {
-  <const Name extends string, S extends AnySchema, P extends AnySchema = StandardSchema<{}>>(
-    options: ToolOptions<Name, P> & {
-      /** Checks what the tool answers. */
-      readonly result: S
-      readonly execute: (params: OutputOf<P>, context: ExecuteContext) => unknown
-    }
-  ): Tool<Name, InputOf<P>, OutputOf<S>>
   <const Name extends string, A, P extends AnySchema = StandardSchema<{}>>(
     options: ToolOptions<Name, P> & {
       readonly result?: undefined
       readonly execute: (params: OutputOf<P>, context: ExecuteContext) => A | PromiseLike<A>
     }
   ): Tool<Name, InputOf<P>, A>
+  // last, because TypeScript 7 explains only why the last overload does not fit
+  <const Name extends string, S extends AnySchema, P extends AnySchema = StandardSchema<{}>, Answer = unknown>(
+    options: ToolOptions<Name, P> & {
+      /** Checks what the tool answers. */
+      readonly result: S
+      readonly execute: (params: OutputOf<P>, context: ExecuteContext) => Answer
+    } & CheckedAgainst<Answer, S>
+  ): Tool<Name, InputOf<P>, OutputOf<S>>
 } = (options: ToolOptions<string, any> & { readonly result?: unknown; readonly execute: unknown }): any => {
   checkOptions("tool()", options, known)
   const { approval, cost, description, execute, name, retry, timeout, toModelOutput, totalTimeout } = options

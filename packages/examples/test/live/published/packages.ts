@@ -71,5 +71,5 @@ export const entriesOf = ({ manifest, name }: Package, files: ReadonlyArray<stri
 export const importsOf = (code: string): ReadonlyArray<string> =>
   [...code.matchAll(/^(?:import|export)\b[^"';]*\bfrom "([^"]+)"|^import "([^"]+)"|\bimport\("([^"]+)"\)/gm)]
     .map(([, from, bare, dynamic]) => from ?? bare ?? dynamic!)
-    .filter((path) => !path.startsWith(".") && !path.startsWith("node:"))
+    .filter((path) => !/^(\.|#|node:)/.test(path))
     .map((path) => path.split("/", path.startsWith("@") ? 2 : 1).join("/"))

@@ -13,6 +13,8 @@ import * as Schema from "effect/Schema"
 import { CallError, Denied } from "./CallError.ts"
 import type { Question } from "./Format.ts"
 import { type QuestionOptions, running } from "./internal/tool/running.ts"
+import { faultsOfAnswer } from "./internal/tool/approvalAnswer.ts"
+import { MalformedAnswer } from "./QuestionError.ts"
 import type { AnySchema, Value } from "./internal/data/codec.ts"
 
 export type { Question } from "./Format.ts"
@@ -83,3 +85,17 @@ export const ask = <S extends AnySchema>(options: QuestionOptions<S>): Effect.Ef
 export const askResult = <S extends AnySchema>(
   options: QuestionOptions<S>
 ): Effect.Effect<Result.Result<Value<S>, Denied>> => Effect.flatMap(running, (attempt) => attempt.ask(options)) as never
+
+/**
+ * Checks an answer to an approval without its tool, as `Session.answer` does. Returns the fault if the answer has a
+ * field that only looks like an edit, or if the question's JSON Schema refuses its `params`. Returns `undefined`
+ * otherwise, and for every other kind of question.
+ *
+ * The schema of the tool has the last word, when the program reads the answer.
+ *
+ * @since 0.2.0
+ */
+export const checkAnswer = (question: Question, answer: unknown): MalformedAnswer | undefined => {
+  const issues = faultsOfAnswer(question, answer)
+  return issues.length === 0 ? undefined : new MalformedAnswer({ id: question.id, issues })
+}

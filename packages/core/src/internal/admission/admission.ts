@@ -129,6 +129,14 @@ export class Member {
     return faults
   }
 
+  /** Replaces the reservation of a call whose cost was edited. If the new one does not fit, the call must ask for it when it starts. */
+  reprice(spec: CallSpec, now: number): void {
+    if (this.reservationOf(spec.index) === undefined) return
+    this.end(spec.index)
+    const amounts = amountsOf(spec, true)
+    if (this.account!.reserve(amounts, now) === undefined) this.tickets.set(spec.index, makeTicket(this, spec, amounts))
+  }
+
   /** Holds the reservation of an orphan until its call ends. A repetition runs under the same reservation. */
   hold(spec: CallSpec, amounts: Amounts, known: Account | undefined): void {
     this.account!.restore(amounts, known)

@@ -359,6 +359,16 @@ const secretsIn = (ast: AST.AST, above: ReadonlyArray<AST.AST> = []): number => 
   return childrenOf(ast).reduce((count, child) => count + secretsIn(child, path), 0)
 }
 
+/** Whether a transformation of this schema turns a secret into a plain value. */
+export const revealsSecrets = (schema: AST.AST): boolean => {
+  const reveals = (ast: AST.AST) => ast.encoding?.some(({ to }) => secretsIn(to) > secretsIn(ast)) === true
+  const parts = Result.getOrElse(
+    Result.try(() => partsOf(schema)),
+    () => "endless" as const
+  )
+  return parts === "endless" || [...parts].some(reveals)
+}
+
 /**
  * A generic schema may create a new schema at every level, without end. Past this limit we assume that it has secrets,
  * and the mask goes only as deep as the value.

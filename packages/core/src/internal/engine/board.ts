@@ -27,8 +27,8 @@ import {
   Withdrawn
 } from "../../QuestionError.ts"
 import type { Answers } from "../../Questions.ts"
-import { encodedBy, type Codec } from "../data/codec.ts"
-import { defined, sanitize } from "../data/json.ts"
+import type { Checked } from "../data/codec.ts"
+import { defined } from "../data/json.ts"
 import { ByCaller, type CallSpec, type Identity, isAtOrInside, placeInside } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
 import { whyClosed, withdrawn } from "../run/questions.ts"
@@ -49,7 +49,10 @@ export interface Source {
 export interface Asker {
   /** The question must not stay open, because that would suspend a handler that may have acted. */
   readonly needsReply?: boolean
-  readonly codec: Pick<Codec, "decode" | "mask">
+  /** Judges an answer, and changes nothing. `value` is the decoded answer. */
+  readonly read: (answer: unknown) => Checked<{ readonly reply: Reply; readonly value?: unknown }>
+  /** Called if a reply from the mailbox was refused, because its sender cannot be told. */
+  readonly refused?: (why: string) => void
   /** Called once, unless the question is withdrawn before. `value`: the decoded answer. */
   readonly replied: (reply: Reply, value: unknown) => void
   /** Reruns the handler after a restart (Q3). Returns `false` if it is already running. */
@@ -255,15 +258,10 @@ export class Board implements Answers {
         waiter.wake()
         return Effect.andThen(Deferred.await(unread), this.reply(id, mail, first))
       }
-      const value = waiter.codec.decode(mail.answer)
-      if (Result.isFailure(value)) {
-        const issues = value.failure.map(({ message, pointer }) => ({ pointer, message }))
-        return refuse(new MalformedAnswer({ id, issues }))
-      }
-      const no = question.kind === "approval" ? refusalIn(value.success) : undefined
-      return no === undefined
-        ? close({ _tag: "answer", ...encodedBy(waiter.codec.mask, sanitize(mail.answer)), ...by }, value.success)
-        : close({ _tag: "denied", expired: false, ...no, ...by })
+      const read = waiter.read(mail.answer)
+      if (Result.isSuccess(read)) return close({ ...read.success.reply, ...by }, read.success.value)
+      const issues = read.failure.map(({ message, pointer }) => ({ pointer, message }))
+      return refuse(new MalformedAnswer({ id, issues }))
     })
   }
 
@@ -326,11 +324,3 @@ export const refuse = (reason: Reason): Effect.Effect<never, QuestionError> =>
 /** The reason for refusing a reply to an id that none of these questions has. */
 export const unknownAmong = (questions: ReadonlyArray<Question>, id: string): Reason =>
   new UnknownQuestion({ id, open: questions.flatMap(({ id, state }) => (state === "open" ? [id] : [])) })
-
-/** Does this answer to an approval say no? */
-const refusalIn = (answer: unknown): { readonly reason?: string } | undefined => {
-  if (answer === true) return undefined
-  if (answer === false) return {}
-  const { approved, reason } = answer as { readonly approved: boolean; readonly reason?: string }
-  return approved ? undefined : defined({ reason })
-}

@@ -31,7 +31,7 @@ import type { Approval } from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { Admission, Member, type Pace } from "../admission/admission.ts"
 import { encodePart } from "../log/encode.ts"
-import type { Limits, Permits, RunOptions } from "../plan/limits.ts"
+import { type Limits, type Permits, type RunOptions, toMillis } from "../plan/limits.ts"
 import { type CallSpec, type Compiled, type Identity, type Opening, placeInside } from "../plan/node.ts"
 import { readable, type Recorder, unread } from "../report/recorder.ts"
 import type { Event, Instant, Note } from "../run/event.ts"
@@ -205,6 +205,9 @@ export class RunContext {
   readonly services: Context.Context<never>
   readonly limits: Limits
   readonly approval: Approval<never> | undefined
+  /** Milliseconds. */
+  readonly approvalExpires: number
+  readonly approveFirst: boolean
   readonly questions: Questions.Policy | undefined
   /** Whether a budget, a pace or a permit limits one of its calls. */
   readonly isLimited: boolean
@@ -244,6 +247,8 @@ export class RunContext {
         : services.pipe(Context.add(Clock, engine.clock), Context.add(IsInRun, true))
     this.limits = limits
     this.approval = options.approval ?? parent?.approval
+    this.approvalExpires = toMillis(options.approvalExpires ?? parent?.approvalExpires ?? Infinity)!
+    this.approveFirst = options.approveFirst ?? parent?.approveFirst ?? false
     this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
     this.isAlone = session === undefined
     this.knownAdmission = permits === undefined ? session?.admission : new Admission(permits.permits, permits.waiting)
@@ -291,7 +296,7 @@ export class LiveRun {
   readonly telemetry: Telemetry | undefined
   /** The attempt whose handler began this run. */
   readonly caller: Caller | undefined
-  /** Absent if no budget and no permit limits this run. */
+  /** Absent if no budget and no permit can limit this run. */
   readonly member: Member | undefined
   /** Runs are numbered as they are made: child runs come later than their callers. */
   readonly number: number
@@ -358,7 +363,9 @@ export class LiveRun {
     this.attempts = new Array(run.compiled.nodes.length).fill(undefined)
     // a stored run may need grants because of limits that a deployment has since removed
     const isStored = engine.storage?.past.of(run.opening.place) !== undefined
-    this.member = context.isLimited || isStored ? new Member(context, this) : undefined
+    // an approver's edit may give a call a resource
+    const mayBeEdited = run.opening.approvals.size > 0
+    this.member = context.isLimited || isStored || mayBeEdited ? new Member(context, this) : undefined
     this.bounds = { drain: context.limits.drain, undo: context.limits.undo }
   }
 

@@ -193,12 +193,22 @@ const openingOf = (
   context: RunContext,
   { caller, engine, placement }: Request
 ): Opening => {
-  const { epoch, isLimited: isShared, limits, ownAccount, top } = context
+  const { approveFirst, epoch, isLimited: isShared, limits, ownAccount, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
   const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared }
   const lines = linesOf(program, (resource) => context.admission.hasLimitOn(resource), approvals.size > 0)
-  const own = { id, place, keys, questionIds, top, epoch, ...settings, ...(lines && { lines }) }
+  const own = {
+    id,
+    place,
+    keys,
+    questionIds,
+    top,
+    epoch,
+    ...settings,
+    ...(lines && { lines }),
+    ...(approveFirst && { approveFirst })
+  }
   const inSession =
     placement === undefined ? own : { ...own, ...defined({ session: placement.session, pause: placement.pause }) }
   const isInBudget = engine.storage !== undefined && caller?.live.context.account !== undefined

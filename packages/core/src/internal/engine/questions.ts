@@ -1,5 +1,5 @@
 /**
- * Asks people the questions of handlers, and for approvals before calls start. The `Run` owns the state of a question,
+ * Asks people the questions of handlers. `approvals.ts` builds on this. The `Run` owns the state of a question,
  * the `Board` delivers its reply, and `waiting.ts` handles permits and timeouts during the wait.
  */
 import * as Context from "effect/Context"
@@ -20,11 +20,10 @@ import { defined, sanitize } from "../data/json.ts"
 import { toMillis } from "../plan/limits.ts"
 import type { CallSpec } from "../plan/node.ts"
 import type { Reply } from "../run/event.ts"
-import { Answer } from "../run/questions.ts"
 import type { QuestionOptions } from "../tool/running.ts"
 import type { Attempt } from "./attempt.ts"
 import type { Asker, Source } from "./board.ts"
-import { refuse, withdraw } from "./ends.ts"
+import { withdraw } from "./ends.ts"
 import { type Caller, type LiveRun, placeOfAttempt } from "./live.ts"
 import { closed, opened } from "./waiting.ts"
 
@@ -169,7 +168,7 @@ const waitFor = (
           )
         return decoded
       }
-      putOnBoard(live, node, id, { codec: { decode, mask: answers.mask }, needsReply, replied })
+      putOnBoard(live, node, id, { read: readBy({ decode, mask: answers.mask }), needsReply, replied })
       return Effect.sync(() => {
         // with concurrent questions, the first one to see a stop may interrupt the others
         leave(attempt.signal.reason?.reason ?? "its handler continued without an answer")
@@ -177,35 +176,13 @@ const waitFor = (
     })
   )
 
-/** Asks whether a call may start. */
-export const approve = (live: LiveRun, spec: CallSpec): void => {
-  const { caller, context } = live
-  const { index: node, paramsJson } = spec
-  const prompt = live.run.promptOf(node)!
-  const isActing = isInsideActing(caller) || Context.get(context.services, IsAtGate)
-  if (live.whenOnlyQuestionsRemain === "suspend" && isActing) {
-    const why = `nobody could be asked "${prompt}", because the handler around it may already have acted and cannot be suspended`
-    refuse(live, spec, "denied", new CallError({ reason: new Denied({ expired: false, why }) }))
-    return
-  }
-  const question = questionOf(live, spec, "?approval", undefined, {
-    kind: "approval",
-    prompt,
-    schema: sanitize(codec.of(Answer).jsonSchema() ?? {}),
-    params: sanitize(codec.of(spec.tool.parameters).mask(paramsJson))
-  })
-  live.note({ type: "question", node, attempt: 0, ordinal: -1, question })
-  opened(live, node, question.id)
-  putOnBoard(live, node, question.id, { codec: codec.of(Answer), replied: () => decideApproval(live, spec) })
-}
-
-/** Starts or refuses a call whose approval has closed. */
-export const decideApproval = (live: LiveRun, spec: CallSpec): void => {
-  const { by, id, reason, state } = live.run.calls.get(spec.index)!.approval!
-  if (state === "answered") return closed(live, spec.index, id, () => {})
-  const why = new Denied({ expired: state === "expired", ...defined({ by, why: reason }) })
-  refuse(live, spec, "denied", new CallError({ reason: why }))
-}
+const readBy =
+  ({ decode, mask }: Pick<codec.Codec, "decode" | "mask">): Asker["read"] =>
+  (answer) =>
+    Result.map(decode(answer), (value) => ({
+      reply: { _tag: "answer", ...codec.encodedBy(mask, sanitize(answer)) },
+      value
+    }))
 
 /** Withdraws a different question that an intervening attempt asked under the same ordinal. */
 const withdrawOther = (live: LiveRun, { id: call, index: node }: CallSpec, ordinal: number): void => {
@@ -222,7 +199,7 @@ const stillOpen = ({ run }: LiveRun, node: number, id: string): Question | undef
 }
 
 /** Puts a question on the board. Its reply is noted in the run before the asker receives it. */
-const putOnBoard = (live: LiveRun, node: number, id: string, asker: Asker): void => {
+export const putOnBoard = (live: LiveRun, node: number, id: string, asker: Asker): void => {
   const { context, run } = live
   const { questions } = run.calls.get(node)!.history
   const source: Source = {
@@ -238,12 +215,12 @@ const putOnBoard = (live: LiveRun, node: number, id: string, asker: Asker): void
   context.board.ask(source, { ...asker, replied })
 }
 
-const questionOf = (
+export const questionOf = (
   live: LiveRun,
   { id: call, index: node, tool }: CallSpec,
   suffix: string,
   expires: QuestionOptions<any>["expires"],
-  rest: Pick<Question, "kind" | "prompt" | "schema" | "params">
+  rest: Pick<Question, "kind" | "prompt" | "schema" | "params" | "effectiveParams">
 ): Question => {
   const { context, engine, run } = live
   const id = `${run.opening.questionIds}${call}${suffix}`
@@ -259,16 +236,12 @@ const questionOf = (
   return { id, runId: run.id, call, tool: tool.name, ...rest, state: "open", askedAt: asked, ...defined({ expiresAt }) }
 }
 
-/** Puts an open question back on the board after a restart. Its schema is unknown until its handler asks (Q3). */
-export const restoreQuestion = (
-  live: LiveRun,
-  node: number,
-  question: Question,
-  replied: () => void,
-  wake?: Asker["wake"]
-): void => {
-  const answers = codec.of(question.kind === "approval" ? Answer : Schema.Unknown)
-  putOnBoard(live, node, question.id, { codec: answers, replied, ...defined({ wake }) })
+/** Waits for a handler that does not run. Its schema is unknown until it asks again (Q3). */
+export const asleep = (wake: () => boolean): Asker => ({ read: readBy(codec.of(Schema.Unknown)), replied: wake, wake })
+
+/** Puts an open question back on the board after a restart. */
+export const restoreQuestion = (live: LiveRun, node: number, question: Question, asker: Asker): void => {
+  putOnBoard(live, node, question.id, asker)
   if (question.expiresAt !== undefined) expireAt(live, question.id, question.expiresAt)
 }
 
@@ -286,7 +259,7 @@ const expireAt = ({ context: { board, limits }, engine }: LiveRun, id: string, a
 }
 
 /** Whether this handler or an ancestor commits at start, and so cannot be suspended and run again. */
-const isInsideActing = (caller: Caller | undefined): boolean =>
+export const isInsideActing = (caller: Caller | undefined): boolean =>
   caller !== undefined && (Contract.actsAtStart(caller.own.spec.contract) || isInsideActing(caller.live.caller))
 
 const denied = ({ by, expired, reason }: Extract<Reply, { readonly _tag: "denied" }>): Denied =>

@@ -17,17 +17,19 @@ import type { Account } from "../admission/account.ts"
 import type { Pace } from "../admission/admission.ts"
 import { defined } from "../data/json.ts"
 import { costsIn, decodeEvent, decodeOpening, isSamePlan, type Part, type PastPart, rejectedIn } from "../log/encode.ts"
+import { unreadable } from "../plan/edit.ts"
 import { keyOf } from "../plan/node.ts"
 import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
+import { approve, decideApproval, keepToShown, restoreApproval } from "./approvals.ts"
 import { earlierContracts, judgedBy, noteContracts, unsafeEffect, wasWithheld } from "./contracts.ts"
 import { askAgain, compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
 import { adoptInside, restoreUndos, unfinishedInside } from "./inside.ts"
 import type { LiveRun } from "./live.ts"
-import { approve, decideApproval, restoreQuestion } from "./questions.ts"
+import { asleep, restoreQuestion } from "./questions.ts"
 import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
 import { arm, requestPermits, watchBudget } from "./waiting.ts"
 
@@ -44,6 +46,7 @@ export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   recorder.resumed(live.earlier.changedTo)
   // we cannot wait for calls that an earlier owner left behind
   live.noteDrained()
+  for (const call of run.calls.values()) keepToShown(live, call)
   addApprovals(live)
   noteContracts(live)
   revive(live)
@@ -84,6 +87,9 @@ const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefine
     }
     for (const call of settled) live.context.onSettled?.(live.run, call)
   }
+  const edited = live.run.compiled.calls().find(({ params }) => params === unreadable)
+  if (edited !== undefined)
+    return `the schema of "${edited.tool.name}" rejects the parameters with which a person approved call ${edited.id}`
   const { id, tool } = rejectedIn(live.run.compiled, past) ?? {}
   return tool && `the success schema of "${tool.name}" rejects the stored result of call ${id}`
 }
@@ -163,9 +169,9 @@ const restoreStart = (live: LiveRun, call: CallFacts): void => {
     case "open":
       live.waits.set(node, { state: "waiting", open: new Set([approval.id]), held: [] })
       if (phase === "running") live.push({ type: "asks", node })
-      return restoreQuestion(live, node, approval, () => decideApproval(live, spec))
+      return restoreApproval(live, call)
     case "answered": {
-      const returnsToQueue = !run.isShared || run.lines?.isBehind(node) === true
+      const returnsToQueue = !run.isShared || run.lines?.isBehind(node) === true || run.opening.approveFirst === true
       if (phase === "running" && returnsToQueue) live.push({ type: "asks", node })
       if (phase === "waiting" || returnsToQueue) return live.push({ type: "answered", node })
       break
@@ -237,7 +243,7 @@ const revive = (live: LiveRun): void => {
         if (isAsleep) adoptOrphan(live, call)
         return isAsleep
       }
-      for (const question of questions) restoreQuestion(live, index, question, wake, wake)
+      for (const question of questions) restoreQuestion(live, index, question, asleep(wake))
     }
   }
   for (const scope of Decision.undoing(run.core)) undoScope(live, scope)

@@ -209,6 +209,8 @@ const check = (
   else if (retry !== undefined && !isSchedule(retry))
     faults.add(`${call.pointer}/retry`, "BadSetting", mustBe("retry", "a number or a Schedule", retry))
   if (tool.approval !== undefined) faults.approval(`${call.pointer}/call`, tool.approval)
+  if (tool.approvalExpires !== undefined)
+    faults.millis(`${call.pointer}/call`, tool.approvalExpires, Infinity, `approvalExpires of ${nameOf(tool)}: `)
   checkSuccess(call, faults)
   const wrong = wrongContract(contract)
   if (wrong !== undefined) faults.add(`${call.pointer}/call`, "BadContract", `${nameOf(tool)}: ${wrong}`)
@@ -311,7 +313,10 @@ const readParams = (plan: Compiled, index: number, node: CallNode, faults: Fault
 
 const nameOf = ({ name }: Tool.Any): string => JSON.stringify(name)
 
-const resourceOf = (call: CallSpec, faults: Faults): string | undefined => {
+/** A call, or the same call with other parameters. */
+type Priced = Pick<CallSpec, "params" | "pointer" | "tool">
+
+export const resourceOf = (call: Priced, faults: Faults): string | undefined => {
   const { params, tool } = call
   const { resource } = tool.contract
   if (typeof resource !== "function") return resource
@@ -330,7 +335,7 @@ const resourceOf = (call: CallSpec, faults: Faults): string | undefined => {
 const threw = (defect: unknown): string =>
   `the function threw: ${json.text(defect, "message") ?? "something that cannot be shown"}`
 
-const costOf = (call: CallSpec, faults: Faults): Amounts => {
+export const costOf = (call: Priced, faults: Faults): Amounts => {
   const { params, tool } = call
   const { cost } = tool
   if (cost === undefined) return noCost

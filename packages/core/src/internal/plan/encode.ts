@@ -9,7 +9,7 @@ import { type CallSpec, type Compiled, idOf, keyBelow } from "./node.ts"
 
 /** The plan as people may see it: without the secrets in its parameters. */
 export const shownPlan = (compiled: Compiled): Json =>
-  encodeNode(compiled, ({ paramsJson, tool }) => codec.of(tool.parameters).mask(paramsJson)).json
+  encodeNode(compiled, ({ plannedJson, tool }) => codec.of(tool.parameters).mask(plannedJson)).json
 
 /** The settings of nodes and calls, in the order in which they are written. */
 const settings = [
@@ -19,7 +19,7 @@ const settings = [
 
 export const encodeNode = (
   compiled: Compiled,
-  paramsOf = ({ paramsJson }: CallSpec): unknown => paramsJson
+  paramsOf = ({ plannedJson }: CallSpec): unknown => plannedJson
 ): { readonly json: Json; readonly custom: ReadonlyArray<{ readonly pointer: string; readonly part: string }> } => {
   const { nodes } = compiled
   const custom: Array<{ pointer: string; part: string }> = []

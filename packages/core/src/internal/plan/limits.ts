@@ -59,6 +59,17 @@ export interface RunOptions extends Settings {
   /** Whether a person must agree before a call starts, in addition to what its tool says. Default `"never"`. */
   readonly approval?: Approval<unknown>
   /**
+   * How long a person has to approve a call. After that, the call is `Denied`, and a late yes is refused. If a tool has
+   * a limit too, the shorter one counts. Fan-outs inside handlers inherit it. Default: no limit.
+   */
+  readonly approvalExpires?: Duration.Input
+  /**
+   * Starts no call with side effects while an approval of this plan is open, so that a refusal can end the plan before
+   * anything has changed. Reads continue. A fallback asks for its approval only once it is needed. Fan-outs inside
+   * handlers inherit the option, each for its own plan. Default `false`.
+   */
+  readonly approveFirst?: boolean
+  /**
    * Limits how many attempts run at the same time, by tool and by resource, also in fan-outs inside handlers. Default:
    * calls that change the same resource run one after the other.
    */
@@ -76,6 +87,9 @@ export const limitsOf = (options: RunOptions, faults: Faults): Limits => {
   const budget = options.budget === undefined ? undefined : limitsOfBudget(options.budget, faults)
   faults.whole("/concurrency", concurrency, 1)
   faults.approval("/approval", options.approval)
+  faults.millis("/approvalExpires", options.approvalExpires, Infinity)
+  if (options.approveFirst !== undefined && typeof options.approveFirst !== "boolean")
+    faults.add("/approveFirst", "BadSetting", mustBe("approveFirst", "true or false", options.approveFirst))
   if (options.signal !== undefined && !hasProperty(options.signal, "aborted"))
     faults.add("/signal", "BadSetting", mustBe("signal", "an AbortSignal", options.signal))
   const millis = (name: "drain" | "undo" | "timeout") => faults.millis(`/${name}`, options[name] ?? defaults[name], 0)
@@ -242,9 +256,9 @@ export class Faults {
   }
 
   /** Reads a duration. Returns `ifAbsent` for `undefined`, and for what is no duration. */
-  millis(pointer: string, input: unknown, ifAbsent: number): number {
+  millis(pointer: string, input: unknown, ifAbsent: number, prefix = ""): number {
     const value = input === undefined ? ifAbsent : toMillis(input)
-    if (value === undefined) this.add(pointer, "BadDuration", notADuration(input))
+    if (value === undefined) this.add(pointer, "BadDuration", prefix + notADuration(input))
     return value ?? ifAbsent
   }
 

@@ -8,6 +8,7 @@ import type { Amounts } from "../../Budget.ts"
 import * as Contract from "../../Contract.ts"
 import type { Policy, ProgramNode } from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
+import type { Encoded } from "../data/codec.ts"
 import type { Rules } from "../data/rules.ts"
 
 export interface CallOptions {
@@ -166,17 +167,39 @@ export interface Terms {
   readonly cost: Amounts
 }
 
+/** The parameters with which a person approved a call, and their terms. The log has no functions to derive those. */
+export interface Edit extends Encoded {
+  readonly cost: Amounts
+  readonly resource?: string
+  /** The resource has a limit of its own, so its calls keep no order. */
+  readonly hasLimit?: true
+}
+
+/** The values that a call has after its approval, in place of the planned ones. */
+export interface Revision {
+  readonly params: unknown
+  readonly edit?: Edit
+  readonly terms?: Terms
+}
+
 export class Compiled {
   readonly nodes: Array<CompiledNode>
   /** The first call of each series. */
   readonly typical: Array<CallSpec> = []
   /** Each call's decoded or encoded parameters, by index (see `decodes`). */
   readonly checked: Array<unknown>
+  /** By call. Absent in most runs. */
+  revisions: Map<number, Revision> | undefined
   private list: ReadonlyArray<CallSpec> | undefined
 
   constructor(size: number) {
     this.nodes = new Array(size)
     this.checked = new Array(size)
+  }
+
+  revise(index: number, revision: Revision): void {
+    this.revisions ??= new Map()
+    this.revisions.set(index, revision)
   }
 
   callAt(index: number): CallSpec | undefined {
@@ -224,15 +247,25 @@ export class CallSpec {
     return this.plan.pointerAt(this.index)
   }
   get terms(): Terms {
-    return this.series.terms!
+    return this.plan.revisions?.get(this.index)?.terms ?? this.series.terms!
   }
   get isEssential(): boolean {
     return this.series.level.isEssential
   }
+  get edit(): Edit | undefined {
+    return this.plan.revisions?.get(this.index)?.edit
+  }
+  /** The value that the handler, the undo and the probe get. */
   get params(): unknown {
+    const revision = this.plan.revisions?.get(this.index)
+    if (revision !== undefined) return revision.params
     return this.series.decodes ? this.plan.checked[this.index] : this.node.params
   }
   get paramsJson(): unknown {
+    return this.edit?.json ?? this.plannedJson
+  }
+  /** The parameters in the plan, even after an edit. */
+  get plannedJson(): unknown {
     return this.series.decodes ? this.node.params : this.plan.checked[this.index]
   }
   get tool(): Tool.Any {
@@ -308,6 +341,8 @@ export interface Opening extends Identity {
   readonly reserved?: Reservations
   /** The prompt for each call that needs an approval. */
   readonly approvals: ReadonlyMap<number, string>
+  /** No call with side effects starts while an approval of the run is undecided. */
+  readonly approveFirst?: true
   /** Does every attempt need a grant of the session, because its permits or budgets are limited? */
   readonly isShared: boolean
   /** The calls that keep their order on each resource. Rules 1 have none. */

@@ -266,15 +266,19 @@ export class Recorder implements Trace, Builder {
       case "compensating":
         return this.write({ type: "effect.compensating", call: id, key: call.effectOf(note.order)!.key })
       case "question": {
-        const { expiresAt, id: question, kind, params, prompt, schema } = note.question
-        const asked = { question, kind, prompt, schema, ...defined({ params, expiresAt }) }
+        const { effectiveParams, expiresAt, id: question, kind, params, prompt, schema } = note.question
+        const asked = { question, kind, prompt, schema, ...defined({ params, effectiveParams, expiresAt }) }
         return this.write({ type: "question.asked", call: id, attempt: note.attempt, ...asked })
       }
       case "reply": {
         const { question, reply } = note
         const rest =
           reply._tag === "answer"
-            ? { reply: reply._tag, answer: shownOf(reply) as never }
+            ? {
+                reply: reply._tag,
+                answer: shownOf(reply) as never,
+                ...(reply.edit && { editedParams: shownOf(reply.edit) as never })
+              }
             : { reply: reply.expired ? ("expired" as const) : reply._tag, ...defined({ reason: reply.reason }) }
         return this.write({ type: "question.answered", call: id, question, ...rest, ...defined({ by: reply.by }) })
       }

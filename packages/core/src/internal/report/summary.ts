@@ -91,7 +91,7 @@ const effectReport = ({ error, key, state }: KnownEffect): ReadonlyArray<EffectR
 
 export const callReport = ({ core }: Run, call: CallFacts): CallReport => {
   const { attempts, end, history, settledAt, startedAt, stop } = call
-  const { contract, id, index, node, tool } = call.spec
+  const { contract, edit, id, index, node, tool } = call.spec
   const { afterStop, outcome }: Conclusion = call.conclusion ?? { outcome: Outcome.suspended }
   const { cleanup, late, shortage } = history
   const effects = call.reported ?? call.effects
@@ -105,6 +105,7 @@ export const callReport = ({ core }: Run, call: CallFacts): CallReport => {
     outcome,
     verdict: Decision.verdict(core, index),
     used: Decision.used(core, index),
+    ...(edit === undefined ? {} : { editedParams: json.sanitize(codec.shownOf(edit)) }),
     attempts,
     effects: effects.flatMap(effectReport),
     ...(stop === undefined ? {} : { stoppedBy: stop.reason }),

@@ -14,6 +14,7 @@ import type { Acted } from "../../Decision.ts"
 import type { Question } from "../../Question.ts"
 import type { StopReason } from "../../Format.ts"
 import type { Encoded } from "../data/codec.ts"
+import type { Edit } from "../plan/node.ts"
 import type { AttemptEnd } from "./ending.ts"
 
 /** When something happened: milliseconds since 1970, and how long the session had been alive. */
@@ -89,7 +90,8 @@ export interface CommitFailure {
 export type ProbeAnswer = "yes" | "no" | "unknown"
 
 export type Reply =
-  | ({ readonly _tag: "answer"; readonly by?: string } & Encoded)
+  /** Only `edit` changes a call. Earlier releases stored answers with `params`, and ignored them. */
+  | ({ readonly _tag: "answer"; readonly by?: string; readonly edit?: Edit } & Encoded)
   | { readonly _tag: "denied"; readonly by?: string; readonly reason?: string; readonly expired: boolean }
 
 /** Events that affect decisions, so all those of one instant are applied together. */

@@ -1,7 +1,6 @@
 /**
  * Pure rules for the state of a question, and for which calls need an approval. Readers of the log use them too.
  */
-import * as Schema from "effect/Schema"
 import type { Json } from "effect/Schema"
 import * as Contract from "../../Contract.ts"
 import type { Question } from "../../Question.ts"
@@ -44,12 +43,6 @@ export const whyClosed = (
 export const ordinalOf = (id: string): number => Number(id.slice(id.lastIndexOf("?") + 1))
 
 // ---- approvals
-
-/** The schema of an answer to an approval. */
-export const Answer = Schema.Union([
-  Schema.Boolean,
-  Schema.Struct({ approved: Schema.Boolean, reason: Schema.optionalKey(Schema.String) })
-])
 
 /** The approval prompt for a call, if its tool or the fan-out requires one. */
 export const approvalOf = (spec: CallSpec, ofFanout: Approval<never> | undefined): string | undefined => {

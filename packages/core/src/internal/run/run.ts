@@ -18,8 +18,10 @@ import * as Decision from "../../Decision.ts"
 import type { StopReason } from "../../Format.ts"
 import type { Encoded } from "../data/codec.ts"
 import { comparable } from "../data/json.ts"
+import { revisionOf } from "../plan/edit.ts"
 import { atOnce } from "../plan/limits.ts"
-import type { CallSpec, Compiled, CompiledNode, Opening } from "../plan/node.ts"
+import type { CallSpec, Compiled, CompiledNode, Edit, Opening } from "../plan/node.ts"
+import { ApproveFirst } from "./approveFirst.ts"
 import { outermostDeadlines } from "./deadlines.ts"
 import { stopReason } from "./ending.ts"
 import type { Event, Instant, Note, Over } from "./event.ts"
@@ -33,6 +35,7 @@ export class Run {
   readonly calls: Calls
   /** Absent if no two calls can conflict on a resource. */
   readonly lines: Lines | undefined
+  private readonly approveFirst: ApproveFirst | undefined
   /** The prompts of the approvals that were added after a restart, by call. */
   private readonly addedApprovals = new Map<number, string>()
   readonly due = new Map<number, Due>()
@@ -80,7 +83,9 @@ export class Run {
         opening.lines,
         nodes.some(({ policy }) => policy === "deadline")
       )
-    this.core = Decision.make({ nodes, concurrency: opening.concurrency, agrees: this.agrees, holds: this.holds() })
+    this.approveFirst = opening.approveFirst && new ApproveFirst()
+    const holds = this.approveFirst?.over(this.holds(), (call) => this.calls.get(call)!) ?? this.holds()
+    this.core = Decision.make({ nodes, concurrency: opening.concurrency, agrees: this.agrees, holds })
     this.calls = new Calls(compiled)
   }
 
@@ -156,7 +161,7 @@ export class Run {
     this.now = now
     if (note.type === "drained") this.isDrained = true
     if (note.type === "received") this.isReceived = true
-    if (note.type === "approvalsAdded") for (const [node, prompt] of note.prompts) this.addedApprovals.set(node, prompt)
+    if (note.type === "approvalsAdded") for (const [node, prompt] of note.prompts) this.addApproval(node, prompt)
     if (note.type === "contractsChanged") {
       this.isShared ||= note.isShared === true
       this.laterContracts.push(note.contracts)
@@ -169,6 +174,9 @@ export class Run {
         break
       case "compensating":
         this.tellEffect(call, note.order)
+        break
+      case "reply":
+        if (note.reply._tag === "answer" && note.reply.edit !== undefined) this.edit(call.spec, note.reply.edit)
         break
       case "strayed":
         this.isDrained = false
@@ -184,6 +192,19 @@ export class Run {
     const { settled } = (this.commands = new Commands())
     this.conclude()
     return settled
+  }
+
+  private addApproval(call: number, prompt: string): void {
+    this.addedApprovals.set(call, prompt)
+    if (Decision.phase(this.core, call) !== "inactive" && Decision.decision(this.core, call) === undefined)
+      this.approveFirst?.expect(call)
+  }
+
+  private edit(spec: CallSpec, edit: Edit): void {
+    this.compiled.revise(spec.index, revisionOf(spec, edit))
+    this.lines?.move(spec.index, edit.hasLimit ? undefined : edit.resource, spec.contract.effect !== "none")
+    // the call may now need the permit of a resource, which other runs of the session use too
+    this.isShared ||= edit.resource !== undefined && spec.contract.effect !== "none"
   }
 
   get isClosed(): boolean {
@@ -217,6 +238,7 @@ export class Run {
     },
     queued: (index) => {
       this.lines?.join(index)
+      if (this.approveFirst !== undefined && this.needsApproval(index)) this.approveFirst.expect(index)
       this.trace?.queued(index, this.calls.queuedAttempt(index))
     },
     arm: (type, node) => {
@@ -303,6 +325,8 @@ export class Run {
       case "answered":
         if (this.calls.get(event.node)!.isRunning) this.lines?.leave(event.node)
         else this.lines?.setAwaitsApproval(event.node, event.type === "asks")
+        if (event.type === "answered") this.approveFirst?.decide(event.node)
+        else this.approveFirst?.asks()
         break
       case "undone":
         this.changed.push(event.node)
@@ -349,6 +373,7 @@ export class Run {
   private markOver(call: CallFacts): void {
     this.over.push(call)
     this.lines?.leave(call.spec.index)
+    this.approveFirst?.decide(call.spec.index)
   }
 
   /** Writes the state of an effect to the journal once, before it is undone or its call settles. */

@@ -13,7 +13,7 @@ import * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import type { Log, LogError, Mail, Opened } from "../../Log.ts"
-import type { Question } from "../../Question.ts"
+import { checkAnswer, type Question } from "../../Question.ts"
 import { AlreadyAnswered, QuestionError, Withdrawn } from "../../QuestionError.ts"
 import { type Board, refuse, unknownAmong } from "../engine/board.ts"
 import type { Tick } from "../log/encode.ts"
@@ -59,6 +59,8 @@ export const post = (
     if (asked === undefined) return refuse(unknownAmong(all, question))
     const why = whyClosed(asked, now)
     if (why !== undefined) return refuse(why)
+    const malformed = "answer" in mail.reply ? checkAnswer(asked, mail.reply.answer) : undefined
+    if (malformed !== undefined) return refuse(malformed)
     return Effect.flatMap(log.post(id, { ...mail, askedAt: asked.askedAt }), (isFirst) =>
       isFirst ? Effect.sync(() => runningIn(log, id)?.onReply?.()) : refuse(new AlreadyAnswered({ id: question }))
     )
@@ -145,7 +147,8 @@ export class Replies {
     if (wake !== undefined) return wake()
     this.mail.delete(question)
     // the question may have been asked again since (M4)
-    if (mail.askedAt === askedAt) Effect.runSync(Effect.ignore(board.reply(question, mail.reply)))
+    const refused = ({ message }: QuestionError) => Effect.sync(() => board.askerOf(question)?.refused?.(message))
+    if (mail.askedAt === askedAt) Effect.runSync(Effect.catch(board.reply(question, mail.reply), refused))
     // the reply has delayed the expiry, but may have been unusable (M6)
     board.expire(question, this.now())
     const isUsed = !board.isOpen(question)

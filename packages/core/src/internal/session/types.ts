@@ -99,7 +99,8 @@ export interface ProgramOptions {
  *
  * @since 0.1.0
  */
-export interface FanoutOptions extends Settings, Pick<RunOptions, "timeout" | "approval"> {
+export interface FanoutOptions
+  extends Settings, Pick<RunOptions, "timeout" | "approval" | "approvalExpires" | "approveFirst"> {
   /**
    * Starts the fan-out although these calls were left behind and may still change something. Takes their
    * `LeftBehind.id`.

@@ -1,0 +1,115 @@
+/**
+ * The form of an answer to an approval. These checks need only the question, so a process without the tool can refuse
+ * an answer before it stores it.
+ */
+import * as JsonPointer from "effect/JsonPointer"
+import * as JsonSchema from "effect/JsonSchema"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import * as SchemaRepresentation from "effect/SchemaRepresentation"
+import type { Question } from "../../Format.ts"
+import * as codec from "../data/codec.ts"
+import { fromPath, isRecord, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
+import { hoistAll } from "./parametersSchema.ts"
+
+export type Issues = ReadonlyArray<Pick<codec.Issue, "pointer" | "message">>
+
+/** The part of an answer that says yes or no. Other fields are allowed, unless they look like an edit. */
+export const Verdict = Schema.Union([
+  Schema.Boolean,
+  Schema.Struct({ approved: Schema.Boolean, reason: Schema.optionalKey(Schema.String) })
+])
+
+const schemas = new WeakMap<object, Schema.Json>()
+
+/** The JSON Schema of an answer. Without `parameters`, the call cannot be edited. */
+export const answerSchemaOf = (parameters: codec.AnySchema | undefined): Schema.Json => {
+  const known = schemas.get(parameters ?? Verdict)
+  if (known !== undefined) return known
+  const [own] = hoistAll(parameters === undefined ? [] : [{ name: "edit", description: undefined, parameters }])
+  const properties = {
+    approved: { type: "boolean" },
+    reason: { type: "string" },
+    params: own && { $ref: `#/$defs/${own.name}` }
+  }
+  const schema = sanitize({
+    anyOf: [{ type: "boolean" }, { type: "object", properties, required: ["approved"] }],
+    $defs: own && { [own.name]: own.schema, ...own.definitions }
+  })
+  schemas.set(parameters ?? Verdict, schema)
+  return schema
+}
+
+/** The name under which {@link answerSchemaOf} defines the parameters. */
+const definition = "params_edit"
+
+const definitionsOf = ({ schema }: Question): { readonly [name: string]: unknown } =>
+  isRecord(schema) && isRecord(schema["$defs"]) ? schema["$defs"] : {}
+
+/** The parameters with which an answer approves its call, if they differ from those of the question. */
+export const editIn = ({ params = null }: Question, answer: unknown): Schema.Json | undefined => {
+  if (!isRecord(answer) || answer["approved"] !== true) return undefined
+  const edit = sanitizeWhole(answer["params"] ?? params)
+  return isSame(edit, params) ? undefined : edit
+}
+
+/** The names that other libraries give to an edit, such as `args`, `updatedInput` and `edited_action`. */
+const editName =
+  /^(?:(?:new|tool|effective)?(?:args?|arguments?|inputs?|params?|parameters?)|(?:edit|override|change|patch)e?s?|(?:edited|updated|modified|changed|corrected|overridden|override)(?:args?|arguments?|inputs?|params?|parameters?|action|call|values?)?)$/
+
+/** The fields of a yes that look like an edit. If we ignored them, the call would run with what the person replaced. */
+export const lookAlikesIn = (question: Question, answer: unknown): Issues => {
+  if (!isRecord(answer) || answer["approved"] !== true) return []
+  const params = answer["params"] ?? question.params
+  const declared = definitionsOf(question)[definition]
+  const named = [params, question.effectiveParams, isRecord(declared) ? declared["properties"] : {}].filter(isRecord)
+  return Object.entries(answer).flatMap(([key, value]) => {
+    if (key === "approved" || key === "reason" || key === "params" || value === undefined) return []
+    const isParameter = named.some((record) => Object.hasOwn(record, key))
+    const isEditName = editName.test(key.toLowerCase().replaceAll(/[_-]/g, "")) && value !== null && value !== false
+    if (!isParameter && !isEditName) return []
+    // a form may send back what it has shown
+    const unchanged = isParameter && isRecord(params) ? params[key] : params
+    if (isSame(sanitize(value), unchanged as Schema.Json)) return []
+    const what = isParameter ? "this is a parameter of the call" : "this field looks like an edit"
+    const message = `${what}, but only "params" changes a call: put all parameters into "params", or remove the field`
+    return [{ pointer: fromPath([key]), message }]
+  })
+}
+
+/**
+ * The faults that the JSON Schema in the question finds in an edit. That schema only approximates the tool's, so we
+ * skip a place where it also refuses the parameters that the tool has accepted, such as a masked secret.
+ */
+const faultsOfEdit = (question: Question, answer: unknown): Issues => {
+  const edit = editIn(question, answer)
+  const $defs = definitionsOf(question)
+  if (edit === undefined || !(definition in $defs)) return []
+  const found = Result.try(() => {
+    const schema = { $ref: `#/$defs/${definition}`, $defs } as JsonSchema.JsonSchema
+    const imported = SchemaRepresentation.fromJsonSchemaDocument(JsonSchema.fromSchemaDraft2020_12(schema), {
+      // JSON Schema drops a pattern's flags, and a pattern from an MCP server may take forever to match
+      patterns: "ignore",
+      // without their patterns, several alternatives may match
+      onEnter: ({ oneOf, ...rest }) => (oneOf === undefined ? rest : { anyOf: oneOf, ...rest })
+    })
+    const decode = Schema.decodeUnknownResult(imported as Schema.Codec<unknown>, { errors: "all" })
+    const issuesOf = (json: unknown) => Result.match(decode(json), { onSuccess: () => [], onFailure: codec.issuesOf })
+    const tolerated = new Set(issuesOf(question.params).map(({ pointer }) => pointer))
+    return issuesOf(edit).flatMap(({ message, pointer }) =>
+      tolerated.has(pointer) || isLongInteger(edit, pointer) ? [] : [{ pointer: `/params${pointer}`, message }]
+    )
+  })
+  return Result.getOrElse(found, () => [])
+}
+
+/** A mailbox holds a long integer as text, which only the tool's own schema can judge. */
+const isLongInteger = (json: unknown, pointer: string): boolean => {
+  const tokens = pointer.split("/").slice(1).map(JsonPointer.unescapeToken)
+  const leaf = tokens.reduce((above, token) => (Object(above) as Record<string, unknown>)[token], json)
+  return typeof leaf === "string" && /^-?\d{16,}$/.test(leaf)
+}
+
+/** The faults of an answer that its question alone reveals. The schema of the tool may find more. */
+export const faultsOfAnswer = (question: Question, answer: unknown): Issues =>
+  question.kind === "approval" ? [...lookAlikesIn(question, answer), ...faultsOfEdit(question, answer)] : []

@@ -1,7 +1,7 @@
 /**
  * Formats a report for people: one line per call in plan order, the decisions, the value, and a summary.
  */
-import type { Report } from "@toolscope/core"
+import { Judgement, type Report } from "@toolscope/core"
 import { inspect } from "node:util"
 import { mayStillAct } from "./exitCodes.ts"
 import { clip, oneLine, type Paint, printable, table } from "./text.ts"
@@ -62,9 +62,11 @@ const row = (call: Call): ReadonlyArray<string> => [
   clip(oneLine(why(call)), maxReason)
 ]
 
-const why = ({ effects, error, stoppedBy }: Call): string => {
+const why = (call: Call): string => {
+  const { effects, stoppedBy } = call
+  const { error } = Judgement.of(call)
   const stop = stoppedBy === undefined ? [] : [`${stoppedBy.source}: ${stoppedBy.reason}`]
-  const failed = error === undefined ? [] : [error.message === "" ? error._tag : `${error._tag}: ${error.message}`]
+  const failed = error === undefined ? [] : [error]
   // failed undos come first so that clipping keeps them, because somebody must undo those changes by hand
   const notUndone = new Set(effects.flatMap(({ error }) => (error === undefined ? [] : [`undo failed: ${error}`])))
   return [...notUndone, ...stop, ...failed].join("; ")

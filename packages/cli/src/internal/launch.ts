@@ -16,6 +16,7 @@ import { runLine } from "./commandLine.ts"
 import { type Display, openDisplay, showRun } from "./display.ts"
 import { exitCodes, ofReport, type Signal } from "./exitCodes.ts"
 import type { Foreign } from "./foreign.ts"
+import { bugLines } from "./bugs.ts"
 import { reportText } from "./human.ts"
 import { JournalFile, unfinishedIn } from "./journalFile.ts"
 import { reportJson } from "./jsonText.ts"
@@ -193,11 +194,14 @@ export const runToEnd = (
       }
     const shown = yield* showRun(journal, display)
     const questions = yield* Layer.build(asks ? yield* terminal(flags, display) : Questions.suspend)
+    let bugs: ReadonlyArray<string> = []
     const program = Effect.gen(function* () {
       const handle = yield* start
       running.runId = handle.runId
       running.stop = (reason) => void Effect.runFork(handle.stop(reason))
-      return Report.toJson(yield* handle.report)
+      const report = yield* handle.report
+      bugs = bugLines(report)
+      return Report.toJson(report)
     })
     const ended = yield* Session.run(Effect.scoped(program), { id, log, tools }).pipe(
       Effect.result,
@@ -205,6 +209,7 @@ export const runToEnd = (
       Effect.provideService(Journal.Current, journal)
     )
     yield* shown
+    for (const line of bugs) output.error(line)
     const toReport = (report: Report.Json, suspension?: Suspension): Result => ({
       _tag: "report",
       report,

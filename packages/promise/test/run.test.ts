@@ -580,8 +580,8 @@ describe("a TypeError", () => {
   })
 
   it.each([
-    ["missing options", undefined, /options must be an object, got undefined/],
-    ["missing tools", {}, /tools must be an array of tools, got undefined/],
+    ["wrong options", null, /options must be an object, got null/],
+    ["wrong tools", { tools: double }, /tools must be an array of tools/],
     ["a wrong tool", { tools: [double, { name: "x" }] }, /tools\[1\] must be made by tool/],
     ["a wrong signal", { tools, signal: {} }, /signal must be an AbortSignal/],
     ["a wrong onEvent", { tools, onEvent: 1 }, /onEvent must be a function/],

@@ -107,8 +107,8 @@ export const reports = async (): Promise<void> => {
   const root: Plan = advisory(one)
   // @ts-expect-error a duration has a unit
   deadline(one, "1")
-  // @ts-expect-error plans do not say which tools they need: they are given
-  await run(one, {})
+  // @ts-expect-error a plan that is data needs its tools
+  await run(JSON.parse("{}") as unknown)
   return root as never
 }
 

@@ -15,13 +15,8 @@ const Weather = z.object({
 export const wrong = [
   // @ts-expect-error text is no number
   tool({ ...base, result: z.number(), execute: () => "3" }),
-  // @ts-expect-error nor is it in a promise, with parameters
-  tool({
-    ...base,
-    parameters: z.object({ n: z.number() }),
-    result: z.number(),
-    execute: ({ n }) => Promise.resolve(`${n}`)
-  }),
+  // @ts-expect-error nor is it in a promise
+  tool({ ...base, result: z.number(), execute: (_, { attempt }) => Promise.resolve(`${attempt}`) }),
   // @ts-expect-error a field has another type
   tool({ ...base, result: Weather, execute: () => ({ sky: "clear", degrees: "20" }) }),
   // @ts-expect-error the elements have another type

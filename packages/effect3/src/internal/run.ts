@@ -21,9 +21,12 @@ export const spanOf = (runId: string): Tracer.AnySpan | undefined => spans.get(r
  * @since 0.1.0
  */
 export const run: {
-  <A, O>(plan: Promised.Plan<A, O>, options: Omit<Promised.RunOptions, "signal">): Effect.Effect<Promised.Report<A>>
+  <A, O>(
+    plan: Promised.Plan<A, O>,
+    options?: Partial<Omit<Promised.RunOptions, "signal">>
+  ): Effect.Effect<Promised.Report<A>>
   (plan: unknown, options: Omit<Promised.RunOptions, "signal">): Effect.Effect<Promised.Report>
-} = (plan: unknown, options: Omit<Promised.RunOptions, "signal">): Effect.Effect<Promised.Report<any>> =>
+} = (plan: unknown, options: Partial<Omit<Promised.RunOptions, "signal">> = {}): Effect.Effect<Promised.Report<any>> =>
   Effect.flatMap(Effect.serviceOption(Tracer.ParentSpan), (span) =>
     Effect.async<Promised.Report>((resume) => {
       const { session } = options
@@ -32,7 +35,7 @@ export const run: {
       const controller = new AbortController()
       // let a stored session generate this id itself: if we passed it, the idempotency keys would lack their random part
       const id = session === undefined ? { runId } : {}
-      const report = Promised.run(plan, { ...options, ...id, signal: controller.signal }).finally(() =>
+      const report = Promised.run(plan as Promised.Plan, { ...options, ...id, signal: controller.signal }).finally(() =>
         spans.delete(runId)
       )
       report.then(

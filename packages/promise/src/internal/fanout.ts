@@ -19,6 +19,7 @@ import { isObject, mustBe } from "./arguments.ts"
 import type { FanoutOptions, InsideOptions } from "./fanoutTypes.ts"
 import { wasBuilt } from "./plan.ts"
 import { plainReport, refused } from "./plainReport.ts"
+import { toolsIn } from "./planTools.ts"
 import type { Report } from "./report.ts"
 import { checkSignal } from "./signals.ts"
 import type { Tool } from "./tool.ts"
@@ -33,6 +34,11 @@ export const Tools: Context.Reference<ReadonlyArray<Tool>> = Context.Reference<R
   "@toolscope/promise/Tools",
   { defaultValue: () => [] }
 )
+
+/** Whether the run was given a list of tools. Without one, each plan in it brings the tools of its calls. */
+export const HasToolList: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/promise/HasToolList", {
+  defaultValue: () => true
+})
 
 /** If two tools have the same name, the nearer one counts. */
 export const withTools = (
@@ -95,8 +101,9 @@ export const start = (
   refusedId: string,
   isProgram = false
 ): Effect.Effect<Effect.Effect<Report>, never, Scope.Scope> =>
-  Effect.flatMap(Effect.service(Tools), (around) => {
-    const tools = withTools(around, options.tools)
+  Effect.withFiber((fiber) => {
+    const own = options.tools ?? (fiber.getRef(HasToolList) ? undefined : toolsIn(plan))
+    const tools = withTools(fiber.getRef(Tools), own)
     const prepared = Effect.tapError(prepare(plan, tools, options), (error) =>
       isProgram ? countRefusal(error) : Effect.void
     )

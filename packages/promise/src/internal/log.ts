@@ -47,7 +47,7 @@ export const openLog = async (file?: string): Promise<Log> => {
   const scope = Scope.makeUnsafe()
   const close = () => Effect.runPromise(Scope.close(scope, Exit.void))
   const log: Log = { close, [Symbol.asyncDispose]: close }
-  if (file === undefined) keepLog(log, Core.memory())
+  if (file === undefined) keepLog(log, Core.memory(), Session.run)
   else {
     const { make } = await import("#sqlite")
     const opened = await Effect.runPromise(Effect.result(Scope.provide(make(file), scope)))
@@ -55,7 +55,7 @@ export const openLog = async (file?: string): Promise<Log> => {
       await close()
       throw logError(opened.failure)
     }
-    keepLog(log, opened.success)
+    keepLog(log, opened.success, Session.run)
   }
   return log
 }

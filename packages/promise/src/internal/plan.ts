@@ -5,6 +5,7 @@
 import type { Duration } from "@toolscope/core/Format"
 import { isTool } from "@toolscope/core/Tool"
 import { isObject, mustBe, wrong } from "./arguments.ts"
+import { madeFrom, withId } from "./planTools.ts"
 import type { Outcome } from "./report.ts"
 import type { Tool } from "./tool.ts"
 
@@ -122,7 +123,7 @@ const given = (options: object | undefined): Data =>
 const childrenOf = (where: string, children: unknown): ReadonlyArray<Data> => {
   const node = (of: unknown, id: string): Data => {
     if (!isObject(of)) throw mustBe(where, `child ${JSON.stringify(id)}`, "a plan", of)
-    return { id, ...of }
+    return withId(id, of)
   }
   if (Array.isArray(children)) {
     const list = Array.from(children, (child: unknown, i) => node(child, String(i)))
@@ -166,7 +167,7 @@ export const call = <I, A>(
   ...[params, options]: {} extends I ? [params?: I, options?: CallOptions] : [params: I, options?: CallOptions]
 ): Plan<A, Outcome<A>> => {
   if (!isTool(tool)) throw mustBe("call()", "the first argument", "a tool made by tool()", tool)
-  return make({ call: tool.name, params: params ?? {}, ...given(options) })
+  return make(madeFrom(tool, { call: tool.name, params: params ?? {}, ...given(options) }))
 }
 
 /**

@@ -1,16 +1,16 @@
 /**
  * `run`: a plan from start to report.
  */
-import * as Session from "@toolscope/core/Session"
 import * as Effect from "effect/Effect"
 import { checkOptions, checkText, isObject, mustBe } from "./arguments.ts"
 import { CurrentSession } from "./around.ts"
 import { checkFanout, coreTools, knownOptions, start } from "./fanout.ts"
-import { checkStored, coreLog, logError } from "./logOf.ts"
+import { checkStored, coreLog, logError, sessionRunOf } from "./logOf.ts"
 import type { LogError } from "./logError.ts"
 import type { StoredSession } from "./logTypes.ts"
 import { checkOwner, ownerOptions, provideOwner } from "./owner.ts"
 import type { Plan } from "./plan.ts"
+import { toolsIn } from "./planTools.ts"
 import type { Report } from "./report.ts"
 import type { RunOptions } from "./runTypes.ts"
 import type { Tool } from "./tool.ts"
@@ -20,6 +20,8 @@ import type { Tool } from "./tool.ts"
  *
  * Build the plan with `call`, `all`, `quorum` and the others, or pass data in the public plan format, for example from `JSON.parse`. The
  * options take precedence over the settings of a plan document.
+ *
+ * A plan from `call` knows its tools. Pass `tools` if the plan is data, or to allow only those tools.
  *
  * The promise is fulfilled even if the plan fails: look at the `status` of the report. If the plan itself is wrong (unknown tools, bad
  * parameters, an impossible quorum), nothing starts, and the status is `"refused"`. The promise rejects only with a `TypeError`, if an
@@ -31,22 +33,24 @@ import type { Tool } from "./tool.ts"
  *
  * const ask = (name: string, answer: number) => tool({ name, contract: contract.readOnly, execute: async () => answer })
  * const [a, b, c] = [ask("a", 1), ask("b", 2), ask("c", 3)]
- * const report = await run(quorum(2, [call(a), call(b), call(c)]), { tools: [a, b, c] })
+ * const report = await run(quorum(2, [call(a), call(b), call(c)]))
  * console.log(report.status, report.value, report.drained) // => succeeded [ 1, 2 ] true
  * ```
  *
  * @since 0.1.0
  */
 export const run: {
-  <A, O>(plan: Plan<A, O>, options: RunOptions): Promise<Report<A>>
+  <A, O>(plan: Plan<A, O>, options?: Partial<RunOptions>): Promise<Report<A>>
   (plan: unknown, options: RunOptions): Promise<Report>
-} = async (plan: unknown, options: RunOptions): Promise<any> => {
+} = async (plan: unknown, options: Partial<RunOptions> = {}): Promise<any> => {
   check(options)
   const { session, tools: _, ...settings } = options
   const refusedId = options.runId ?? session?.id ?? newRunId()
   const started = start(plan, settings, refusedId, session !== undefined)
   const report =
-    session === undefined ? Effect.scoped(Effect.flatten(started)) : stored(started, session, options.tools)
+    session === undefined
+      ? Effect.scoped(Effect.flatten(started))
+      : stored(started, session, options.tools ?? toolsIn(plan))
   return Effect.runPromise(provideOwner(report, options))
 }
 
@@ -58,7 +62,7 @@ const stored = (
 ): Effect.Effect<Report, LogError> => {
   let report: Effect.Effect<Report> = Effect.never
   const program = Effect.scoped(Effect.flatMap(started, (itsReport) => (report = itsReport)))
-  return Session.run(Effect.provideService(program, CurrentSession, {}), {
+  return sessionRunOf(log)(Effect.provideService(program, CurrentSession, {}), {
     id,
     log: coreLog(log),
     tools: coreTools(tools)
@@ -72,7 +76,7 @@ const stored = (
 const newRunId = (): string =>
   `run_${Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => (byte & 31).toString(32)).join("")}`
 
-const check = (options: RunOptions): void => {
+const check = (options: Partial<RunOptions>): void => {
   checkOptions("run()", options, [...new Set([...knownOptions, ...ownerOptions]), "runId", "session"])
   checkOwner("run()", options)
   checkFanout("run()", options)

@@ -10,7 +10,7 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { checkDuration, checkOptions, mustBe, wrong } from "./arguments.ts"
 import { current, CurrentSession, within } from "./around.ts"
-import { checkFanout, coreTools, knownOptions, pick, start } from "./fanout.ts"
+import { checkFanout, checkTools, coreTools, knownOptions, pick, start } from "./fanout.ts"
 import type { FanoutOptions } from "./fanoutTypes.ts"
 import { asJson } from "./json.ts"
 import { checkStored, coreLog, logError } from "./logOf.ts"
@@ -209,5 +209,6 @@ const check = (program: unknown, options: RunSessionOptions): void => {
     throw mustBe("runSession()", "ifRunning", '"takeOver" or "wait"', ifRunning)
   checkDuration("runSession()", "drain", drain)
   checkStored("runSession()", options)
+  checkTools("runSession()", options.tools)
   checkOwner("runSession()", options)
 }

@@ -4,14 +4,14 @@
  *
  * This module needs neither `JSON.rawJSON` nor the source text of a reviver, which some runtimes lack.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { fromPath } from "./internal/data/json.ts"
 
 /**
  * JSON in which a long integer is a bigint.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export type Value = null | boolean | number | bigint | string | ReadonlyArray<Value> | { readonly [key: string]: Value }
 
@@ -34,7 +34,7 @@ const sixteenDigits = /\d{16}/
  * console.log(ExactJson.numberOf("4100200300400500601")) // => 4100200300400500601n
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const numberOf = (literal: string): number | bigint => {
   const number = Number(literal)
@@ -60,7 +60,7 @@ export const numberOf = (literal: string): number | bigint => {
  * console.log(ExactJson.parse("[7, 4100200300400500601]")) // => [ 7, 4100200300400500601n ]
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const parse = (text: string): Value => {
   const rounded = JSON.parse(text) as Value
@@ -123,7 +123,7 @@ const withBigints = (rounded: Value, quoted: unknown): Value => {
  * console.log(ExactJson.stringify({ id: 4100200300400500601n })) // => {"id":4100200300400500601}
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const stringify = (value: unknown, indent?: number): string => {
   // some programs give bigints a `toJSON`, which would write them as strings
@@ -156,7 +156,7 @@ const stringifyBigints = (value: unknown, indent: number | undefined): string =>
 /**
  * The keys that lead to a part of a value.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export type Path = ReadonlyArray<string | number>
 
@@ -194,7 +194,7 @@ const keyOf = ({ at, keys }: Level): string | number => keys?.[at] ?? at
  * console.log(ExactJson.map({ ids: [7n] }, (_leaf, path) => path().join("."))) // => { ids: [ 'ids.0' ] }
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) => unknown): unknown => {
   if (!isContainer(value)) return replace(value, () => [])
@@ -237,7 +237,7 @@ export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) =
  * console.log(ExactJson.toJson([7n, 4100200300400500601n])) // => [ 7, '4100200300400500601' ]
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const toJson = (value: unknown): unknown =>
   map(value, (leaf) => {
@@ -257,7 +257,7 @@ export const toJson = (value: unknown): unknown =>
  * console.log(ExactJson.toNumber(4100200300400500601n)) // => undefined
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const toNumber = (integer: bigint): number | undefined => {
   const number = Number(integer)
@@ -277,7 +277,7 @@ export const toNumber = (integer: bigint): number | undefined => {
  * console.log(ExactJson.roundedIn(JSON.parse(`{ "id": 4100200300400500601, "kg": 5.972e24 }`))) // => [ '/id' ]
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const roundedIn = (value: unknown): ReadonlyArray<string> => {
   const pointers: Array<string> = []

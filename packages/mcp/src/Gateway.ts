@@ -4,8 +4,8 @@
  * Each request is a fan-out of its own, even if it calls a single tool, so contracts, timeouts, drains and approvals always apply. Requests run in
  * parallel.
  *
- * - **The host cancels a request**: its calls are stopped, and we wait for them until the bound. The protocol wants no answer then, so only the journal
- *   has the outcome.
+ * - **The host cancels a request**: its calls are stopped, and we wait for them until the bound. The protocol wants no answer then, so every `atomic`
+ *   is undone, and only the journal has the outcome.
  * - **The host closes the connection**: the same happens to all requests.
  * - **The host connects**: it is answered at once, in its own revision of the protocol. Only then do the servers start.
  * - **A tool asks a question or needs an approval**: the host asks its user (elicitation). If it cannot, the question is denied with that
@@ -39,16 +39,10 @@ import { Requests } from "./internal/gateway/requests.ts"
 import { fitLog, Rest } from "./internal/gateway/rest.ts"
 import { HttpHosts } from "./internal/gateway/httpHosts.ts"
 import { serverOf, type Shared, subscribe } from "./internal/gateway/server.ts"
+import { writable } from "./internal/wire.ts"
 import type { Servers } from "./McpTools.ts"
 
-export {
-  /**
-   * The official SDK's transport over standard input and output, for a gateway that its host starts as a process.
-   *
-   * @since 0.1.0
-   */
-  StdioServerTransport
-} from "@modelcontextprotocol/server/stdio"
+export { StdioServerTransport } from "./internal/gateway/stdio.ts"
 
 /**
  * @since 0.1.0
@@ -82,7 +76,10 @@ export interface Options {
 export interface Gateway {
   /** The number of requests that run now. */
   readonly running: () => number
-  /** Refuses new requests, stops the running ones, and waits until they have drained and been answered. The first reason counts. */
+  /**
+   * Refuses new requests, stops the running ones, and waits until they have drained and been answered. The first reason counts. If you interrupt the
+   * wait, the host may get no answer, so every `atomic` of the remaining requests is undone.
+   */
   readonly stop: (reason: string) => Effect.Effect<void>
   /** Waits until the connection to the host is closed. */
   readonly gone: Effect.Effect<void>
@@ -199,6 +196,8 @@ export const serve = (transport: Transport, options: Options): Effect.Effect<Gat
  * Serves any number of hosts over streamable HTTP until the scope closes. They share everything, also the rest of large results. `stop` also closes their
  * connections. Check who has sent a request before you pass it to `fetch`, and abort its `signal` when the host closes the connection.
  *
+ * A message of more than 16 MiB gets the status 413.
+ *
  * @since 0.1.0
  */
 export const serveHttp = (options: Options): Effect.Effect<HttpGateway, GatewayError, Scope.Scope> =>
@@ -237,7 +236,9 @@ const sharedOf = (
         Stream.runForEach(servers.changes, () => onChange),
         { startImmediately: true }
       )
-      yield* Effect.forkScoped(Stream.runForEach(servers.notices, onNotice), { startImmediately: true })
+      yield* Effect.forkScoped(Stream.runForEach(Stream.map(servers.notices, writable), onNotice), {
+        startImmediately: true
+      })
     }
     const requests = new Requests(yield* Effect.context(), approval)
     return { info, logs, offer, requests, rest: new Rest(changed), servers }

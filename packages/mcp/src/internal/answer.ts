@@ -4,7 +4,7 @@
  */
 import type { CallToolResult, ContentBlock, Tool as ServerTool } from "@modelcontextprotocol/client"
 import { CallToolResultSchema, ContentBlockSchema } from "@modelcontextprotocol/core"
-import type { Tool } from "@toolscope/core"
+import { ExactJson, type Tool } from "@toolscope/core"
 import { McpToolError } from "../McpCallError.ts"
 import { issueOf } from "./lists.ts"
 import type { Resolved } from "./variables.ts"
@@ -42,12 +42,12 @@ export const answerOf = (
   const others = content.filter(({ type }) => type !== "text")
   const isText = others.length === 0
   if (isError === true) {
-    const message = texts.join("\n") || (structuredContent === undefined ? "" : JSON.stringify(structuredContent))
+    const message = texts.join("\n") || (structuredContent === undefined ? "" : ExactJson.stringify(structuredContent))
     throw new McpToolError({
       server: name,
       tool: tool.name,
       message: message === "" ? "the tool failed without a reason" : secrets.redactAnswer(message),
-      ...(isText ? {} : { content: secrets.redactJson(content) })
+      ...(isText ? {} : { content: secrets.redactJson(ExactJson.toJson(content) as typeof content) })
     })
   }
   // a tool with an output schema must answer with structured content

@@ -11,6 +11,7 @@ import { fromJsonSchema } from "./jsonSchema.ts"
 import type { Ask } from "./live.ts"
 import { cleaned, cleanedSchema } from "./text.ts"
 import type { Resolved } from "./variables.ts"
+import { marked } from "./wire.ts"
 
 const maxPrompt = 4_000
 /** A tool that asks more often asks forever. */
@@ -39,7 +40,7 @@ export const askerOf =
     if (exit._tag === "Success") {
       const answer = exit.value
       if (Result.isSuccess(answer))
-        return { action: "accept", content: answer.success as NonNullable<ElicitResult["content"]> }
+        return { action: "accept", content: marked(answer.success) as NonNullable<ElicitResult["content"]> }
       return { action: isDeclined(answer.failure) ? "decline" : "cancel" }
     }
     const error = Cause.squash(exit.cause)

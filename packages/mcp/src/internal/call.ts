@@ -16,7 +16,7 @@ import {
   ProtocolError,
   type Tool as ServerTool
 } from "@modelcontextprotocol/client"
-import { CallError, type Contract, type Report, type Tool } from "@toolscope/core"
+import { CallError, type Contract, ExactJson, type Report, type Tool } from "@toolscope/core"
 import {
   McpAnswerLost,
   type McpNotReached,
@@ -39,6 +39,7 @@ import { answered, metaFor } from "./origins.ts"
 import { paramHeaders } from "./paramHeaders.ts"
 import { Down, type Supervisor } from "./supervisor.ts"
 import { isTooDeep } from "./text.ts"
+import { exactOf } from "./wire.ts"
 
 export interface Called {
   readonly supervisor: Supervisor
@@ -46,6 +47,8 @@ export interface Called {
   readonly contract: Contract.Contract
   /** Says how the tool has changed since the plan was decoded; `undefined` if it has not. */
   readonly changed: () => string | undefined
+  /** Whether an output schema checks the value. That schema needs long integers as bigints, and turns them into text itself. */
+  readonly isChecked: boolean
 }
 
 /** Rejects with an `McpCallError`, with {@link McpAnswerLost}, with a `CallError` (`NotReached`), or with the reason of the stop. */
@@ -106,7 +109,7 @@ const exchange = (
   new Promise((resolve, reject) => {
     const { contract, supervisor, tool } = called
     const { onBound, signal } = context
-    const args = withDefaults(tool.inputSchema, params)
+    const args = withDefaults(exactOf(tool.inputSchema), params)
     const listener: Listener = {
       onProgress: (said) => {
         context.progress(progressOf(called, said))
@@ -180,7 +183,8 @@ const exchange = (
 /** Throws what the tool failed with. */
 const valueOf = (called: Called, result: CallToolResult): unknown => {
   try {
-    return answerOf(called.supervisor.resolved, called.tool, result)
+    const value = answerOf(called.supervisor.resolved, called.tool, result)
+    return called.isChecked ? value : ExactJson.toJson(value)
   } catch (error) {
     if (!(error instanceof McpToolError) || !isAboutTheAnswer(error.message)) throw error
     throw reported(called, error.message)

@@ -12,12 +12,13 @@ import { type ServerReason, UnknownTools } from "../McpError.ts"
 import { call } from "./call.ts"
 import { contractOf } from "./contract.ts"
 import { isOffered } from "./entry.ts"
-import { fromJsonSchema, isUsable, withOptionalDefaults } from "./jsonSchema.ts"
+import { fromJsonSchema, isUsable, ofResults, withOptionalDefaults } from "./jsonSchema.ts"
 import { toolName } from "./names.ts"
 import { remember } from "./origins.ts"
 import type { Supervisor } from "./supervisor.ts"
 import { toModelOutput } from "./answer.ts"
 import { cleaned, cleanedSchema } from "./text.ts"
+import { exactOf, roundedSchema } from "./wire.ts"
 import type { LeftOut, Listed } from "./lists.ts"
 
 const maxDescription = 10_000
@@ -100,8 +101,8 @@ export class Catalog {
         name: tool.name,
         title: title === undefined ? undefined : this.clean(title, 200),
         tool: this.make(tool, contract, description, relied.get(tool.name)!),
-        inputSchema: this.shown(withOptionalDefaults(tool.inputSchema)),
-        outputSchema: this.shown(tool.outputSchema),
+        inputSchema: roundedSchema(this.shown(withOptionalDefaults(exactOf(tool.inputSchema)))),
+        outputSchema: roundedSchema(this.shown(exactOf(tool.outputSchema))),
         hints: annotations,
         more: this.supervisor.resolved.secrets.redactJson({
           ...(tool.icons === undefined ? {} : { icons: tool.icons }),
@@ -152,6 +153,7 @@ export class Catalog {
     const { supervisor } = this
     const { inputSchema, name, outputSchema } = tool
     const parameters = withOptionalDefaults(inputSchema)
+    const isChecked = outputSchema !== undefined && isUsable(outputSchema)
     const changed = (): string | undefined => {
       const now = this.relied.get(name)
       if (now === relied) return undefined
@@ -161,17 +163,13 @@ export class Catalog {
     return Tool.fromPromise(toolName(supervisor.name, name), {
       description,
       parameters: fromJsonSchema(parameters, "expected parameters", this.shown(parameters)),
-      success: (outputSchema === undefined || !isUsable(outputSchema)
-        ? Schema.Unknown
-        : fromJsonSchema(
-            outputSchema,
-            "missing structured content, which the output schema of the tool requires",
-            this.shown(outputSchema)
-          )) as typeof Schema.Unknown,
+      success: (isChecked
+        ? ofResults(outputSchema, this.shown(outputSchema))
+        : Schema.Unknown) as typeof Schema.Unknown,
       failure: McpCallError,
       contract,
       toModelOutput,
-      execute: (params: unknown, context) => call({ supervisor, tool, contract, changed }, params, context),
+      execute: (params: unknown, context) => call({ supervisor, tool, contract, changed, isChecked }, params, context),
       catch: (rejection) => {
         if (isCallError(rejection)) return rejection
         // thrown instead of returned: the contract's `failure` does not judge it

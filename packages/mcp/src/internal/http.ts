@@ -21,6 +21,7 @@ import type { Login } from "./login.ts"
 import type { Secrets } from "./secrets.ts"
 import { cleaned } from "./text.ts"
 import { verdictOf, Watch } from "./watch.ts"
+import { unmarked, writable } from "./wire.ts"
 
 /** How often, and after how many milliseconds, we try to resume a broken stream. */
 const resumption = {
@@ -89,7 +90,7 @@ export class HttpConnection implements Connection {
     const id = isJSONRPCRequest(message) && typeof message.id === "number" ? message.id : undefined
     try {
       if (!this.isUp) throw new NotSent("the connection was closed")
-      await this.inner!.send(message, {
+      await this.inner!.send(writable(message), {
         ...options,
         onRequestStreamEnd: () => {
           // nobody listens if the request has been answered
@@ -180,7 +181,7 @@ export class HttpConnection implements Connection {
 
   private async open(inner: Transport): Promise<void> {
     this.inner = inner
-    inner.onmessage = (message) => this.onmessage?.(withType(message))
+    inner.onmessage = (message) => this.onmessage?.(withType(unmarked(message)))
     let isOpen = false
     inner.onerror = (error) => {
       this.onerror?.(error)

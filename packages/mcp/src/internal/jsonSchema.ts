@@ -4,11 +4,13 @@
  * An unusable schema, such as one with references to other documents, accepts nothing and says why. So one broken tool affects neither its server nor
  * other tools. Each check has a time limit, because foreign patterns and references can take forever.
  */
+import { ExactJson } from "@toolscope/core"
 import { Ajv, type AnySchema, type ErrorObject, type ValidateFunction } from "ajv"
 import { Ajv2020 } from "ajv/dist/2020.js"
 import * as Record from "effect/Record"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import { within } from "./within.ts"
+import { rounded } from "./wire.ts"
 
 const options = {
   strict: false,
@@ -138,7 +140,7 @@ export const withOptionalDefaults = <S>(schema: S): S => {
       return [key, value.filter((name: string) => !hasDefault((schema as Schema).properties?.[name]))]
     }
     const hasSchemas =
-      key === "properties" || (["$defs", "definitions"].includes(key) && !negates.test(JSON.stringify(schema)))
+      key === "properties" || (["$defs", "definitions"].includes(key) && !negates.test(ExactJson.stringify(schema)))
     if (!hasSchemas || !isSchema(value) || Array.isArray(value)) return [key, value]
     return [key, Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withOptionalDefaults(one)]))]
   })
@@ -213,7 +215,11 @@ export const fromJsonSchema = (
       return { issues: [{ message: `the server's schema for this tool cannot be used: ${compiled}` }] }
     }
     if (value === undefined) return { issues: [{ message: absent }] }
-    const valid = validityOf(compiled, value, isBounded ? maxMillis : undefined)
+    const millis = isBounded ? maxMillis : undefined
+    // Ajv knows no bigints, so it checks the nearest numbers
+    const near = rounded(value)
+    let valid = validityOf(compiled, near, millis)
+    if (valid === false && near !== value) valid = validityOf(compiled, keptApart(value), millis)
     if (typeof valid === "string") {
       return { issues: [{ message: `cannot be checked with the server's schema for this tool: ${valid}` }] }
     }
@@ -226,6 +232,33 @@ export const fromJsonSchema = (
     jsonSchema: { input: () => shown, output: () => shown }
   }
   return { "~standard": standard } as never
+}
+
+/** Rounds bigints so that different ones stay different, as `uniqueItems` needs. */
+const keptApart = (value: unknown): unknown => {
+  const numbers = new Map<bigint, number>()
+  const lastOf = new Map<number, number>()
+  return ExactJson.map(value, (leaf) => {
+    if (typeof leaf !== "bigint") return leaf
+    if (!numbers.has(leaf)) {
+      const last = lastOf.get(Number(leaf))
+      const number = last === undefined ? Number(leaf) : last * (1 + Number.EPSILON)
+      lastOf.set(Number(leaf), number)
+      numbers.set(leaf, number)
+    }
+    return numbers.get(leaf)
+  })
+}
+
+/** The schema of a tool's results. A long integer becomes text, as in a report or a log, so that the value is JSON. */
+export const ofResults = (schema: object, shown: object): StandardSchemaV1<unknown, unknown> => {
+  const absent = "missing structured content, which the output schema of the tool requires"
+  const standard = fromJsonSchema(schema, absent, shown)["~standard"]
+  const validate = (value: unknown) => {
+    const result = standard.validate(value) as StandardSchemaV1.Result<unknown>
+    return result.issues ? result : { value: ExactJson.toJson(value) }
+  }
+  return { "~standard": { ...standard, validate } }
 }
 
 const validityOf = (compiled: ValidateFunction, value: unknown, millis: number | undefined): boolean | string => {

@@ -3,8 +3,10 @@
  */
 import type { Tool as ServerTool } from "@modelcontextprotocol/client"
 import { PromptSchema, ResourceSchema, ResourceTemplateSchema, ToolSchema } from "@modelcontextprotocol/core"
+import { ExactJson } from "@toolscope/core"
 import { BadAnswer } from "../McpError.ts"
 import { isTooDeep } from "./text.ts"
+import { rounded, roundedSchema } from "./wire.ts"
 
 const maxPages = 1_000
 
@@ -65,14 +67,14 @@ export const listOf = async (
     if (!Array.isArray(all)) throw bad(`its list of ${kind}s is no list`)
     for (const one of all as ReadonlyArray<unknown>) {
       const isDeep = isTooDeep(one)
-      const text = isDeep ? nameOf(one, id) : JSON.stringify(one)
+      const text = isDeep ? nameOf(one, id) : ExactJson.stringify(one)
       if (known.has(text)) continue
       known.add(text)
       if (isDeep) {
         leftOut.push({ kind, name: text, why: "it is nested too deeply" })
         continue
       }
-      const read = schemas[list].safeParse(list === "tools" ? repaired(one) : one)
+      const read = schemas[list].safeParse(rounded(list === "tools" ? repaired(one) : one))
       if (read.success) items.push(list === "tools" ? { ...read.data, ...schemasOf(one) } : read.data)
       else leftOut.push({ kind, name: nameOf(one, id), why: issueOf(read.error) })
     }
@@ -113,8 +115,8 @@ const schemasOf = (tool: unknown): Schemas => {
   const { inputSchema, outputSchema } = (tool ?? {}) as Schemas
   const isRecord = typeof inputSchema === "object" && inputSchema !== null
   return {
-    inputSchema: isRecord && !("type" in inputSchema) ? { ...inputSchema, type: "object" } : inputSchema,
-    ...(outputSchema === undefined ? {} : { outputSchema })
+    inputSchema: roundedSchema(isRecord && !("type" in inputSchema) ? { ...inputSchema, type: "object" } : inputSchema),
+    ...(outputSchema === undefined ? {} : { outputSchema: roundedSchema(outputSchema) })
   }
 }
 

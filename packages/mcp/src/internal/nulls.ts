@@ -5,6 +5,7 @@
 import { JSONRPCMessageSchema } from "@modelcontextprotocol/core"
 import { Lost, TooLarge } from "./connection.ts"
 import { idOf, Lines } from "./lines.ts"
+import { marked, mayHaveLongInteger, parse } from "./wire.ts"
 
 /** Fields whose content belongs to tools and people: `null` is a value there. */
 const foreign = new Set(["structuredContent", "_meta", "data", "arguments", "default", "const", "enum", "examples"])
@@ -25,14 +26,15 @@ const withoutNulls = (json: unknown, depth: number): unknown => {
 
 /** Parses a message; a field that is `null` counts as absent. */
 export const parseMessage = (text: string): unknown => {
-  const json: unknown = JSON.parse(text)
+  const json = parse(text)
   return text.includes("null") ? withoutNulls(json, 0) : json
 }
 
+/** The SDK parses the result again, so long integers are marked. */
 const rewritten = (text: string): string => {
-  if (!text.includes("null")) return text
+  if (!text.includes("null") && !mayHaveLongInteger(text)) return text
   try {
-    return JSON.stringify(parseMessage(text))
+    return JSON.stringify(marked(parseMessage(text)))
   } catch {
     // the SDK reports what is not JSON
     return text

@@ -16,7 +16,7 @@ export const paramHeaders = (schema: object, params: unknown): { readonly [name:
       const value = (params as Record<string, unknown> | null | undefined)?.[name]
       if (typeof value === "object" && value !== null) return paramHeaders(property, value)
       const header = property["x-mcp-header"]
-      const isPlain = typeof value === "string" || typeof value === "number" || typeof value === "boolean"
+      const isPlain = ["string", "number", "bigint", "boolean"].includes(typeof value)
       return typeof header === "string" && isPlain ? { [`Mcp-Param-${header}`]: encoded(String(value)) } : {}
     })
   ) as { readonly [name: string]: string }

@@ -26,6 +26,7 @@ import { parseMessage } from "./nulls.ts"
 import type { Secrets } from "./secrets.ts"
 import { cleaned } from "./text.ts"
 import * as Tree from "./tree.ts"
+import { writable } from "./wire.ts"
 
 /** Milliseconds until a killed process has disappeared, at most. */
 const killMillis = 1_000
@@ -184,7 +185,7 @@ export class ServerProcess implements Connection {
     const stdin = this.child?.stdin
     if (!stdin?.writable) return Promise.reject(new NotSent())
     return new Promise((resolve, reject) => {
-      stdin.write(`${JSON.stringify(message)}\n`, (error) => {
+      stdin.write(`${JSON.stringify(writable(message))}\n`, (error) => {
         // the reader of the pipe has gone, so the server got at most a part of the line
         if (error) reject(new NotSent())
         else resolve()

@@ -118,7 +118,7 @@ const asText = (schema: Json): Form => {
     hint: `Write the answer as JSON.${wanted}`,
     read: ({ answer }) => {
       try {
-        return Result.succeed(JSON.parse(String(answer)) as unknown)
+        return Result.succeed(ExactJson.toJson(ExactJson.parse(String(answer))))
       } catch (error) {
         return Result.fail(`not valid JSON: ${error instanceof Error ? error.message : String(error)}`)
       }

@@ -7,10 +7,10 @@ import {
   type McpHttpHandler,
   type McpServer,
   type Notification,
-  readRequestBody,
   WebStandardStreamableHTTPServerTransport
 } from "@modelcontextprotocol/server"
 import { randomUUID } from "node:crypto"
+import { type Body, readBody } from "./body.ts"
 import { Missed } from "./missed.ts"
 import { opensStream, SseTransport } from "./sse.ts"
 import { serverOf, type Shared, subscribe } from "./server.ts"
@@ -39,12 +39,11 @@ export class HttpHosts {
 
   readonly fetch = async (request: Request): Promise<Response> => {
     if (this.isClosed) return new Response("the gateway was closed", { status: 503 })
-    if (await isLegacyRequest(request)) return this.older(request)
-    if (request.headers.get("mcp-method") === "subscriptions/listen") {
-      const body = await readRequestBody(request.clone())
-      if (!body.tooLarge) subscribe(this.shared, JSON.parse(body.text))
-    }
-    return this.newer.fetch(request)
+    const body = await readBody(request)
+    if (body instanceof Response) return body
+    if (await isLegacyRequest(request, body.parsedBody)) return this.older(request, body)
+    if (request.headers.get("mcp-method") === "subscriptions/listen") subscribe(this.shared, body.parsedBody)
+    return this.newer.fetch(request, body)
   }
 
   tell(notice: Notification): void {
@@ -72,16 +71,16 @@ export class HttpHosts {
     await Promise.all([this.newer.close(), ...[...this.sessions.values()].map(({ transport }) => transport.close())])
   }
 
-  private async older(request: Request): Promise<Response> {
+  private async older(request: Request, body: Body): Promise<Response> {
     const id = request.headers.get("mcp-session-id") ?? new URL(request.url).searchParams.get("session")
-    if (id === null) return this.open(request)
+    if (id === null) return this.open(request, body)
     const session = this.sessions.get(id)
     if (session === undefined) return new Response("Session not found", { status: 404 })
     session.idle.refresh()
-    return session.transport.handleRequest(request)
+    return session.transport.handleRequest(request, body)
   }
 
-  private async open(request: Request): Promise<Response> {
+  private async open(request: Request, body: Body): Promise<Response> {
     const subscribed = new Set<string>()
     const server = serverOf(this.shared, "legacy", subscribed)
     const transport = opensStream(request)
@@ -94,7 +93,7 @@ export class HttpHosts {
       this.sessions.delete(transport.sessionId ?? "")
     }
     await server.connect(transport)
-    const response = await transport.handleRequest(request)
+    const response = await transport.handleRequest(request, body)
     // the host cannot send more before it has read its session
     if (transport.sessionId === undefined) await transport.close()
     else this.sessions.set(transport.sessionId, { transport, server, idle, subscribed })

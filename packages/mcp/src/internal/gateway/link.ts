@@ -50,6 +50,11 @@ export class Link {
     this.attach(request)
   }
 
+  /** Tells `onCancel` of a cancel that came before it was set. */
+  catchUp(): void {
+    if (this.request.signal.aborted) this.cancelled()
+  }
+
   /** The host has sent a request for this run. */
   attach(request: Request): void {
     this.detach()
@@ -128,6 +133,11 @@ interface Waiting<A> {
 /** Runs whose request has ended with a question, by the state that the host returns. */
 export class Parked<A> {
   private readonly runs = new Map<string, Waiting<A>>()
+
+  /** Gives up all runs, because no request can return to them. */
+  cancelAll(): void {
+    for (const { link } of this.runs.values()) link.onCancel(undefined)
+  }
 
   /** The run to which this request returns. `undefined` if there is none. */
   take(state: string, request: Request): Pick<Waiting<A>, "link" | "result"> | undefined {

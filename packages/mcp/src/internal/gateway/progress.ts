@@ -81,7 +81,7 @@ export const toolsIn = (plan: unknown): ReadonlyArray<string> => {
     const { advisory, all, atomic, call, firstSuccess, of, settled } = node as Record<string, unknown>
     if (typeof call === "string") names.push(call)
     for (const below of [advisory, all, atomic, firstSuccess, of, settled]) {
-      if (Array.isArray(below)) open.push(...(below as ReadonlyArray<unknown>))
+      if (Array.isArray(below)) for (const child of below) open.push(child)
       else if (below !== undefined) open.push(below)
     }
   }

@@ -1,5 +1,6 @@
 /**
- * Runs the requests of a host, each as a fan-out of its own. Cancelling a request stops its fan-out.
+ * Runs the requests of a host, each as a fan-out of its own. If the host will get no answer, because it has cancelled or left, we abandon the
+ * fan-out: its calls are stopped, and every `atomic` is undone, even one that has succeeded.
  */
 import {
   type CallToolResult,
@@ -12,7 +13,10 @@ import {
 import { Fanout, Journal, type Plan, PlanDocument, type PlanError, Questions, Report, type Tool } from "@toolscope/core"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
 import { listen } from "../origins.ts"
+import { writable } from "../wire.ts"
 import { policyOf } from "./asking.ts"
 import { Link, Parked, type Request } from "./link.ts"
 import { Own, Progress, type Step, toolsIn } from "./progress.ts"
@@ -31,7 +35,9 @@ interface Steps {
 }
 
 interface Running {
+  /** The host still gets the report. */
   readonly stop: (reason: string) => void
+  readonly abandon: (reason: string) => void
 }
 
 interface Decided {
@@ -75,7 +81,7 @@ export class Requests {
       document: { plan: { call: tool.name, params } },
       tools: [tool],
       steps: new Own(),
-      resultOf: ({ raws, report }) => ofCall(report, [...raws.values()][0]),
+      resultOf: ({ raws, report }) => ofCall(report, writable([...raws.values()][0])),
       refused: (faults) => refusedCall(tool.name, faults)
     })
   }
@@ -92,17 +98,23 @@ export class Requests {
   }
 
   hostIsGone(): void {
-    this.stopAll(hostClosed)
+    this.abandonAll(hostClosed)
   }
 
-  /** Stops all requests and waits until they have drained and been answered. */
+  /** Stops all requests and waits until they have drained and been answered. An interruption gives up their answers, and so abandons them. */
   stop(reason: string): Effect.Effect<void> {
     return Effect.promise(async () => {
       this.stopAll(reason)
+      this.parked.cancelAll()
       await Promise.allSettled(this.results)
       // the SDK sends the answers after the promises have settled
       await new Promise((resolve) => setImmediate(resolve))
-    })
+    }).pipe(Effect.onInterrupt(() => Effect.sync(() => this.abandonAll(reason))))
+  }
+
+  private abandonAll(reason: string): void {
+    this.stopped ??= reason
+    for (const { abandon } of this.running) abandon(this.stopped)
   }
 
   private stopAll(reason: string): void {
@@ -141,6 +153,7 @@ export class Requests {
     return Effect.scoped(
       Effect.gen({ self: this }, function* () {
         const shared = yield* Journal.Current
+        const owner = yield* Scope.fork(yield* Scope.Scope)
         const handle = yield* Fanout.start(plan as Plan.Plan<unknown, unknown>, {
           ...settings,
           ...(this.approval === undefined ? {} : { approval: this.approval })
@@ -149,7 +162,8 @@ export class Requests {
             Questions.Current,
             policyOf(() => link.elicit())
           ),
-          Effect.provideService(Journal.Current, journalOf(shared, steps, link))
+          Effect.provideService(Journal.Current, journalOf(shared, steps, link)),
+          Scope.provide(owner)
         )
         const raws = new Map<string, CallToolResult>()
         const forget = listen(handle.runId, {
@@ -165,13 +179,18 @@ export class Requests {
         const running: Running = {
           stop: (reason) => {
             Effect.runFork(handle.stop(reason))
+          },
+          abandon: (reason) => {
+            running.stop(reason)
+            Effect.runFork(Scope.close(owner, Exit.void))
           }
         }
         this.running.add(running)
         if (this.stopped !== undefined) running.stop(this.stopped)
         link.onCancel = (reason) => {
-          running.stop(this.stopped ?? cancelled(reason))
+          running.abandon(this.stopped ?? cancelled(reason))
         }
+        link.catchUp()
         const report = yield* Effect.ensuring(
           handle.report,
           Effect.sync(() => {

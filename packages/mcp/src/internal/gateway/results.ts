@@ -10,6 +10,7 @@
 import type { CallToolResult, ContentBlock } from "@modelcontextprotocol/server"
 import { Judgement, type PlanError, type Report } from "@toolscope/core"
 import { isDeepStrictEqual } from "node:util"
+import { withExactValues } from "./exactValues.ts"
 import { callText, needsWarning, reportText } from "./words.ts"
 
 /** The key in `_meta` for the call's part of the report. */
@@ -69,7 +70,8 @@ const maxTwice = 16_384
 /** The result of a plan. `raws`: the answers of the servers, by call. */
 export const ofPlan = (whole: Report.Json, raws: ReadonlyMap<string, CallToolResult> = new Map()): CallToolResult => {
   const blocks = [...raws.values()].flatMap(({ content }) => content)
-  const report = withoutMedia({ ...whole, calls: whole.calls.map(Judgement.withoutStacks) }, blocks) as Report.Json
+  const shown = withoutMedia({ ...whole, calls: whole.calls.map(Judgement.withoutStacks) }, blocks) as Report.Json
+  const report = withExactValues(shown, raws.values())
   const content = report.calls.flatMap(({ id, outcome, used }) => {
     const media = (raws.get(id)?.content ?? []).filter((part) => isMedia(part))
     // a plan without a value shows the values of all successful calls

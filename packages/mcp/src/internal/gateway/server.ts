@@ -9,11 +9,13 @@ import {
   type LoggingMessageNotificationParams,
   McpServer,
   ProtocolError,
-  ProtocolErrorCode
+  ProtocolErrorCode,
+  type Tool as Listed
 } from "@modelcontextprotocol/server"
 import * as Effect from "effect/Effect"
 import type { Servers } from "../../McpTools.ts"
 import { type Passed, passedMethods } from "../passed.ts"
+import { exactOf, rounded, writable } from "../wire.ts"
 import { fanout, hasStructure, instructions } from "./listing.ts"
 import type { Offer } from "./offer.ts"
 import { toolsIn } from "./progress.ts"
@@ -56,11 +58,13 @@ export const serverOf = (
     server.onclose = () => logs.delete(log)
   }
   server.setRequestHandler("tools/list", async () =>
-    checkSize({ tools: [...(await offer.list()), ...(rest.isNeeded ? [restTool] : [])] })
+    checkSize(
+      writable({ tools: [...(await offer.list()).map(withExactSchemas), ...(rest.isNeeded ? [restTool] : [])] })
+    )
   )
   server.setRequestHandler("tools/call", async ({ params }, { mcpReq }) => {
     const { arguments: args = {}, name } = params
-    if (name === readRest && rest.isNeeded) return rest.read(args)
+    if (name === readRest && rest.isNeeded) return rest.read(rounded(args))
     await offer.arrival(name === fanout ? toolsIn(args.plan) : [name])
     const { tools } = offer
     const tool = tools.find((one) => one.name === name)
@@ -72,7 +76,9 @@ export const serverOf = (
     const result = await (
       tool === undefined ? requests.plan(args, tools, request) : requests.call(tool, args, request)
     ).finally(() => logs.delete(log))
-    return "content" in result ? rest.fit(result as CallToolResult, tool !== undefined && hasStructure(tool)) : result
+    return "content" in result
+      ? rest.fit(writable(result as CallToolResult), tool !== undefined && hasStructure(tool))
+      : result
   })
   if (servers === undefined) return server
   for (const method of passedMethods) {
@@ -85,11 +91,20 @@ export const serverOf = (
         subscribed.delete(request.params.uri)
         return {}
       }
-      return checkSize(await servers.pass(request, mcpReq.signal)) as never
+      const answer = await servers.pass(request, mcpReq.signal).catch((error: unknown) => {
+        throw error instanceof ProtocolError ? Object.assign(error, { data: writable(error.data) }) : error
+      })
+      return checkSize(writable(answer)) as never
     })
   }
   return server
 }
+
+const withExactSchemas = ({ inputSchema, outputSchema, ...tool }: Listed): Listed => ({
+  ...tool,
+  inputSchema: exactOf(inputSchema),
+  ...(outputSchema === undefined ? {} : { outputSchema: exactOf(outputSchema) })
+})
 
 const unknown = (name: string, starting: string | undefined): ProtocolError => {
   const why =

@@ -2,8 +2,9 @@
  * HTTP with SSE, the only HTTP transport of hosts from before 2025-03-26. The SDK no longer has its server's side. One stream brings all our messages, and
  * the host posts each of its own.
  */
-import { type JSONRPCMessage, parseJSONRPCMessage, readRequestBody, type Transport } from "@modelcontextprotocol/server"
+import { type JSONRPCMessage, parseJSONRPCMessage, type Transport } from "@modelcontextprotocol/server"
 import { randomUUID } from "node:crypto"
+import type { Body } from "./body.ts"
 
 /** Milliseconds between signs of life, by which we notice that a host has gone. */
 const beatMillis = 15_000
@@ -38,16 +39,14 @@ export class SseTransport implements Transport {
     return Promise.resolve()
   }
 
-  async handleRequest(request: Request): Promise<Response> {
+  handleRequest(request: Request, { parsedBody }: Body): Response {
     if (request.method === "GET") {
       return new Response(this.stream, {
         headers: { "content-type": "text/event-stream", "cache-control": "no-cache, no-transform" }
       })
     }
-    const body = await readRequestBody(request)
-    if (body.tooLarge) return new Response("the message is too large", { status: 413 })
     try {
-      this.onmessage?.(parseJSONRPCMessage(JSON.parse(body.text)))
+      this.onmessage?.(parseJSONRPCMessage(parsedBody))
     } catch {
       return new Response("the body is no JSON-RPC message", { status: 400 })
     }

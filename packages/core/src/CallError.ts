@@ -109,6 +109,7 @@ export class JournalRefused extends Data.TaggedClass("JournalRefused")<{ readonl
  * - `asks`: asked a person, but the tool commits at start
  * - `asksAtGate`: asked a person inside `Commit.run`
  * - `commitsAtGate`: used `Commit.run` inside `Commit.run`
+ * - `commitsInComposite`: used the gate in a tool made of tools
  * - `anotherPath`: ran again in a stored session, left out a stored commit, and then made another commit in its place
  *
  * @since 0.1.0
@@ -130,6 +131,8 @@ const violations = {
   asks: 'it asked a question, but may already have acted: set commit to "marked", or ask before the call',
   asksAtGate: "it asked a question inside the gate: ask before it commits",
   commitsAtGate: "it nested one commit inside another: finish the first commit before starting the second",
+  commitsInComposite:
+    "it committed an effect, but a tool made of tools acts only through its tools: make the effect a tool, and list it",
   anotherPath:
     "it took a different path on replay, so this commit would get another commit's result: if a lookup decides which commits run, wrap it in a step or a commit"
 } as const
@@ -211,6 +214,18 @@ export class NotReached extends Data.TaggedClass("NotReached")<{
 }
 
 /**
+ * The handler of a tool made of tools let the failure of one of its fan-outs through. The `calls` in the report of the
+ * call say what happened before.
+ *
+ * @since 0.2.0
+ */
+export class InnerFailed extends Data.TaggedClass("InnerFailed")<{ readonly why: string }> {
+  get message(): string {
+    return `a call inside it failed: ${this.why}`
+  }
+}
+
+/**
  * @since 0.1.0
  */
 export type Reason =
@@ -228,6 +243,7 @@ export type Reason =
   | NotRepeated
   | ProcessEnded
   | NotReached
+  | InnerFailed
 
 /**
  * A call failed for another reason than an error that its tool declares. Match on `reason._tag`. If the handler, or

@@ -58,6 +58,8 @@ interface Common {
    * The source of the contract: the person who composes the tools, a hint of a foreign server, or nobody (`default`).
    */
   readonly asserted: "operator" | "hint" | "default"
+  /** Set by `Tool.composite`: the contract follows from those of the tools that the tool calls. */
+  readonly composite?: true
 }
 
 /**
@@ -273,7 +275,8 @@ export const Data = Schema.Struct({
   probe: Schema.optionalKey(Schema.Literal("custom")),
   resource: Schema.optionalKey(Schema.String),
   openWorld: Schema.optionalKey(Schema.Boolean),
-  asserted: Asserted
+  asserted: Asserted,
+  composite: Schema.optionalKey(Schema.Literal(true))
 }) satisfies Schema.Codec<ContractData>
 
 /**

@@ -22,12 +22,26 @@ export type { EffectReport, NodeReport, StopReason } from "./Format.ts"
  */
 export interface CallReport<out A = unknown, out E = unknown> extends Omit<
   Format.CallReport,
-  "contract" | "outcome" | "value" | "error" | "afterStop"
+  "contract" | "outcome" | "value" | "error" | "afterStop" | "calls"
 > {
   readonly contract: Contract.Contract
   readonly outcome: Outcome<A, E>
   /** An error with which the call ended after it had been stopped. */
   readonly afterStop?: E | CallError
+  /**
+   * Only for a tool made of tools: the calls of its fan-outs, in the order in which the fan-outs began. Their effects
+   * are also among the `effects` of this call.
+   */
+  readonly calls?: ReadonlyArray<InnerCallReport>
+}
+
+/**
+ * A call that a tool made of tools has made. Its `id` is unique only within the fan-out `runId`.
+ *
+ * @since 0.2.0
+ */
+export interface InnerCallReport extends CallReport {
+  readonly runId: string
 }
 
 /**
@@ -71,7 +85,7 @@ export const encodersOf = (call: CallReport): Encoders =>
  * @since 0.1.0
  */
 export const callToJson = (call: CallReport): Json["calls"][number] => {
-  const { afterStop, contract, id, outcome, tool, used, verdict, ...rest } = call
+  const { afterStop, calls, contract, id, outcome, tool, used, verdict, ...rest } = call
   const { error: encodeError, value: encodeValue } = encodersOf(call)
   return {
     id,
@@ -83,7 +97,8 @@ export const callToJson = (call: CallReport): Json["calls"][number] => {
     ...(outcome._tag === "Succeeded" ? { value: encodeValue(outcome.value) as Schema.Json } : {}),
     ...("error" in outcome ? { error: json.error(outcome.error, encodeError) } : {}),
     ...rest,
-    ...(afterStop === undefined ? {} : { afterStop: json.error(afterStop, encodeError) })
+    ...(afterStop === undefined ? {} : { afterStop: json.error(afterStop, encodeError) }),
+    ...(calls === undefined ? {} : { calls: calls.map((inner) => ({ ...callToJson(inner), runId: inner.runId })) })
   }
 }
 

@@ -3,7 +3,7 @@
  * handler.
  *
  * {@link make} makes a tool from an Effect, {@link fromPromise} from a function that returns a promise. A definition
- * can also live apart from its handler: see {@link Definition}.
+ * can also live apart from its handler: see {@link Definition}. {@link composite} makes a tool that calls other tools.
  *
  * @since 0.1.0
  */
@@ -20,6 +20,8 @@ import type * as Types from "effect/Types"
 import type { Amounts } from "./Budget.ts"
 import type { CallError, NotReached } from "./CallError.ts"
 import type { Contract, Done } from "./Contract.ts"
+import { show } from "./internal/data/json.ts"
+import { contractOf, type HandlerError, withOwnErrors } from "./internal/tool/composite.ts"
 import { guarded as guardedHandler, withDefaults } from "./internal/tool/running.ts"
 import { withUndo } from "./internal/tool/undoOptions.ts"
 import { parametersOf } from "./internal/tool/parametersSchema.ts"
@@ -107,6 +109,8 @@ export interface Tool<out Name extends string, in I, out A, out E, out R> extend
   readonly approval: Approval<never> | undefined
   readonly approvalExpires?: Duration.Input | undefined
   readonly toModelOutput: ((value: never) => ModelOutput) | undefined
+  /** Only for a tool made of tools: the tools that its handler may call. */
+  readonly tools?: ReadonlyArray<Any>
   /** Whether the handler returns the value itself, or what the `success` schema decodes. */
   readonly answers: "value" | "encoded"
   /** Toolscope interrupts an Effect, but signals a promise and waits for it. */
@@ -406,6 +410,118 @@ export const fromPromise = <
     answers: "encoded",
     drives: "promise"
   }) as never
+
+/**
+ * The options of {@link composite}.
+ *
+ * @since 0.2.0
+ */
+export interface CompositeOptions<
+  P extends AnySchema,
+  S extends AnySchema,
+  F extends Schema.ConstraintCodec<any, any>
+> extends Omit<Options<P, S, F>, "contract" | "timeout" | "approval"> {
+  /** The tools that the handler may call. */
+  readonly tools: ReadonlyArray<Any>
+  /** How long one attempt may take while nothing happens in its fan-outs. Default: no limit. */
+  readonly timeout?: Duration.Input
+  /** Whether a person must agree before the handler starts. The rule of a fan-out does not apply. Default `"never"`. */
+  readonly approval?: Approval<Value<P>>
+}
+
+/**
+ * Makes a tool whose handler calls other tools, in fan-outs with ordinary code between them.
+ *
+ * Its contract follows from those of its `tools`: it only reads, can be undone, or may be repeated if that holds for
+ * all of them. Its fan-outs get the `timeout`, `drain`, `undo` and `approval` of the fan-out around it, and its report
+ * lists their `calls`. Under `Session.run` the handler runs again after a suspension or a crash, so it must run the same
+ * plans in the same order.
+ *
+ * The handler changes the world only through its tools. A plan that calls any other tool is refused, and `Commit.run`
+ * is a `ContractViolation`.
+ *
+ * The handler need not catch the errors of its fan-outs. If a person has refused the call that decided the fan-out, the
+ * outcome is `Denied`. Otherwise the call fails with a `CallError` (`InnerFailed`).
+ *
+ * Pass `execute` instead of `handler` for a function that returns a promise, as in {@link fromPromise}. Throws a
+ * `TypeError` if `tools` is not a list of tools with different names.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const Pay = Tool.make("pay", { contract: Contract.irreversible, handler: () => Effect.succeed("paid") })
+ * const Mail = Tool.make("mail", { contract: Contract.irreversible, handler: () => Effect.succeed("sent") })
+ * const Settle = Tool.composite("settle", {
+ *   tools: [Pay, Mail],
+ *   handler: () => Effect.andThen(Fanout.run(Plan.call(Pay)), Fanout.run(Plan.call(Mail)))
+ * })
+ * console.log(Settle.contract.effect, await Effect.runPromise(Fanout.run(Plan.call(Settle)))) // => destructive sent
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const composite: {
+  <
+    const Name extends string,
+    R,
+    P extends AnySchema = typeof Nothing,
+    A = unknown,
+    F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never
+  >(
+    name: Name,
+    options: CompositeOptions<P, Schema.ConstraintCodec<A, any>, F> & {
+      readonly handler: (params: Value<P>) => Effect.Effect<A, HandlerError<F["Type"]>, R>
+    }
+  ): Tool<Name, Input<P>, A, F["Type"], R>
+  <const Name extends string, P extends AnySchema = typeof Nothing, S extends AnySchema = typeof Schema.Unknown>(
+    name: Name,
+    options: CompositeOptions<P, S, typeof Schema.Never> & {
+      readonly execute: (params: Value<P>, context: PromiseContext) => PromiseLike<unknown>
+    }
+  ): Tool<Name, Input<P>, Value<S>, never, never>
+} = (
+  name: string,
+  options: CompositeOptions<any, any, any> & {
+    readonly handler?: (params: any) => Effect.Effect<any, any, any>
+    readonly execute?: (params: any, context: PromiseContext) => PromiseLike<unknown>
+  }
+): any => {
+  const { execute, handler, timeout = "Infinity" } = options
+  const wrong = wrongTools(options.tools) ?? ((handler ?? execute) ? undefined : "handler is required")
+  if (wrong !== undefined) throw new TypeError(`Tool.composite(${show(name)}): ${wrong}`)
+  const tools = [...new Set(options.tools)]
+  const handle = handler ?? promiseHandler(execute!)
+  const tool = build(
+    name,
+    { ...options, timeout, contract: contractOf(tools) },
+    {
+      handler: Effect.succeed((params: never) => withOwnErrors(handle(params))),
+      ...(handler === undefined ? { answers: "encoded", drives: "promise" } : { answers: "value", drives: "effect" })
+    }
+  )
+  return Object.assign(tool, { tools })
+}
+
+const wrongTools = (tools: unknown): string | undefined => {
+  if (!Array.isArray(tools)) return `tools must be an array of tools, got ${show(tools)}`
+  const byName = new Map<string, Any>()
+  for (const [i, tool] of (tools as ReadonlyArray<unknown>).entries()) {
+    if (!isTool(tool)) return `tools[${i}] must be a tool, got ${show(tool)}`
+    if ((byName.get(tool.name) ?? tool) !== tool) return `two tools are named ${show(tool.name)}: rename one`
+    byName.set(tool.name, tool)
+  }
+  return undefined
+}
+
+/**
+ * Whether {@link composite} made this tool.
+ *
+ * @since 0.2.0
+ */
+export const isComposite = <T extends Any>(tool: T): tool is T & { readonly tools: ReadonlyArray<Any> } =>
+  tool.tools !== undefined
 
 /**
  * Decides when a tool may be reached: runs `reach` once, or fails with `NotReached`.

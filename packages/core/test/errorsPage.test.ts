@@ -155,7 +155,8 @@ describe("docs/reference/errors.md", () => {
       Denied: new CallError.Denied({ expired: false, by: "Ada", why: "not to strangers" }),
       NotRepeated: new CallError.NotRepeated({ key: "r/order#0" }),
       ProcessEnded: new CallError.ProcessEnded(),
-      NotReached: new CallError.NotReached({ why: "the circuit pay is open" })
+      NotReached: new CallError.NotReached({ why: "the circuit pay is open" }),
+      InnerFailed: new CallError.InnerFailed({ why: "pay: 503" })
     }
     check("A call failed", messagesOf(reasons))
   })

@@ -33,7 +33,7 @@ const StopReasonJson = Schema.Struct({
 const FaultJson = Schema.Struct({ pointer: Schema.String, _tag: Schema.String, message: Schema.String })
 const DecisionJson = Schema.Literals(["succeeded", "failed", "some", "none", "stopped", "skipped", "suspended"])
 const DecidedByJson = Schema.Union([Schema.Array(Schema.String), Schema.Literals(["deadline", "grace", "stop"])])
-const CallJson = Schema.Struct({
+const callFields = {
   id: Schema.String,
   tool: Schema.String,
   contract: Contract.Data,
@@ -60,8 +60,11 @@ const CallJson = Schema.Struct({
     Schema.Struct({ name: Schema.String, limit: Schema.Number, used: Schema.Number, asked: Schema.Number })
   ),
   startedAt: Schema.optionalKey(Schema.Number),
-  settledAt: Schema.Number
-})
+  settledAt: Schema.Number,
+  calls: Schema.optionalKey(Schema.Array(Schema.suspend((): Schema.Codec<Format.InnerCallReport> => InnerCallJson)))
+}
+const CallJson = Schema.Struct(callFields)
+const InnerCallJson = Schema.Struct({ ...callFields, runId: Schema.String }).annotate({ identifier: "InnerCall" })
 const NodeJson = Schema.Struct({
   node: Schema.String,
   policy: Schema.Literals(["all", "advisory", "quorum", "firstSuccess", "settled", "atomic", "deadline"]),

@@ -20,7 +20,8 @@ const ownTags: Record<Reason["_tag"], true> = {
   Denied: true,
   NotRepeated: true,
   ProcessEnded: true,
-  NotReached: true
+  NotReached: true,
+  InnerFailed: true
 }
 
 /** A tool may use one of our tags. The details of its error then repeat the tag. */

@@ -107,6 +107,8 @@ export type ContractData = {
   readonly openWorld?: boolean
   /** The source of the contract: you, a hint of a foreign server, or nobody (`default`). */
   readonly asserted: "operator" | "hint" | "default"
+  /** Present for a tool made of tools. Its contract follows from theirs, and its report lists its `calls`. */
+  readonly composite?: true
 }
 
 /**
@@ -213,7 +215,19 @@ export type CallReport = {
   /** When the first attempt started, in milliseconds since 1970. */
   readonly startedAt?: number
   readonly settledAt: number
+  /**
+   * Only for a tool made of tools: the calls of its fan-outs, in the order in which the fan-outs began. Their effects
+   * are also among the `effects` of this call.
+   */
+  readonly calls?: ReadonlyArray<InnerCallReport>
 }
+
+/**
+ * A call that a tool made of tools has made. Its `id` is unique only within the fan-out `runId`.
+ *
+ * @since 0.2.0
+ */
+export type InnerCallReport = CallReport & { readonly runId: string }
 
 /**
  * How one policy decided.

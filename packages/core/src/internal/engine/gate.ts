@@ -261,8 +261,9 @@ const violationOf = (
   { inCommit, own: attempt }: Caller,
   options: AnyOptions
 ): ContractViolation["rule"] | undefined => {
-  const { contract } = attempt.spec
+  const { contract, tool } = attempt.spec
   if (inCommit !== "") return "commitsAtGate"
+  if (tool.tools !== undefined) return "commitsInComposite"
   if (contract.effect === "none") return "readsOnly"
   if (contract.commit !== "marked") return "commitsAtStart"
   if (contract.compensate === "atCommit" && options.compensate === undefined) return "undoIsMissing"

@@ -1,6 +1,7 @@
 /**
  * Restores effects and undos after a restart. A handler that does not run again cannot report the effects of its child
- * runs. So we read them from the log, and take their undos from the tools that were given to `Session.run`.
+ * runs. So we read them from the log, and take their undos from the tools that its tool lists, or that were given to
+ * `Session.run`.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -57,13 +58,14 @@ export const restoreUndos = (
 }
 
 /** How to undo the effects of a run whose handler does not run again, by their keys. */
-const undosOf = ({ calls, compiled, opening }: Run, past: Past): ReadonlyArray<readonly [string, BoundUndo]> => {
+const undosOf = (run: Run, past: Past): ReadonlyArray<readonly [string, BoundUndo]> => {
+  const { calls, compiled, opening } = run
   const { ofCalls, ofEffects } = earlierContracts(compiled, past.of(opening.place)!)
   return calls.values().flatMap(({ history, spec }) => {
     const contracts = new Map([[keyOf(opening, spec, 0), ofCalls.get(spec.index)]])
     for (const effect of history.own)
       if (hasActed(effect) || !contracts.has(effect.key)) contracts.set(effect.key, ofEffects.get(effect.order))
-    const tool = past.tools.get(spec.tool.name)
+    const tool = past.toolOf(run, spec.tool.name)
     return [...contracts].flatMap(([key, earlier]) =>
       hadUndo(spec.contract, earlier) ? [[key, undoFromJson(tool, key, spec.paramsJson) ?? lost] as const] : []
     )

@@ -36,6 +36,7 @@ import { Telemetry } from "../telemetry/spans.ts"
 import { Answering } from "./answering.ts"
 import { enter } from "./attempts.ts"
 import { refuse, unknownAmong } from "./board.ts"
+import { checkListed, compositeOf, linkForReport, withInheritedLimits } from "./composite.ts"
 import { TheEngine } from "./engine.ts"
 import {
   type Caller,
@@ -120,8 +121,10 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const { caller, engine, fiber, placement, options } = request
   const prefix = placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
   const faults = new Faults()
-  const limits = limitsOf(options, faults)
+  const composite = compositeOf(caller)
+  const limits = limitsOf(withInheritedLimits(options, composite), faults)
   const program = compile(plan, faults, prefix)
+  if (program !== undefined && composite !== undefined) checkListed(program, composite, faults)
   const permits = ownPermits(options, program, caller !== undefined, faults)
   if (program === undefined || faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   const startsNothing = caller !== undefined && startsNothingIn(caller)
@@ -209,8 +212,11 @@ const openingOf = (
     ...(lines && { lines }),
     ...(approveFirst && { approveFirst })
   }
+  const isStep = compositeOf(caller) && program.callAt(0)?.node.options.isStep
   const inSession =
-    placement === undefined ? own : { ...own, ...defined({ session: placement.session, pause: placement.pause }) }
+    placement === undefined
+      ? { ...own, ...(isStep && { isStep }) }
+      : { ...own, ...defined({ session: placement.session, pause: placement.pause }) }
   const isInBudget = engine.storage !== undefined && caller?.live.context.account !== undefined
   const opening = isInBudget ? { ...inSession, reserved: essentialCosts(program) } : inSession
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
@@ -439,6 +445,7 @@ const begin = (live: LiveRun): void => {
   const asked = context.questions?.asked
   if (caller === undefined && asked !== undefined)
     live.answering = new Answering(context, asked, () => engine.hasChanged(live))
+  linkForReport(live)
   engine.begin(live)
 }
 

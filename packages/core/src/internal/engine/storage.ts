@@ -42,8 +42,10 @@ export interface Past {
   readonly placesInside: (run: Identity, call: CallSpec) => ReadonlyArray<string>
   /** The tools that were given to `Session.run`, by name. */
   readonly tools: ReadonlyMap<string, Tool.Any>
-  /** Replays the runs inside a call, with stub tools. */
-  readonly inside: (run: Identity, call: CallSpec) => ReadonlyArray<Run>
+  /** Replays the runs inside a call, with stub tools. `withSchemas` decodes the values and errors of known tools. */
+  readonly inside: (run: Identity, call: CallSpec, options?: { readonly withSchemas: boolean }) => ReadonlyArray<Run>
+  /** Finds a tool of a run that `inside` has returned: among those that its caller lists, or else in `tools`. */
+  readonly toolOf: (inner: Run, name: string) => Tool.Any | undefined
   /** The undos and effects that were in progress in this call's child runs at any change of owner. */
   readonly cutOffInside: (run: Identity, call: CallSpec) => CutOff
   /** The places of a run of the program, and of everything inside it. */

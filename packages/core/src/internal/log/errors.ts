@@ -180,12 +180,14 @@ const mapCalls = (
   more: (call: CallReport) => object
 ) => {
   const mapped = (error: unknown, call?: CallReport) => (error === undefined ? undefined : map(error, call))
-  const calls = report.calls.map((call) => ({
+  const mapCall = <C extends CallReport>(call: C): C => ({
     ...call,
     ...("error" in call.outcome && { outcome: { ...call.outcome, error: mapped(call.outcome.error, call) } }),
     ...defined({ afterStop: mapped(call.afterStop, call) }),
+    ...defined({ calls: call.calls?.map(mapCall) }),
     ...more(call)
-  }))
+  })
+  const calls = report.calls.map(mapCall)
   return {
     reason: { ...(reason as object), calls: reason.calls.map(({ error, id }) => ({ id, error: mapped(error) })) },
     report: { ...report, calls }

@@ -16,7 +16,7 @@ import {
 } from "../../FanoutError.ts"
 import * as Outcome from "../../Outcome.ts"
 import type { Question } from "../../Question.ts"
-import type { CallReport, EffectReport, NodeReport, Report } from "../../Report.ts"
+import type { CallReport, EffectReport, InnerCallReport, NodeReport, Report } from "../../Report.ts"
 import { encoders, values } from "../../Report.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
@@ -26,6 +26,7 @@ import type { Conclusion } from "../run/ending.ts"
 import type { KnownEffect } from "../run/effects.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { jsonOf, type Run, valueOf } from "../run/run.ts"
+import { asSettled, type View, viewsInside } from "./inner.ts"
 
 /** The parts of a report that do not follow from the state of the run. */
 export interface Closing {
@@ -89,12 +90,18 @@ const effectReport = ({ error, key, state }: KnownEffect): ReadonlyArray<EffectR
     ? []
     : [{ key, state: state === "running" ? "unknown" : state, ...(error === undefined ? {} : { error }) }]
 
-export const callReport = ({ core }: Run, call: CallFacts): CallReport => {
+export const callReport = (run: Run, call: CallFacts): CallReport => reportOfView(asSettled(run, call))
+
+/** Extends the report instead of copying it, because its encoders belong to the object. */
+const innerReport = (view: View): InnerCallReport => Object.assign(reportOfView(view), { runId: view.run.id })
+
+const reportOfView = (view: View): CallReport => {
+  const { call, conclusion, effects } = view
+  const { core } = view.run
   const { attempts, end, history, settledAt, startedAt, stop } = call
   const { contract, edit, id, index, node, tool } = call.spec
-  const { afterStop, outcome }: Conclusion = call.conclusion ?? { outcome: Outcome.suspended }
+  const { afterStop, outcome }: Conclusion = conclusion ?? { outcome: Outcome.suspended }
   const { cleanup, late, shortage } = history
-  const effects = call.reported ?? call.effects
   // without the mark, `committed` would promise that the change stays
   const leftBehind =
     history.leftBehind || effects.some(({ isUndoneLate, state }) => isUndoneLate && state === "committed")
@@ -115,7 +122,8 @@ export const callReport = ({ core }: Run, call: CallFacts): CallReport => {
     ...(late.length === 0 ? {} : { late }),
     ...(shortage === undefined ? {} : { budget: shortage }),
     ...(startedAt === undefined ? {} : { startedAt: startedAt.time }),
-    settledAt: settledAt?.time ?? 0
+    settledAt: settledAt?.time ?? 0,
+    ...(contract.composite === true ? { calls: viewsInside(view).map(innerReport) } : {})
   }
   const answer = end?._tag === "success" ? codec.shownOf(end) : undefined
   encoders.set(report, { value: () => json.sanitize(answer), error: errorEncoder(tool) })

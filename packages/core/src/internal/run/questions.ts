@@ -50,7 +50,8 @@ export const approvalOf = (spec: CallSpec, ofFanout: Approval<never> | undefined
   if (node.options.isStep === true) return undefined
   const asked = `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? (${contract.effect})`
   try {
-    return requires(tool.approval, spec) || requires(ofFanout, spec) ? asked : undefined
+    // the rule of a fan-out applies to the calls inside a tool made of tools
+    return requires(tool.approval, spec) || (tool.tools === undefined && requires(ofFanout, spec)) ? asked : undefined
   } catch (error) {
     // a rule that throws allows nothing: ask a person, and say why
     return `${asked} The approval rule failed: ${describeError(error)}`

@@ -14,6 +14,7 @@ import type { Question } from "../../Question.ts"
 import * as Report from "../../Report.ts"
 import * as Tool from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
+import { defined } from "../data/json.ts"
 import { compile } from "../plan/compile.ts"
 import { readStored } from "../plan/document.ts"
 import { Board } from "../engine/board.ts"
@@ -38,12 +39,14 @@ import {
   topIn
 } from "../log/encode.ts"
 import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening, placeInside } from "../plan/node.ts"
+import { addChildRun, listsChildRuns } from "../report/inner.ts"
 import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
 import { reasonOf, reportOf } from "../report/summary.ts"
 import { Unstored } from "../report/unstored.ts"
 import type { Event, Note } from "../run/event.ts"
 import { asSeen, type CallFacts } from "../run/facts.ts"
 import { Run } from "../run/run.ts"
+import { byName } from "../tool/composite.ts"
 import { questionsOf } from "./mail.ts"
 import { writeEvent } from "./shared.ts"
 import type { StoredRun } from "./types.ts"
@@ -134,6 +137,8 @@ const replayAll = (
     const { opening, shown: plan } = decoded
     const run = restore(decoded, plan)
     const caller = callerOf(opening, runs)
+    if (caller !== undefined && listsChildRuns(caller.run, caller.run.compiled.callAt(caller.node)!))
+      addChildRun(caller.run, caller.node, run)
     const own = opening.session
     const of = own ?? caller?.of ?? { id: session, epoch: opening.epoch }
     enterSession(opening)
@@ -303,6 +308,8 @@ export class StoredPast implements Past {
   private byTop: Readonly<Record<string, ReadonlyArray<string>>> | undefined
   /** Cached by call, or each retry would replay the runs of all earlier attempts. */
   private readonly cutOff = new Map<string, CutOff>()
+  /** For the runs that `inside` has replayed: the tools that their callers list. */
+  private readonly listed = new WeakMap<Run, ReadonlyArray<Tool.Any>>()
 
   readonly tools: ReadonlyMap<string, Tool.Any>
   readonly inputs = new Map<string, Schema.Json>()
@@ -332,8 +339,27 @@ export class StoredPast implements Past {
     return this.byCaller.get(run, call)
   }
 
-  inside(run: Identity, call: CallSpec): ReadonlyArray<Run> {
-    return this.placesInside(run, call).map((at) => replayed(this.of(at)!))
+  inside(run: Identity, call: CallSpec, { withSchemas = false } = {}): ReadonlyArray<Run> {
+    const lists = new Map([[placeInside(run, call), call.tool.tools]])
+    return this.placesInside(run, call).map((at) => {
+      const listed = lists.get(at.slice(0, at.lastIndexOf("@") + 1))
+      const child = replayed(this.of(at)!, withSchemas ? (name) => this.find(listed, name) : undefined)
+      if (listed !== undefined) this.listed.set(child, listed)
+      for (const spec of child.compiled.calls()) {
+        const isOwnCode = child.opening.isStep === true || spec.node.inline
+        const inner = isOwnCode ? listed : this.find(listed, spec.tool.name)?.tools
+        if (inner !== undefined) lists.set(placeInside(child.opening, spec), inner)
+      }
+      return child
+    })
+  }
+
+  toolOf(inner: Run, name: string): Tool.Any | undefined {
+    return this.find(this.listed.get(inner), name)
+  }
+
+  private find(listed: ReadonlyArray<Tool.Any> | undefined, name: string): Tool.Any | undefined {
+    return (listed && byName(listed).get(name)) ?? this.tools.get(name)
   }
 
   cutOffInside(run: Identity, call: CallSpec): CutOff {
@@ -371,23 +397,26 @@ export class StoredPast implements Past {
 }
 
 /** The run keeps its secrets, because its undos need them. */
-const beforeFirstPart = (parts: ReadonlyArray<PastPart>): Run => {
+const beforeFirstPart = (parts: ReadonlyArray<PastPart>, find?: Find): Run => {
   const opened = decodeOpening(parts[0]!.opened!)
-  return restore(opened, opened.plan)
+  return restore(opened, opened.plan, find)
 }
 
-const replayed = (parts: ReadonlyArray<PastPart>): Run => {
-  const run = beforeFirstPart(parts)
+const replayed = (parts: ReadonlyArray<PastPart>, find?: Find): Run => {
+  const run = beforeFirstPart(parts, find)
   for (const part of parts) replayPart(run, part)
   return run
 }
 
-/** Rebuilds a stored run before its first event. */
-const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json): Run => {
+/** Finds the real tool with this name. */
+type Find = (name: string) => Tool.Any | undefined
+
+/** Rebuilds a stored run before its first event. Its stubs decode results with the schemas of the tools that `find` finds. */
+const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json, find?: Find): Run => {
   const caller = callerIn(opening)
   // the paths of a child run begin with that of its caller
   const around = caller === undefined || caller.isSession || caller.call === "/" ? "" : caller.call
-  return new Run(compile(readStored(plan, around, toolsOf(contracts, names)), new Faults(), around)!, opening)
+  return new Run(compile(readStored(plan, around, toolsOf(contracts, names, [], find)), new Faults(), around)!, opening)
 }
 
 /**
@@ -423,14 +452,23 @@ const reportIn = ({ account, run }: Replayed, questions: Report.Report["question
   })
 }
 
-const toolsOf = (contracts: Opened["contracts"], names: Opened["names"], known: ReadonlyArray<Tool.Any> = []) => {
+const toolsOf = (
+  contracts: Opened["contracts"],
+  names: Opened["names"],
+  known: ReadonlyArray<Tool.Any>,
+  find?: Find
+) => {
   const tools = new Map<string, Tool.Any>()
   return (name: string, inline: boolean): Tool.Any => {
     let tool = tools.get(name)
     if (tool === undefined) {
-      const contract = contractOf(contracts[name]!, inline ? undefined : known.find((tool) => tool.name === name))
+      const real = inline ? undefined : known.find((tool) => tool.name === name)
+      const contract = contractOf(contracts[name]!, real)
       const stub = { parameters: Schema.Unknown, contract, handler: () => Effect.never }
-      tools.set(name, (tool = Tool.make(inline ? (names[name] ?? "custom") : name, stub)))
+      const { failure, success } = (inline ? undefined : find?.(name)) ?? {}
+      const made = Tool.make(inline ? (names[name] ?? "custom") : name, stub)
+      const listed = contract.composite && (real?.tools ?? [])
+      tools.set(name, (tool = Object.assign(made, defined({ failure, success, tools: listed }))))
     }
     return tool
   }

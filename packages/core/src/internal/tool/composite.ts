@@ -1,0 +1,125 @@
+/**
+ * The pure rules of a tool made of tools: its contract follows from theirs, and a failed call inside it becomes its own
+ * failure.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import { CallError, Denied, describe, InnerFailed, isCallError, setCause } from "../../CallError.ts"
+import * as Contract from "../../Contract.ts"
+import type { Outcome } from "../../Outcome.ts"
+import { defined, describeError, text } from "../data/json.ts"
+
+interface Listed {
+  readonly name: string
+  readonly contract: Contract.Contract
+}
+
+const effects = ["none", "additive", "mutating", "destructive"] as const
+const repeats = ["natural", "keyed", "never"] as const
+const sources = ["operator", "hint", "default"] as const
+
+/** The value that comes last in `scale`, which runs from the most to the least permissive. */
+const mostCareful = <T>(scale: ReadonlyArray<T>, values: ReadonlyArray<T>): T =>
+  scale.findLast((value) => values.includes(value)) ?? scale[0]!
+
+/** Promises only what all the tools promise. The commits are marked, because only the calls inside change the world. */
+export const contractOf = (tools: ReadonlyArray<Listed>): Contract.Contract => {
+  const contracts = tools.map(({ contract }) => contract)
+  const common = {
+    composite: true,
+    asserted: mostCareful(
+      sources,
+      contracts.map(({ asserted }) => asserted)
+    ),
+    ...(contracts.some(({ openWorld }) => openWorld === true) ? { openWorld: true } : {})
+  } as const
+  const acting = contracts.filter((contract) => contract.effect !== "none")
+  const effect = mostCareful(
+    effects,
+    acting.map(({ effect }) => effect)
+  )
+  if (effect === "none") return Contract.make({ ...common, effect })
+  return Contract.make({
+    ...common,
+    effect,
+    repeat: mostCareful(
+      repeats,
+      acting.map(({ repeat }) => repeat)
+    ),
+    commit: "marked",
+    interruption: "anywhere",
+    ...(acting.every(Contract.canUndo) ? { compensate: "atCommit" } : {})
+  })
+}
+
+/** Indexes a list of tools once, because a handler may begin thousands of fan-outs. */
+export const byName: <T extends Listed>(tools: ReadonlyArray<T>) => ReadonlyMap<string, T> = memoize(
+  (tools: ReadonlyArray<any>) => new Map(tools.map((tool) => [tool.name, tool]))
+)
+
+// ---- errors
+
+/** The errors with which Toolscope fails a handler's request. Matched by tag, because higher layers define them. */
+export interface RequestError {
+  readonly _tag: "FanoutError" | "PlanError" | "SessionError" | "CallError"
+}
+
+/** The errors that a handler may let through, beside those of its `failure` schema. */
+export type HandlerError<E> = E | RequestError | { readonly _tag: "AtomicError"; readonly reason: E | RequestError }
+
+interface FailedFanout {
+  readonly reason: { readonly _tag: string; readonly calls: ReadonlyArray<{ readonly id: string }> }
+  readonly report: {
+    readonly calls: ReadonlyArray<{
+      readonly id: string
+      readonly tool: string
+      readonly outcome: Outcome<unknown, unknown>
+    }>
+  }
+}
+
+/** Turns the errors that a handler lets through into the end of its call. */
+export const withOwnErrors = <A, R>(handled: Effect.Effect<A, unknown, R>): Effect.Effect<A, unknown, R> =>
+  Effect.catchCause(handled, (cause) =>
+    Effect.failCause(
+      Cause.fromReasons(cause.reasons.map((reason) => (Cause.isFailReason(reason) ? reasonFor(reason.error) : reason)))
+    )
+  )
+
+/** A denial is a defect, as in `Question.ask`: that makes the outcome `Denied`. */
+const reasonFor = (error: unknown): Cause.Reason<unknown> => {
+  const tag = text(error, "_tag")
+  // the report of the call says what was undone
+  if (tag === "AtomicError") return reasonFor((error as { readonly reason: unknown }).reason)
+  if (isCallError(error)) {
+    const { _tag } = error.reason
+    if (_tag === "Denied") return Cause.makeDieReason(error)
+    // the promise of the handler itself was rejected, or a tool made of tools inside has already explained its failure
+    return _tag === "Rejected" || _tag === "InnerFailed" ? Cause.makeFailReason(error) : failed(error.message, error)
+  }
+  if (tag === "PlanError" || tag === "SessionError") return failed(text(error, "message") ?? describe(error), error)
+  return tag === "FanoutError" ? ofFanout(error as FailedFanout) : Cause.makeFailReason(error)
+}
+
+const ofFanout = (error: FailedFanout): Cause.Reason<unknown> => {
+  const ids = new Set(error.reason.calls.map(({ id }) => id))
+  const calls = error.report.calls.filter(({ id }) => ids.has(id))
+  const [first] = calls
+  if (first === undefined) return failed(text(error, "message") ?? error.reason._tag, error)
+  if (first.outcome._tag === "Denied" && calls.every(({ outcome }) => outcome._tag === "Denied")) {
+    const { by, why } = first.outcome
+    return Cause.makeDieReason(new CallError({ reason: new Denied({ expired: false, ...defined({ by, why }) }) }))
+  }
+  const why = calls.map(({ outcome, tool }) => {
+    const own = "error" in outcome ? outcome.error : undefined
+    return `${tool}: ${own === undefined ? outcome._tag : isCallError(own) ? own.message : describeError(own)}`
+  })
+  return failed(why.join("; "), error)
+}
+
+const failed = (why: string, cause: unknown): Cause.Reason<unknown> => {
+  const error = new CallError({ reason: new InnerFailed({ why }) })
+  setCause(error, cause)
+  return Cause.makeFailReason(error)
+}

@@ -11,7 +11,7 @@ export interface Approval {
   readonly isOutdated: boolean
 }
 
-/** The approvals in the last message whose calls have no result there, by the ids of the calls. */
+/** The approvals in the last message whose calls have no result there, by the ids of the calls, in the order of the model. */
 export const approvalsIn = (messages: ReadonlyArray<ModelMessage>): ReadonlyMap<string, Approval> => {
   const approved = new Map<string, Approval>()
   const last = messages.at(-1)
@@ -33,7 +33,8 @@ export const approvalsIn = (messages: ReadonlyArray<ModelMessage>): ReadonlyMap<
     if (call !== undefined && !done.has(call) && !approved.has(call))
       approved.set(call, { id: part.approvalId, isOutdated: outdated.has(part.approvalId) })
   }
-  return approved
+  const ranks = new Map([...calls.keys()].map((id, rank) => [id, rank]))
+  return new Map([...approved].sort(([, a], [, b]) => ranks.get(a.id)! - ranks.get(b.id)!))
 }
 
 /** The approvals that were used in this process, and the results of the newest ones. */

@@ -10,10 +10,11 @@ import { contractOf, isStreaming, toTool, type Definition } from "./bridge.ts"
 import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
 import { Gather } from "./gather.ts"
+import { Order } from "./order.ts"
 import { Reading } from "./reading.ts"
 import { makeAround } from "./scope.ts"
 import { streamed } from "./stream.ts"
-import { Turns } from "./turns.ts"
+import { jsonOf, Turns } from "./turns.ts"
 import type { Options, Settings, Toolscope } from "./types.ts"
 import { nobody } from "./wording.ts"
 
@@ -79,7 +80,9 @@ export const toolscope = async <TOOLS extends ToolSet>(
     ...given
   })
   const turns = new Turns(session, bridged, byKey, options)
+  const order = new Order(contracts, options.limits?.resources ?? {}, jsonOf)
   const gather = new Gather(options.gather ?? 100, (gathered) => {
+    order.refuseOvertaking(gathered.messages, gathered.arrivals)
     turns.run(gathered)
   })
 
@@ -96,7 +99,7 @@ export const toolscope = async <TOOLS extends ToolSet>(
     Object.entries(tools).map(([name, definition]) => {
       if (!isExecutable(definition)) return [name, definition]
       const join = (definition: Executable) =>
-        wrap(name, definition, options.settings?.[name] ?? {}, gather, reading, arrive)
+        wrap(name, definition, options.settings?.[name] ?? {}, { gather, order, reading }, arrive)
       const caller = callerOf(definition)
       return [name, caller === undefined ? join(definition) : wrapCaller(definition, caller, around, join)]
     })
@@ -132,7 +135,7 @@ export const toolscope = async <TOOLS extends ToolSet>(
       const asks =
         (contract !== undefined && asksByContract(contract)) ||
         (await needs(tools[toolName], input, { toolCallId, messages, context }))
-      if (!asks) return undefined
+      if (!order.asks(messages as object, toolCallId, asks)) return undefined
       gather.withdraw(messages as object, toolCallId)
       return "user-approval"
     },
@@ -159,21 +162,21 @@ const wrap = (
   name: string,
   definition: Executable,
   settings: Settings,
-  gather: Gather,
-  reading: Reading,
+  { gather, order, reading }: { readonly gather: Gather; readonly order: Order; readonly reading: Reading },
   arrive: (requested: Requested) => Arrival
 ): object => ({
   ...definition,
   toModelOutput: (given: Parameters<Reading["outputOf"]>[1]) => reading.outputOf(definition as object, given),
-  onInputAvailable: (given: { readonly messages: object; readonly toolCallId: string }) => {
+  onInputAvailable: (given: { readonly messages: object; readonly toolCallId: string; readonly input: unknown }) => {
     gather.announce(given.messages, given.toolCallId)
+    order.announce(given.messages, { toolCallId: given.toolCallId, toolName: name, input: given.input })
     return definition.onInputAvailable?.(given)
   },
-  ...(definition.needsApproval === undefined
+  ...(definition.needsApproval === undefined && !order.hasResource(name)
     ? {}
     : {
         needsApproval: async (input: unknown, given: { readonly messages: object; readonly toolCallId: string }) => {
-          const asks = await needs(definition, input, given)
+          const asks = order.asks(given.messages, given.toolCallId, await needs(definition, input, given))
           if (asks) gather.withdraw(given.messages, given.toolCallId)
           return asks
         }

@@ -185,6 +185,7 @@ export class Turns {
     let failure: Error | undefined
     const claimed = await Promise.all(
       arrivals.map(async (arrival) => {
+        if (arrival.given !== undefined) return []
         const approval = approvals.get(arrival.id)
         if (approval === undefined) return [arrival]
         const { id, isOutdated } = approval
@@ -398,7 +399,7 @@ const hasUndo = ({ effects, outcome }: CallReport): boolean =>
 const neverStarted = ({ given }: Arrival): boolean => given?._tag === "Error" && given.error.outcome === "Skipped"
 
 /** The parameters as JSON, for journals, budgets and undos. The tool itself gets the original input. */
-const jsonOf = (input: unknown): unknown => {
+export const jsonOf = (input: unknown): unknown => {
   try {
     return JSON.parse(JSON.stringify(input ?? {}, replacer))
   } catch {

@@ -118,7 +118,9 @@ const stillAsking = (messages: ReadonlyArray<ModelMessage>): ReadonlyArray<Model
   const answer = messages[at]
   if (answer?.role !== "assistant" || typeof answer.content === "string") return []
   const replies = messages.slice(at + 1).flatMap((message) => (message.role === "tool" ? message.content : []))
-  const denied = new Set(replies.flatMap((part) => (part.type === "tool-result" || part.approved ? [] : part.approvalId)))
+  const denied = new Set(
+    replies.flatMap((part) => (part.type === "tool-result" || part.approved ? [] : part.approvalId))
+  )
   const open = new Set<string>()
   for (const part of answer.content)
     if (part.type === "tool-approval-request" && !denied.has(part.approvalId)) open.add(part.toolCallId)

@@ -327,8 +327,8 @@ const conclude = (
       }
     : undefined
   const isUnknown = actsAtStart ? mayHaveActed && answer !== "yes" : cutOff.some(({ state }) => state === "unknown")
-  // the gate began this undo, and would finish it only if the handler ran again
-  const isHalfUndone = !isStillWanted(live, call) && call.history.own.some(({ isUndoing }) => isUndoing === true)
+  // the gate began this undo, and a stop may come before the handler reaches the gate again
+  const isHalfUndone = call.history.own.some(({ isUndoing }) => isUndoing === true)
   if ((isUnknown || isHalfUndone) && !canRepeat && compensateOf(contract) !== undefined) {
     live.note({ type: "undoingOrphan", node, ...defined({ effect }) })
     return endAfterUndo(live, call)

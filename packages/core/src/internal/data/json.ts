@@ -19,8 +19,28 @@ export const sanitizeWhole = (u: unknown, onBytes?: Walk["onBytes"]): Json => vi
 /** Like {@link sanitize}, but never calls `toJSON`: an error may hold the URL of a request, with its credentials. */
 export const sanitizeError = (u: unknown): Json => visit(u, [], { left: 1_000_000, isError: true })
 
+/** Like {@link sanitizeWhole}, for an error that the log stores. */
+export const sanitizeWholeError = (u: unknown): Json => visit(u, [], { left: Infinity, isStoredError: true })
+
+/**
+ * How to show the parts of a report when they appear inside an error. Each function applies the schemas of the
+ * report's tools, because the fields that they omit may hold credentials.
+ */
+export const declaredForms = new WeakMap<object, (part: any) => object>()
+
+/** An error as `encode` shows it, with its name and message. */
+export const asDeclared = (error: unknown, encode: (error: unknown) => unknown): unknown => {
+  if (error === undefined || isCallError(error)) return error
+  const encoded = encode(error)
+  // in this order, because `instanceof` throws for a revoked proxy, which no schema encodes
+  return encoded !== error && error instanceof Error && isRecord(encoded)
+    ? Object.assign(new Error(error.message), { name: error.name }, encoded)
+    : encoded
+}
+
 interface Walk {
   readonly isError?: true
+  readonly isStoredError?: true
   /** The failed fan-outs that this walk has written in full. */
   fanouts?: Set<Error>
   /** How many more values may be visited. */
@@ -51,6 +71,8 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
   if (above.length > 1_000) return "[too deep]"
   above.push(object)
   try {
+    const declared = (nodes.isError ?? nodes.isStoredError) && declaredForms.get(object)
+    if (declared) return own(declared(object), above, nodes)
     if (typeof object === "function") return `[function ${object.name}]`
     if (Array.isArray(object)) return object.map((item) => visit(item, above, nodes))
     if (Redacted.isRedacted(object)) return (object as { readonly toString: () => string }).toString()

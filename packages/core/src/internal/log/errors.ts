@@ -10,7 +10,18 @@ import * as FanoutErrors from "../../FanoutError.ts"
 import { type CallReport, encoders, encodersOf } from "../../Report.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
-import { defined, isPlain, isRecord, sanitizeError, sanitizeWhole, text, thrown } from "../data/json.ts"
+import {
+  asDeclared,
+  declaredForms,
+  defined,
+  isPlain,
+  isRecord,
+  sanitizeError,
+  sanitizeWhole,
+  sanitizeWholeError,
+  text,
+  thrown
+} from "../data/json.ts"
 
 /** `cause` belongs to the handler's own error. It is stored apart, because it is not enumerable. */
 export type SavedError =
@@ -40,7 +51,7 @@ export const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   const encoded = encode(error)
   // a schema that accepts anything cannot rebuild an `Error`
   if (Result.isSuccess(encoded) && !(isError(encoded.success) && codec.isEffectSchema(tool.failure))) {
-    const { json, ...shown } = codec.encodedBy(mask, sanitizeWhole(encoded.success))
+    const { json, ...shown } = codec.encodedBy(mask, sanitizeWholeError(encoded.success))
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
   return saveUndeclared(error, 3)
@@ -53,9 +64,18 @@ const saveCallError = ({ cause, reason: { _tag, ...fields } }: CallErrors.CallEr
   ...saveCause(cause)
 })
 
+/** The cause of a `FanoutError` is the error of one of its calls, whose `failure` schema applies. */
+const declaredCause = (error: unknown): unknown => {
+  const { cause } = Object(error)
+  const call =
+    error instanceof FanoutErrors.FanoutError ? error.reason.calls.find(({ error }) => error === cause) : undefined
+  const declared = call && declaredForms.get(call)
+  return declared === undefined ? cause : (declared(call) as FanoutErrors.FailedCall<unknown>).error
+}
+
 /** Keeps three levels of causes. */
 const saveCause = (error: unknown, depth = 3): { readonly cause?: Json } => {
-  const cause = Result.getOrUndefined(Result.try((): unknown => Object(error).cause))
+  const cause = Result.getOrUndefined(Result.try(() => declaredCause(error)))
   if (cause === undefined || depth === 0) return {}
   const json = sanitizeError(cause)
   if (!isRecord(json)) return Array.isArray(json) ? {} : { cause: json }
@@ -94,7 +114,7 @@ const isKept = (u: unknown, depth: number): boolean => {
 }
 
 const saveUndeclared = (error: unknown, depth: number): SavedError => {
-  if (isPlain(error)) return { of: "json", error: sanitizeWhole(error) }
+  if (isPlain(error)) return { of: "json", error: sanitizeWholeError(error) }
   if (typeof error === "bigint") return { of: "bigint", digits: String(error) }
   if (beingSaved.has(error)) return { of: "other", tag: "FanoutError", message: "[circular]" }
   // anybody can construct or change a `FanoutError`, so reading one may throw
@@ -217,12 +237,7 @@ const saveFanout = (failure: FanoutErrors.FanoutError<unknown>, depth: number): 
 const saveInside = (error: unknown, call: CallReport | undefined, depth: number): SavedError => {
   if (CallErrors.isCallError(error)) return saveCallError(error)
   const encode = call && encoders.get(call)?.error
-  const encoded = encode === undefined ? error : encode(error)
-  const needsMessage = encoded !== error && isError(error) && isRecord(encoded)
-  return saveUndeclared(
-    needsMessage ? Object.assign(new Error(error.message), { name: error.name }, encoded) : encoded,
-    depth
-  )
+  return saveUndeclared(encode === undefined ? error : asDeclared(error, encode), depth)
 }
 
 const restoreFanout = (saved: SavedFanout, tool: Tool.Any): FanoutErrors.FanoutError<unknown> => {

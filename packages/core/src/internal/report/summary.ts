@@ -61,7 +61,24 @@ export const reportOf = (run: Run, closing: Closing): Report => {
     ...(journalRefused === undefined ? {} : { journalRefused })
   }
   values.set(report, () => json.sanitize(jsonOf(run, 0, outcomeJson, codec.shownOf)))
+  if (reason === undefined) json.declaredForms.set(report, declaredReport)
   return report
+}
+
+const declaredReport = (report: Report): object => ({ ...report, value: values.get(report)!() })
+
+const declaredCall = (call: CallReport): object => {
+  const { afterStop, outcome } = call
+  const { error, value } = encoders.get(call)!
+  return {
+    ...call,
+    outcome: {
+      ...outcome,
+      ...("value" in outcome && { value: value(outcome.value) }),
+      ...("error" in outcome && { error: json.asDeclared(outcome.error, error) })
+    },
+    afterStop: json.asDeclared(afterStop, error)
+  }
 }
 
 const statusOf = (reason: Reason<unknown> | undefined): Report["status"] =>
@@ -127,6 +144,7 @@ const reportOfView = (view: View): CallReport => {
   }
   const answer = end?._tag === "success" ? codec.shownOf(end) : undefined
   encoders.set(report, { value: () => json.sanitize(answer), error: errorEncoder(tool) })
+  json.declaredForms.set(report, declaredCall)
   return report
 }
 
@@ -189,7 +207,10 @@ const causes = (run: Run): ReadonlyArray<FailedCall<unknown>> => {
       const outcome = call.conclusion?.outcome
       // an answer that came after the timeout changes the outcome, not why the policy failed
       const timeout = call.stop?.timeout === undefined ? undefined : call.lastError
-      found.push({ id: call.spec.id, error: outcome !== undefined && "error" in outcome ? outcome.error : timeout })
+      const { id, tool } = call.spec
+      const failed = { id, error: outcome !== undefined && "error" in outcome ? outcome.error : timeout }
+      json.declaredForms.set(failed, () => ({ id, error: json.asDeclared(failed.error, errorEncoder(tool)) }))
+      found.push(failed)
     } else for (let i = children.length - 1; i >= 0; i--) stack.push(children[i]!)
   }
   return found

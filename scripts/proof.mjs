@@ -1,8 +1,9 @@
 // `npm run proof [-- --only NAME …] [--from NAME=FILE …] [--quick]` runs every instrument that proves a guarantee, and writes the counts to
-// docs/proof.md. Each instrument prints JSON. docs/proof.json keeps the last result of each, so that one can be run again alone. `--from` reads
+// docs/evidence/proof.md. Each instrument prints JSON. scripts/proof.json keeps the last result of each, so that one can be run again alone. `--from` reads
 // the earlier output of a run with `--json`, and `--at COMMIT` names its commit.
 import { spawnSync } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import { format, resolveConfig } from "prettier"
 import "./check-node.mjs"
 
 const args = process.argv.slice(2)
@@ -23,7 +24,8 @@ const instruments = {
   controls: ["scripts/controls.mjs", "--json"]
 }
 
-const kept = existsSync("docs/proof.json") ? JSON.parse(readFileSync("docs/proof.json", "utf8")) : {}
+const filepath = "scripts/proof.json"
+const kept = existsSync(filepath) ? JSON.parse(readFileSync(filepath, "utf8")) : {}
 let failed = 0
 for (const [name, command] of Object.entries(instruments)) {
   if (only.length > 0 && !only.includes(name)) continue
@@ -62,187 +64,60 @@ for (const list of ["results", "survivors"]) delete kept.mutants?.result[list]
 delete kept.matrix?.result.byMoment
 // controls.matrix.json holds these results
 delete kept.controls?.result
-writeFileSync("docs/proof.json", `${JSON.stringify(kept, null, 2)}\n`)
+writeFileSync(filepath, await format(JSON.stringify(kept), { ...(await resolveConfig(filepath)), filepath }))
 
-const count = (n) => (n < 1e9 ? n.toLocaleString("en") : n.toExponential(1))
-const table = (head, rows) => [head, head.map(() => "---"), ...rows].map((row) => `| ${row.join(" | ")} |`).join("\n")
+const count = (n) => n.toLocaleString("en")
+const sum = (rows, of) => count(rows.reduce((total, row) => total + of(row), 0))
 
-const sections = []
-/** Names the commit of the figures. */
-const ofCommit = ({ at }) => (at === undefined ? "" : ` (commit ${at})`)
-if (kept.explorer) {
-  const rows = kept.explorer.result
-  sections.push(`## Explorer
-
-The explorer visits every state that the decision core can reach: for all plans of a given size, with every order of results, timers and stops. _Everything_ adds simultaneous events, retries, timeouts, effects and their
-undo. _Schedules_ are the orders of events that these states cover.
-
-\`npm run explore\` (${Math.ceil(rows.reduce((sum, { seconds }) => sum + seconds, 0) / 60)} minutes of CPU time, shared by all cores; an interrupted run continues. \`npm run test:all\` explores a part of this, as \`--quick\` does)
-
-${table(
-  ["plans", "programs", "states", "transitions", "schedules", "violations", "commit"],
-  rows.map((r) => [
-    r.plans,
-    count(r.programs),
-    count(r.states),
-    count(r.transitions),
-    r.schedules.toExponential(1),
-    r.violations.length,
-    r.at ?? kept.explorer.at ?? ""
-  ])
-)}`)
-}
-const facts = (object) =>
-  table(
-    ["", ""],
-    Object.entries(object)
-      .filter(([, value]) => typeof value === "number" || typeof value === "string" || typeof value === "boolean")
-      .map(([key, value]) => [key, typeof value === "number" ? count(value) : String(value)])
-  )
-if (kept.simulation) {
-  sections.push(`## Simulation
-
-Each seed is a random plan with hostile tools, and decides which fiber runs first. The laws check every run.
-
-\`npm run simulate -- --seeds N\`${ofCommit(kept.simulation)}
-
-${facts(kept.simulation.result)}${
-    kept.simulation.result.questions === undefined
-      ? ""
-      : `
-
-Fan-outs whose tools ask people. The people answer, deny, answer nonsense, or do not answer at all:
-
-${facts(kept.simulation.result.questions)}`
-  }${
-    kept.simulation.result.planners === undefined
-      ? ""
-      : `
-
-Sessions of planners that replace their plans, with budgets, permits, and fan-outs inside handlers:
-
-${facts(kept.simulation.result.planners)}`
-  }${
-    failures === undefined || failures.length === 0
-      ? ""
-      : `
-
-These scenarios break a law.
-
-${table(
-  ["seed", "laws"],
-  kept.simulation.result.failures.map(({ laws, seed }) => [seed, laws.join(", ")])
-)}`
-  }`)
-}
-if (kept.sweep) {
-  const { result } = kept.sweep
-  const rows = Array.isArray(result) ? result : result.programs
-  sections.push(`## Sweep
-
-The sweep interrupts the owner of a fan-out at every step.
-
-\`npm run sweep\`${ofCommit(kept.sweep)}
-
-${
-  Array.isArray(rows)
-    ? table(
-        Object.keys(rows[0]).filter((key) => typeof rows[0][key] !== "object"),
-        rows.map((row) =>
-          Object.values(row)
-            .filter((v) => typeof v !== "object")
-            .map(String)
-        )
-      )
-    : facts(result)
-}`)
-}
-if (kept.matrix) {
-  const { animals, policies, total } = kept.matrix.result
-  const rows = [
-    ["runs", total.cells],
-    ["effects", total.committed],
-    ["effects that were undone", total.undone],
-    ["effects that passed the gate after a stop", total.passedAfterStop],
-    ["effects reported with the wrong status", total.falseCancelled + total.falseCommitted + total.falseCompensated],
-    ["effects that no report lists", total.unsaid],
-    ["runs that returned late or never", total.late + total.hung],
-    ["violations", total.violations]
-  ]
-  sections.push(`## Matrix
-
-The matrix runs ${animals} [hostile tools](zoo.md) under ${policies} policies, and stops each tool at every stage of its work. The tools record what they really did, and we compare that with the reports.
-
-\`npm run matrix\`${ofCommit(kept.matrix)}
-
-${table(
-  ["", ""],
-  rows.map(([name, n]) => [name, count(n)])
-)}`)
-}
-sections.push(`## Crashes
-
-These tests are part of \`npm run test:all\`.
-
-${table(
-  ["test", "what it does"],
-  [
-    ["[replay](../packages/core/test/replay.test.ts)", "compares the state replayed from the log with the live state"],
-    [
-      "[crash](../packages/core/test/crash.test.ts)",
-      "cuts the log of a program at every tick, and runs the program again"
-    ],
-    [
-      "[programs](../packages/core/test/proof/programs.test.ts)",
-      "runs 1,500 random programs with child runs, sessions, budgets and questions through crashes and handovers, and checks the laws after each process"
-    ],
-    [
-      "[commits](../packages/core/test/proof/commits.test.ts)",
-      "kills 100 random plans after every tick, and again during recovery; their tools vary in contract, commits, probes, undos, timeouts and retries"
-    ],
-    [
-      "[parts](../packages/core/test/proof/parts.test.ts)",
-      "kills 40 random programs after every tick; they use parallel branches, parts, pauses and nested programs"
-    ],
-    [
-      "[branches](../packages/core/test/proof/branches.test.ts)",
-      "kills 300 random programs and 300 random handlers up to three times; they fork, compute, and use streams and semaphores"
-    ],
-    [
-      "[kill](../packages/durable/test/proof/kill.test.ts)",
-      "kills a process with SIGKILL at every write to its SQLite or PostgreSQL log, and checks the laws"
+/** For each instrument: its npm script, what it does, and its result in one sentence. */
+const summaries = {
+  explorer: (rows) => [
+    "explore",
+    "visits every state that the decision core can reach for small plans, in every order of results, timers and stops",
+    `${sum(rows, (r) => r.programs)} plans, ${sum(rows, (r) => r.states)} states, ${sum(rows, (r) => r.violations.length)} violations`
+  ],
+  simulation: ({ planners, questions, ...plans }) => [
+    `simulate -- --seeds ${plans.seeds}`,
+    "runs random plans with hostile tools under a random scheduler, and checks the laws",
+    `${count(plans.seeds)} fan-outs, ${count(questions?.seeds ?? 0)} more with questions, ${count(planners?.sessions ?? 0)} sessions, ${sum([plans, questions, planners], (r) => r?.violations ?? 0)} violations`
+  ],
+  sweep: (rows) => [
+    "sweep",
+    "interrupts the owner of a fan-out or a session at every step",
+    `${rows.length} programs, ${sum(rows, (r) => r.swept ?? 0)} interruptions`
+  ],
+  matrix: ({ animals, policies, total }) => [
+    "matrix",
+    `stops ${animals} hostile tools under ${policies} policies at every stage, and compares each report with the ledger`,
+    `${count(total.cells)} runs, ${count(total.committed)} effects, ${total.falseCancelled + total.falseCommitted + total.falseCompensated + total.unsaid} reported wrongly or not at all, ${total.violations} violations`
+  ],
+  mutants: ({ every, killed, mutants, score }) => [
+    every === 1 ? "mutants" : `mutants -- --every ${every}`,
+    "changes one expression of the decision core at a time; [the survivors](../../packages/testing/mutants/survivors.md) are explained",
+    `${count(killed)} of ${count(mutants)} killed (${score.toFixed(1)} %)${score < 95 ? "; the command exits with 1 below 95 %" : ""}`
+  ],
+  controls: () => {
+    const { faults } = JSON.parse(readFileSync("packages/testing/mutants/controls.matrix.json", "utf8"))
+    const caught = faults.filter(({ results }) => Object.values(results).some(({ outcome }) => outcome === "caught"))
+    return [
+      "controls",
+      "plants one fault in the engine at a time, as a [negative control](../../packages/testing/mutants/controls.md)",
+      `${caught.length} of ${faults.length} caught`
     ]
-  ]
-)}`)
-if (kept.mutants) {
-  const { every, killed, mutants, score } = kept.mutants.result
-  sections.push(`## Mutants of the decision core
-
-A mutant is one changed expression. It is killed if the explorer or a test fails. [survivors.md](../packages/testing/mutants/survivors.md) explains every mutant that was not killed.
-These figures do not cover the gate and undo: \`npm run mutants -- --gate\` adds them, and takes hours. The negative controls below plant faults in the gate and in undo.
-
-${every === 1 ? "`npm run mutants`" : `A sample of 1 in every ${every} mutants: \`npm run mutants -- --every ${every}\``}${ofCommit(kept.mutants)}
-
-${table(["mutants", "killed", "score"], [[count(mutants), count(killed), `${score.toFixed(1)} %`]])}${score < 95 ? "\n\nThat is below our target of 95 %, so the command exits with 1." : ""}`)
+  }
 }
-if (kept.controls) {
-  sections.push(`## Negative controls
+const rows = Object.entries(summaries).flatMap(([name, summarise]) => {
+  if (kept[name] === undefined) return []
+  const { at, exit = 0, result } = kept[name]
+  const [script, does, found] = summarise(result)
+  return [`| \`npm run ${script}\` | ${does} | ${found}${exit === 0 ? "" : ` (exit code ${exit})`} | ${at} |`]
+})
+const table = ["| command | what it does | result | commit |", "| --- | --- | --- | --- |", ...rows].join("\n")
 
-Each row breaks the engine in one place. The columns say which tests notice. [controls.matrix.json](../packages/testing/mutants/controls.matrix.json) names the checks that failed.
-
-\`npm run controls\`${ofCommit(kept.controls)}
-
-${readFileSync("packages/testing/mutants/controls.md", "utf8").replace(/^[^|]*/, "")}`)
-}
-
+const page = "docs/evidence/proof.md"
+const region = /(?<=<!-- written by npm run proof -->\n)[\s\S]*?(?=<!-- end -->)/
 writeFileSync(
-  "docs/proof.md",
-  `# Proof
-
-\`npm run proof\` measures how thoroughly Toolscope is tested, and writes this page. Each section names the command that counted its numbers. The [laws](laws.md) are what is checked. You can use
-the same tools [for your own service](testing.md).
-
-${sections.join("\n\n")}
-`
+  page,
+  readFileSync(page, "utf8").replace(region, () => `\n${table}\n\n`)
 )
 process.exit(failed === 0 ? 0 : 1)

@@ -1,152 +1,97 @@
 /**
- * Renders the scoreboard as text, from the results alone.
+ * Condenses the results of the eval into the scoreboard, and renders its page.
  */
 import { arch, platform } from "node:os"
 import type { Result } from "../src/Eval.ts"
 import { faultsOf, returnsOf } from "../src/Render.ts"
-import * as Scenario from "../src/Scenario.ts"
-import { type Own, rows } from "./cells.ts"
+import { rows } from "./cells.ts"
 
-const byRunner = (results: ReadonlyArray<Result>): ReadonlyMap<string, Own> => {
-  const found = new Map<string, Map<string, Result>>()
-  for (const result of results) {
-    const own = found.get(result.runner.name) ?? new Map<string, Result>()
-    own.set(result.scenario, result)
-    found.set(result.runner.name, own)
+type Texts = { readonly [name: string]: string }
+
+/** The results of one tool layer. */
+export interface Layer {
+  readonly name: string
+  readonly version: string
+  /** The path of its adapter, from the root of the repository. */
+  readonly adapter: string
+  readonly settings: string
+  readonly passed: number
+  readonly played: number
+  /** By scenario: `ok`, `n/a`, `broken`, or the checks that failed. */
+  readonly scenarios: Texts
+  /** By scenario: seconds until each return. */
+  readonly returns: Texts
+  /** By the title of a row in `cells.ts`. */
+  readonly behaviour: Texts
+  readonly failures: ReadonlyArray<string>
+}
+
+/** The contents of `scoreboard.json`. */
+export interface Board {
+  readonly day: string
+  readonly machine: string
+  /** The pinned versions of the peers. */
+  readonly versions: Texts
+  readonly layers: ReadonlyArray<Layer>
+}
+
+const verdictOf = ({ score, verdict }: Result): string => {
+  if (verdict !== "failed") return verdict === "passed" ? "ok" : verdict
+  return (score?.marks ?? []).flatMap((mark) => (mark.verdict === "failed" ? [mark.check] : [])).join(", ")
+}
+
+const layerOf = (results: ReadonlyArray<Result>): Layer => {
+  const { module, name, settings, version } = results[0]!.runner
+  const folder = module.includes("/peers/") ? "peers" : "src/runners"
+  const own = new Map(results.map((result) => [result.scenario, result]))
+  const played = results.filter(({ verdict }) => verdict !== "n/a")
+  return {
+    name,
+    version: version ?? "-",
+    adapter: `packages/eval/${folder}/${module.split("/").at(-1)!.replace(/\.js$/, ".ts")}`,
+    settings: settings ?? "-",
+    passed: played.filter(({ verdict }) => verdict === "passed").length,
+    played: played.length,
+    scenarios: Object.fromEntries(results.map((result) => [result.scenario, verdictOf(result)])),
+    returns: Object.fromEntries(played.map((result) => [result.scenario, returnsOf(result)])),
+    behaviour: Object.fromEntries(rows.map(({ cell, title }) => [title, cell(own) ?? "n/a"])),
+    failures: faultsOf(results)
   }
-  return found
 }
 
-export interface Difference {
-  readonly title: string
-  readonly runner: string
-  readonly cell: string
-  readonly expected: string
-  readonly why: string | undefined
+/** Groups the results by layer, in the order in which the layers first appear. */
+export const boardOf = (results: ReadonlyArray<Result>, versions: Texts): Board => ({
+  day: new Date().toISOString().slice(0, 10),
+  machine: `${platform()} ${arch()}, Node ${process.version}`,
+  versions,
+  layers: [...Map.groupBy(results, ({ runner }) => runner.name).values()].map(layerOf)
+})
+
+const lineOf = ({ adapter, name, passed, played, scenarios, version }: Layer): string => {
+  const failed = Object.values(scenarios).filter((verdict) => verdict !== "ok" && verdict !== "n/a")
+  const checks = [...new Set(failed.flatMap((verdict) => verdict.split(", ")))].sort()
+  return `| [${name}](../../${adapter}) | ${version} | ${passed} of ${played} | ${checks.join(", ")} |`
 }
 
-/** Cells that differ from those found by hand. */
-export const differences = (results: ReadonlyArray<Result>): ReadonlyArray<Difference> =>
-  [...byRunner(results)].flatMap(([runner, own]) =>
-    rows.flatMap(({ cell, found, title, why }): ReadonlyArray<Difference> => {
-      const expected = found[runner]
-      if (expected === undefined) return []
-      const is = cell(own) ?? "n/a"
-      const any = typeof expected === "string" ? [expected] : expected
-      return any.includes(is) ? [] : [{ title, runner, cell: is, expected: any.join(" or "), why: why?.[runner] }]
-    })
-  )
+/** The page `docs/evidence/scoreboard.md`. */
+export const pageOf = ({ day, layers, machine }: Board): string => `# Scoreboard
 
-const line = (cells: ReadonlyArray<string>) => `| ${cells.join(" | ")} |`
+These are the results of [the adversarial eval](../reference/eval.md) for Toolscope, and for other ways to run the tool
+calls of an agent. \`npm run eval:peers\` wrote this page on ${day} (${machine}), with pinned
+versions and a scripted model.
 
-const table = (head: ReadonlyArray<string>, body: ReadonlyArray<ReadonlyArray<string>>): string =>
-  [line(head), line(head.map(() => "---")), ...body.map(line)].join("\n")
+A layer passes a scenario if no [check](../reference/eval.md#checks) fails. Scenarios that need a feature that the layer
+lacks do not count. Each name links to an adapter with the settings that the layer's documentation recommends. If you
+know better ones, change the adapter.
 
-/** Splits the table in two to keep it narrow: frameworks, and constructs of a language or a library. */
-const groups = (names: ReadonlyArray<string>): ReadonlyArray<ReadonlyArray<string>> => {
-  const ours = names.filter((name) => name.startsWith("Toolscope"))
-  const bare = ["Promise.all", "Promise.allSettled", "p-map", "Effect.all"].filter((name) => names.includes(name))
-  const frameworks = names.filter((name) => !ours.includes(name) && !bare.includes(name))
-  return [ours, frameworks, bare].filter((group) => group.length > 0)
-}
+| layer | version | scenarios passed | checks that failed in some scenario |
+| --- | --- | --- | --- |
+${layers.map(lineOf).join("\n")}
 
-const grouped = (
-  names: ReadonlyArray<string>,
-  body: (of: ReadonlyArray<string>) => ReadonlyArray<ReadonlyArray<string>>
-): string =>
-  groups(names)
-    .map((group) => table(["", ...group], body(group)))
-    .join("\n\n")
+[\`scoreboard.json\`](../../packages/eval/peers/scoreboard.json) has each layer's settings, its result and time in every
+scenario, and all failures. To repeat one scenario and keep its ledger, run
+\`npx toolscope eval --runner packages/eval/peers/ADAPTER.ts --scenario NAME --journal DIR\`.
 
-const verdictOf = (result: Result | undefined): string => {
-  if (result === undefined) return "not run"
-  if (result.verdict !== "failed") return result.verdict === "passed" ? "ok" : result.verdict
-  const failed = result.score?.marks.filter(({ verdict }) => verdict === "failed") ?? []
-  return failed.map(({ check }) => check).join(", ")
-}
-
-/** The whole page. `versions` are the pinned versions of the peers. */
-export const board = (results: ReadonlyArray<Result>, versions: { readonly [name: string]: string }): string => {
-  const runners = byRunner(results)
-  const scenarios = Scenario.all()
-  const about = [...runners.values()].map((own) => [...own.values()][0]!.runner)
-  const scores = groups([...runners.keys()])
-    .flat()
-    .map((name) => {
-      const own = runners.get(name)!
-      const played = [...own.values()].filter(({ verdict }) => verdict !== "n/a")
-      const passed = played.filter(({ verdict }) => verdict === "passed")
-      return [name, [...own.values()][0]!.runner.version ?? "-", `${passed.length} of ${played.length}`]
-    })
-  const names = [...runners.keys()]
-  const found = differences(results)
-  const explained = found.map(
-    ({ cell, expected, runner, title, why }) =>
-      `- **${runner}**, ${title}: ${cell}. By hand: ${expected}. ${why ?? "The reason is unknown."}`
-  )
-  const seen = names
-    .map((name) => {
-      const faults = faultsOf([...runners.get(name)!.values()])
-      const clipped = faults.map((fault) => `- ${fault.length > 220 ? `${fault.slice(0, 219)}…` : fault}`)
-      return faults.length === 0 ? "" : `### ${name}\n\n${clipped.join("\n")}\n`
-    })
-    .filter((text) => text !== "")
-  const day = new Date().toISOString().slice(0, 10)
-  return `# Scoreboard
-
-These are the results of [the adversarial eval](eval.md) for Toolscope, and for other ways to run the tool calls of an agent. \`npm run eval:peers\` repeats the eval and writes this page. The versions are pinned in
-[\`packages/eval/peers\`](../packages/eval/peers), the model is scripted, and no network is needed. Last written on ${day}, on ${platform()} ${arch()}, Node ${process.version}.
-
-A scenario is passed if no check failed. It does not count (\`n/a\`) if it needs a feature that the layer does not have. Each layer has the [settings](#settings) that its documentation recommends. If you know better ones, change
-its adapter: it has 50 to 150 lines. Toolscope for the AI SDK leaves approvals to the AI SDK, so \`partial\` is not scored for it; the result of \`generateText\` applies.
-
-## Scores
-
-${table(["layer", "version", "scenarios passed"], scores)}
-
-Versions: ${Object.entries(versions)
-    .map(([name, version]) => `\`${name}\` ${version}`)
-    .join(", ")}.
-
-## By scenario
-
-Each cell lists the checks that failed: [what they mean](eval.md#checks). To repeat one cell and keep its ledger, run \`npx toolscope eval --runner packages/eval/peers/ADAPTER.ts --scenario NAME --journal DIR\`.
-
-${grouped(names, (group) =>
-  scenarios.map(({ name }) => [`\`${name}\``, ...group.map((runner) => verdictOf(runners.get(runner)!.get(name)))])
-)}
-
-## When they return
-
-Seconds from the start of each turn, or from an answer. The caller aborts after 3 s in \`adversarial\` and \`deaf\`, and after 0.7 s in \`cancel\`.
-
-${grouped(names, (group) =>
-  ["adversarial", "cancel", "failures", "deaf", "retry", "cost"].map((name) => [
-    `\`${name}\``,
-    ...group.map((runner) => {
-      const result = runners.get(runner)!.get(name)
-      return result?.verdict === "n/a" ? "n/a" : result === undefined ? "-" : returnsOf(result)
-    })
-  ])
-)}
-
-## Differences
-
-${grouped(names, (group) =>
-  rows.map(({ cell, title }) => [title, ...group.map((runner) => cell(runners.get(runner)!) ?? "n/a")])
-)}
-
-Most of these cells had been tested by hand before the eval existed. The eval found something else here:
-
-${explained.length === 0 ? "- nothing" : explained.join("\n")}
-
-Not measured: \`@cloudflare/codemode\` 0.5.6, whose runtime needs Cloudflare Workers. By its documentation, a tool can have a \`revert\`, and \`runtime.rollback\` takes back what a program did.
-
-## Settings
-
-${about.map(({ module, name, settings }) => `- **${name}** ([adapter](../packages/eval/${module.includes("/peers/") ? "peers" : "src/runners"}/${module.split("/").at(-1)!.replace(/\.js$/, ".ts")})): ${settings ?? "-"}`).join("\n")}
-
-## All failures
-
-${seen.join("\n")}`
-}
+Toolscope for the AI SDK leaves approvals to the AI SDK, so \`partial\` does not count for it. \`@cloudflare/codemode\` is
+not measured, because its runtime needs Cloudflare Workers.
+`

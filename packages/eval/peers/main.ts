@@ -1,15 +1,16 @@
 /**
  * `npm run eval:peers -- [--only NAME …] [--concurrency N] [--keep DIR] [--stdout]` installs the peers into this folder if they are missing,
- * runs every adapter of this folder and the runners of Toolscope on every scenario, and writes docs/scoreboard.md. The exit code is 1 if a cell
- * differs from the earlier finding without an explanation, if an adapter could not run, or if Toolscope misses its full score.
+ * runs every adapter of this folder and the runners of Toolscope on every scenario, and writes scoreboard.json and docs/evidence/scoreboard.md.
+ * The exit code is 1 if an adapter could not run, or if Toolscope misses its full score.
  */
 import { spawnSync } from "node:child_process"
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
+import { format, resolveConfig } from "prettier"
 import * as Eval from "../src/Eval.ts"
 import * as Render from "../src/Render.ts"
-import { board, differences } from "./board.ts"
+import { boardOf, pageOf } from "./board.ts"
 
 const here = new URL("./", import.meta.url)
 const helpers = [
@@ -62,15 +63,15 @@ const results = await Eval.run({
 })
 const lock = JSON.parse(readFileSync(new URL("package-lock.json", here), "utf8"))
 const versions: { readonly [name: string]: string } = lock.packages[""].dependencies
-const text = board(results, versions)
-if (values.stdout === true) process.stdout.write(text)
-else if (values.only === undefined) writeFileSync(new URL("../../../docs/scoreboard.md", here), text)
+const board = boardOf(results, versions)
+if (values.stdout === true) process.stdout.write(pageOf(board))
+else if (values.only === undefined) {
+  const filepath = fileURLToPath(new URL("scoreboard.json", here))
+  writeFileSync(filepath, await format(JSON.stringify(board), { ...(await resolveConfig(filepath)), filepath }))
+  writeFileSync(new URL("../../../docs/evidence/scoreboard.md", here), pageOf(board))
+}
 process.stdout.write(Render.table(results))
 const broken = results.filter(({ verdict }) => verdict === "broken")
 const ours = results.filter(({ runner }) => Eval.ours().includes(runner.module))
-const unexplained = differences(results).filter(({ why }) => why === undefined)
-for (const { cell, expected, runner, title } of unexplained) {
-  console.log(`differs: ${runner}, ${title}: ${cell}; it was ${expected}`)
-}
 for (const { error, runner, scenario } of broken) console.log(`broken: ${runner.name}, ${scenario}: ${error}`)
-process.exitCode = unexplained.length === 0 && broken.length === 0 && Eval.isSound(ours) ? 0 : 1
+process.exitCode = broken.length === 0 && Eval.isSound(ours) ? 0 : 1

@@ -4,7 +4,7 @@
  * When an interrupted fiber leaves an uninterruptible region, Effect drops the value of the region. If the region is the whole handler, that value
  * is the answer of the call. Effect offers no way to read it, so we put one more step into the stack of the fiber, inside the region. The handler
  * is interrupted as before. If another version of Effect has another stack, nothing is added and only the value is lost; `test/silence.test.ts` then
- * fails (decision 0001).
+ * fails.
  */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"

@@ -83,6 +83,7 @@ export const fromToolkit: {
  *
  * Each call runs as a fan-out of its own, with the contract, timeout and retries of its tool. A typed error of the tool
  * stays as it is; any other failure becomes an `AiError`. Whoever runs the toolkit has to ask for approvals.
+ * Those cannot expire, so a tool with `approvalExpires` is refused with a `TypeError`.
  *
  * @since 0.1.0
  */
@@ -96,6 +97,11 @@ export const toToolkit = <T extends Tool.Any>(
     T extends Tool.Tool<any, any, any, any, infer R> ? R : never
   >
 } => {
+  const expiring = tools.find(({ approvalExpires }) => approvalExpires !== undefined)
+  if (expiring !== undefined)
+    throw new TypeError(
+      `tool ${JSON.stringify(expiring.name)} has approvalExpires, but the approvals of effect/ai cannot expire: run the tool with Agent.run, or remove the limit`
+    )
   const toolkit = Ai.Toolkit.make(...tools.map(Ai.toAiTool))
   const handlers = tools.map((tool) => {
     const withoutApproval = Object.assign(Object.create(Object.getPrototypeOf(tool) as object), tool, {

@@ -56,7 +56,7 @@ export type Detail =
   /** A call, or an approval rule, asks a person. */
   | (OfCall & {
       readonly _tag: "Asked"
-      readonly question: Pick<Question.Question, "id" | "kind" | "prompt" | "params">
+      readonly question: Pick<Question.Question, "id" | "kind" | "prompt" | "params" | "effectiveParams" | "expiresAt">
     })
   | { readonly _tag: "Settled"; readonly id: string; readonly call: Report.CallReport }
   /** All calls of the turn have ended. The model reads these results next. */

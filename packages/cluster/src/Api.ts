@@ -114,7 +114,11 @@ export const SessionId = Schema.String.check(Schema.isPattern(/^[\w.:@-]{1,150}$
 export const PlanRequest = Schema.Struct({
   /** The plan document: see `toolscope schema plan`. */
   document: Schema.Json,
-  approve: Schema.optionalKey(Schema.Literals(["always", "never", "byContract"]))
+  approve: Schema.optionalKey(Schema.Literals(["always", "never", "byContract"])),
+  /** How many milliseconds a person has to approve a call. */
+  approvalExpires: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))),
+  /** Starts no call with side effects while an approval of the plan is open. */
+  approveFirst: Schema.optionalKey(Schema.Boolean)
 })
 
 /** A public format, with its type and without its checks: a newer server may know more events than its client. */

@@ -30,9 +30,11 @@ import type { Tool } from "@toolscope/core"
 import { version } from "@toolscope/support/version"
 import * as Data from "effect/Data"
 import * as Deferred from "effect/Deferred"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as Struct from "effect/Struct"
 import { fanout, hosted, listing } from "./internal/gateway/listing.ts"
 import { Offer } from "./internal/gateway/offer.ts"
 import { Requests } from "./internal/gateway/requests.ts"
@@ -64,6 +66,10 @@ export interface Options {
   readonly schema?: "inline" | "refs"
   /** Which calls need a person's approval, in addition to those whose tool asks for it. Default `"never"`. */
   readonly approval?: Tool.Approval<unknown>
+  /** How long a person has to approve a call. After that, the call is denied, and a late yes starts nothing. Default: no limit. */
+  readonly approvalExpires?: Duration.Input
+  /** Starts no call with side effects while an approval of the same request is open. Reads continue. Default `false`. */
+  readonly approveFirst?: boolean
   /** Name and version of this server, as the host sees them. Default: `toolscope` and its version. */
   readonly info?: Implementation
 }
@@ -216,7 +222,7 @@ const sharedOf = (
   tell: (notice: Notification) => void
 ): Effect.Effect<Shared, GatewayError, Scope.Scope> =>
   Effect.gen(function* () {
-    const { approval, info = { name: "toolscope", version }, schema = "inline", servers, tools } = options
+    const { info = { name: "toolscope", version }, schema = "inline", servers, tools } = options
     yield* check(hosted(tools))
     const offer = new Offer(tools, servers, schema)
     const logs: Shared["logs"] = new Set()
@@ -240,7 +246,10 @@ const sharedOf = (
         startImmediately: true
       })
     }
-    const requests = new Requests(yield* Effect.context(), approval)
+    const requests = new Requests(
+      yield* Effect.context(),
+      Struct.pick(options, ["approval", "approvalExpires", "approveFirst"])
+    )
     return { info, logs, offer, requests, rest: new Rest(changed), servers }
   })
 

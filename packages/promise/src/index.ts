@@ -99,3 +99,4 @@ export type {
 } from "./internal/sessionTypes.ts"
 export { tool } from "./internal/tool.ts"
 export type { CommitOptions, ExecuteContext, ModelOutput, Tool, ToolOptions } from "./internal/tool.ts"
+export { reportOf, runCall, RunError, unwrap } from "./internal/unwrap.ts"

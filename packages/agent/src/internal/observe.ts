@@ -4,6 +4,7 @@
 import type { FanoutError, Journal, Question, Report } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import * as Struct from "effect/Struct"
 import type { Detail, OfCall } from "../Event.ts"
 import * as Ai from "./ai.ts"
 import { inOrder, receiving } from "./events.ts"
@@ -49,12 +50,12 @@ export const observe = <E>(
       const epoch = session.epoch() + 1
       let run: string | undefined
       const asked = new Set<string>()
-      const emitQuestion = ({ call, id: question, kind, params, prompt }: Asked) => {
+      const emitQuestion = ({ call, id: question, kind, prompt, ...rest }: Asked) => {
         asked.add(question)
         const id = ids.get(call)
         if (id === undefined) return
         const place = { id, call, tool: tools.get(call)!.name }
-        const shown = { id: question, kind, prompt, ...(params === undefined ? {} : { params }) }
+        const shown = { id: question, kind, prompt, ...Struct.pick(rest, ["params", "effectiveParams", "expiresAt"]) }
         emit({ _tag: "Asked", ...place, question: shown })
       }
       const listener = (event: Journal.Event) => {
@@ -102,7 +103,7 @@ export const observe = <E>(
   )
 }
 
-type Asked = Pick<Question.Question, "id" | "call" | "kind" | "prompt" | "params">
+type Asked = Pick<Question.Question, "id" | "call" | "kind" | "prompt" | "params" | "effectiveParams" | "expiresAt">
 
 const detailOf = (event: Journal.Event, place: OfCall): Detail | undefined => {
   switch (event.type) {

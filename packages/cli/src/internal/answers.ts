@@ -1,13 +1,15 @@
 /**
  * Reads answers from the command line (`ID=ANSWER`), and checks them against the questions of the session.
  */
-import { type Log, QuestionError, type Question } from "@toolscope/core"
+import { type Log, Question, QuestionError } from "@toolscope/core"
 import { readAnswer } from "@toolscope/node/Questions"
 import * as JsonSchema from "effect/JsonSchema"
+import { isObject } from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaRepresentation from "effect/SchemaRepresentation"
+import * as Struct from "effect/Struct"
 import { isDeepStrictEqual } from "node:util"
 import { type Fault, fault } from "./refusal.ts"
 import type { Step } from "./sources.ts"
@@ -62,7 +64,13 @@ export const readAnswers = (
  * Checks an answer before it is stored, because the tool drops a wrong one later without saying why. If Effect
  * cannot import the JSON Schema, we accept the answer and leave the check to the tool.
  */
-const check = ({ schema }: Question.Question, answer: unknown): Result.Result<unknown, string> => {
+const check = (question: Question.Question, answer: unknown): Result.Result<unknown, string> => {
+  const malformed = Question.checkAnswer(question, answer)
+  if (malformed !== undefined)
+    return Result.fail(malformed.issues.map(({ message, pointer }) => `${pointer}: ${message}`).join("; "))
+  // the edit has been checked, and its masked secrets may not fit the schema
+  const isEdit = question.kind === "approval" && isObject(answer) && "params" in answer
+  const [schema, checked] = [question.schema, isEdit ? Struct.omit(answer, ["params"]) : answer]
   const decoded = Result.try(() => {
     const document = JsonSchema.fromSchemaDraft2020_12(schema as JsonSchema.JsonSchema)
     const imported = SchemaRepresentation.fromJsonSchemaDocument(document, {
@@ -71,7 +79,7 @@ const check = ({ schema }: Question.Question, answer: unknown): Result.Result<un
       // without their patterns, several alternatives may match
       onEnter: ({ oneOf, ...rest }) => (oneOf === undefined ? rest : { anyOf: oneOf, ...rest })
     })
-    return Schema.decodeUnknownResult(imported as Schema.Codec<unknown>)(answer, { errors: "all" })
+    return Schema.decodeUnknownResult(imported as Schema.Codec<unknown>)(checked, { errors: "all" })
   })
   if (Result.isFailure(decoded) || Result.isSuccess(decoded.success)) return Result.succeed(answer)
   const { issues } = SchemaIssue.makeFormatterStandardSchemaV1()(decoded.success.failure.issue)

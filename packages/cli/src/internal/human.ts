@@ -63,13 +63,14 @@ const row = (call: Call): ReadonlyArray<string> => [
 ]
 
 const why = (call: Call): string => {
-  const { effects, stoppedBy } = call
+  const { editedParams, effects, stoppedBy } = call
   const { error } = Judgement.of(call)
   const stop = stoppedBy === undefined ? [] : [`${stoppedBy.source}: ${stoppedBy.reason}`]
   const failed = error === undefined ? [] : [error]
+  const edited = editedParams === undefined ? [] : [`edited: ${JSON.stringify(editedParams)}`]
   // failed undos come first so that clipping keeps them, because somebody must undo those changes by hand
   const notUndone = new Set(effects.flatMap(({ error }) => (error === undefined ? [] : [`undo failed: ${error}`])))
-  return [...notUndone, ...stop, ...failed].join("; ")
+  return [...notUndone, ...stop, ...failed, ...edited].join("; ")
 }
 
 const colorOf = ({ outcome }: Call): Parameters<Paint>[0] =>

@@ -124,7 +124,7 @@ const wordsOf = (event: Journal.Event): string | undefined => {
     case "question.asked":
       return `${event.call} asks: ${event.prompt}`
     case "question.answered":
-      return `${event.question} ${event.reply === "expired" ? "has expired" : event.reply === "denied" ? "was denied" : "was answered"}${event.by === undefined ? "" : ` by ${event.by}`}`
+      return `${event.question} ${event.reply === "expired" ? "has expired" : event.reply === "denied" ? "was denied" : event.editedParams === undefined ? "was answered" : "was approved with other parameters"}${event.by === undefined ? "" : ` by ${event.by}`}`
     case "question.withdrawn":
       return `${event.question} was withdrawn: ${event.reason}`
     case "fanout.resumed":

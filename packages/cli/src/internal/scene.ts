@@ -7,6 +7,7 @@
 import { Report } from "@toolscope/core"
 import type { Contract, Journal, Question } from "@toolscope/core"
 import * as Outline from "@toolscope/trace/Outline"
+import * as Struct from "effect/Struct"
 
 type CallJson = Report.Json["calls"][number]
 type Result = Extract<Journal.Event, { readonly type: "attempt.ended" }>["result"]
@@ -162,9 +163,9 @@ export class Scene {
   /** The run also lists the questions of fan-outs inside handlers. */
   private noteQuestion(event: Journal.Event): void {
     if (event.type === "question.asked") {
-      const { call, expiresAt, kind, params, prompt, question: id, run: runId, schema, time: askedAt } = event
+      const { call, kind, prompt, question: id, run: runId, schema, time: askedAt } = event
       const tool = this.planned().calls.find((one) => one.id === call)?.tool ?? ""
-      const more = { ...(params === undefined ? {} : { params }), ...(expiresAt === undefined ? {} : { expiresAt }) }
+      const more = Struct.pick(event, ["params", "effectiveParams", "expiresAt"])
       this.questions.set(id, { id, runId, call, tool, kind, prompt, schema, ...more, state: "open", askedAt })
     } else if (event.type === "question.answered") {
       const { answer, by, question: id, reason, reply } = event

@@ -46,13 +46,13 @@ export const decode = (document: unknown, tools: Tools, options?: PlanDocument.O
 
 export const layer = (tools: Tools): Layer.Layer<never, never, Runner> =>
   Plans.layer(
-    ({ approve, document }) =>
+    ({ approve, document, ...approvals }) =>
       Effect.gen(function* () {
         // a runner with other tools may have accepted the plan
         const { plan, settings } = yield* decode(document, tools)
         const approval = approve === undefined ? {} : { approval: approve }
         const handle = yield* Effect.mapError(
-          Fanout.start(plan, { ...settings, ...approval }),
+          Fanout.start(plan, { ...settings, ...approval, ...approvals }),
           ({ faults }) => new Refused({ faults })
         )
         const report = Report.toJson(yield* handle.report)

@@ -27,7 +27,9 @@ import { partsOf } from "./value.ts"
 
 /** The settings that a plan document may have, too. */
 const documented = ["drain", "undo", "concurrency", "budget"] as const
-export const knownOptions = ["tools", "signal", "approval", "author", "timeout", ...documented] as const
+/** The settings that the core checks. */
+const passed = ["timeout", "approvalExpires", "approveFirst"] as const
+export const knownOptions = ["tools", "signal", "approval", "author", ...passed, ...documented] as const
 
 /** The tools of the run or session. Fan-outs inside its handlers may call them, too. */
 export const Tools: Context.Reference<ReadonlyArray<Tool>> = Context.Reference<ReadonlyArray<Tool>>(
@@ -79,7 +81,7 @@ export const prepare = (
       plan: decoded.plan,
       settings: {
         ...decoded.settings,
-        ...pick(options, ["timeout"]),
+        ...pick(options, passed),
         ...(options.approval === undefined ? {} : { approval: approvalOf(options.approval) })
       },
       plain: (report) => plainReport(report, parts)

@@ -32,6 +32,13 @@ export interface FanoutOptions {
   readonly budget?: Budget
   /** Says which calls a person must approve before they start, in addition to the rules of their tools. Default `"never"`. */
   readonly approval?: Approval<any>
+  /**
+   * How long a person has to approve a call. After that, the call is `Denied`, and a late yes is refused. If a tool has a limit too, the
+   * shorter one counts. Default: no limit.
+   */
+  readonly approvalExpires?: Duration
+  /** Starts no call with side effects while an approval of this plan is open. Reads continue. Default `false`. */
+  readonly approveFirst?: boolean
   /** The author of the plan. Default `"application"`. A `"model"` may not set a call's `idempotencyKey` or `totalTimeout`. */
   readonly author?: "application" | "model"
 }

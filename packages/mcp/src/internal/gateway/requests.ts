@@ -56,9 +56,12 @@ interface Work {
 
 type Answer = CallToolResult | InputRequiredResult
 
+/** The operator sets these for every request. */
+type Approvals = Pick<Fanout.Options, "approval" | "approvalExpires" | "approveFirst">
+
 export class Requests {
   private readonly context: Context.Context<never>
-  private readonly approval: Tool.Approval<unknown> | undefined
+  private readonly approvals: Approvals
   private readonly running = new Set<Running>()
   /** A result comes later than its report, because the journal is flushed in between. */
   private readonly results = new Set<Promise<unknown>>()
@@ -66,9 +69,9 @@ export class Requests {
   /** Why we refuse new requests, once we do. */
   private stopped: string | undefined
 
-  constructor(context: Context.Context<never>, approval: Tool.Approval<unknown> | undefined) {
+  constructor(context: Context.Context<never>, approvals: Approvals) {
     this.context = context
-    this.approval = approval
+    this.approvals = approvals
   }
 
   get size(): number {
@@ -156,7 +159,7 @@ export class Requests {
         const owner = yield* Scope.fork(yield* Scope.Scope)
         const handle = yield* Fanout.start(plan as Plan.Plan<unknown, unknown>, {
           ...settings,
-          ...(this.approval === undefined ? {} : { approval: this.approval })
+          ...this.approvals
         }).pipe(
           Effect.provideService(
             Questions.Current,

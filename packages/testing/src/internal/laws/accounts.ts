@@ -124,7 +124,7 @@ const isUncharged = ({ attempts, events }: CallTrace, attempt: number): boolean 
   attempts.some(({ isSuspended, number }) => isSuspended && number === attempt) &&
   !events.some((event) => event.type === "budget.settled" && event.attempt === attempt)
 
-/** The reservations at the opening. The costs of a call that never queued are unknown. */
+/** The reservations at the opening. The costs of a call that never queued, or that a person edited, are unknown. */
 const essentialOf = ({ id, index: { calls }, whole }: Run): ReadonlyArray<readonly [string, Amounts]> => {
   // a child run starts and reserves nothing if its handler has ended or must stop
   const isBegun = calls.some(({ attempts }) => attempts.some(({ started }) => started.length > 0))
@@ -132,7 +132,8 @@ const essentialOf = ({ id, index: { calls }, whole }: Run): ReadonlyArray<readon
   return calls
     .filter(({ node }) => isUnconditional(node))
     .map(({ events, id }) => {
-      const own = events.find((event) => event.type === "budget.reserved")
+      const isEdited = events.some((event) => event.type === "question.answered" && event.editedParams !== undefined)
+      const own = isEdited ? undefined : events.find((event) => event.type === "budget.reserved")
       return [id, own?.type === "budget.reserved" ? own.amounts : { calls: 1, attempts: 1 }] as const
     })
 }

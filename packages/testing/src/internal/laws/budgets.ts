@@ -163,6 +163,7 @@ const checkRefusal = (run: Run, call: CallTrace, attempt: AttemptTrace, complain
   const isOfPace = budget.name.startsWith("further attempts of ")
   if (!isOfTime && !isOfPace && !(budget.used + budget.asked > budget.limit))
     say(`the budget sufficed: ${budget.used} of ${budget.limit} ${budget.name} used, ${budget.asked} more needed`)
-  if (!isOfTime && !isOfPace && attempt.number === 1 && isUnconditional(call.node))
+  const isEdited = call.report.editedParams !== undefined
+  if (!isOfTime && !isOfPace && !isEdited && attempt.number === 1 && isUnconditional(call.node))
     say("its first attempt had been reserved at the opening")
 }

@@ -19,7 +19,8 @@ export const checkLoops = (session: Session, complain: Complain): void => {
     }
   }
   const settled = (call: CallTrace, event: Event) => {
-    const key = keyOf(call)
+    // a failure counts against the parameters that ran
+    const key = keyOf(call, call.report?.editedParams)
     const { effects = [], error, outcome } = call.report ?? {}
     if (outcome === "Succeeded" && effects.some(({ state }) => state === "committed")) failures.clear()
     if (key === undefined || !call.attempts.some(began)) return
@@ -43,8 +44,8 @@ export const checkLoops = (session: Session, complain: Complain): void => {
 }
 
 /** The tool and its parameters. `undefined` for an inline Effect, which cannot be compared. */
-const keyOf = ({ node: { params, tool } }: CallTrace): string | undefined =>
-  params === undefined || params === "custom" ? undefined : `${tool} ${canonical(params)}`
+const keyOf = ({ node: { params, tool } }: CallTrace, edited?: unknown): string | undefined =>
+  params === undefined || params === "custom" ? undefined : `${tool} ${canonical(edited ?? params)}`
 
 const canonical = (json: unknown): string =>
   JSON.stringify(json, (_, value: unknown) =>

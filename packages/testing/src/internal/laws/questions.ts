@@ -213,6 +213,9 @@ const checkApproval = (run: Run, call: CallTrace, complain: Complain): void => {
     if (state !== "answered")
       complain(`${call.id} started, but its approval was ${state}`, [...approval.events, started])
   }
+  const reply = approval.events.findLast((event) => event.type === "question.answered")
+  if (reply !== undefined && call.report !== undefined && !Equal.equals(reply.editedParams, call.report.editedParams))
+    complain(`the report of ${call.id} and the answer to its approval disagree about an edit`, approval.events)
   const [settled] = call.settled
   const state = settled === undefined ? undefined : stateAt(run, approval, settled)
   if (state === "denied" && settled!.outcome !== "Denied")

@@ -1,0 +1,37 @@
+/**
+ * An approval on a terminal shows what will run, and accepts changes.
+ */
+import { assert, it } from "@effect/vitest"
+import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
+import { Questions } from "@toolscope/node"
+import * as Effect from "effect/Effect"
+import { PassThrough, Readable } from "node:stream"
+import * as z from "zod"
+
+const Remove = Tool.make("remove", {
+  parameters: z.object({
+    folder: z.string(),
+    owner: z.string().optional(),
+    recursive: z.boolean().default(true),
+    force: z.boolean().default(true)
+  }),
+  contract: Contract.irreversible,
+  approval: "always",
+  handler: (params) => Effect.succeed(params)
+})
+
+it.live("an approval shows defaults and invisible characters, and changes after y keep the other parameters", () =>
+  Effect.gen(function* () {
+    const output = new PassThrough()
+    const typed = ["y {folder}", '{"approved":true,"folder":"old"}', 'y {"folder":"old","owner":9007199254740993}']
+    const terminal = Questions.terminal({ input: Readable.from([`${typed.join("\n")}\n`]), output })
+    const plan = Plan.call(Remove, { folder: "dra\u200bfts\u{e0041}", force: false })
+    const ran = yield* Effect.provide(Fanout.run(plan), terminal)
+    assert.deepStrictEqual(ran, { folder: "old", owner: "9007199254740993", recursive: true, force: false })
+    const shown = String(output.read())
+    assert.match(shown, /parameters: \{\s+"folder": "dra\\u200bfts\\udb40\\udc41",\s+"force": false\s+\}/)
+    assert.match(shown, /the tool will get: \{[^}]*"recursive": true/)
+    assert.include(shown, "the changes after y are not valid JSON")
+    assert.include(shown, "/folder: this is a parameter of the call")
+  })
+)

@@ -1,0 +1,115 @@
+// `npm run docs` generates the API reference from the docstrings into .cache/api, with the flags of the command from its `--help`. It also
+// rewrites the tables of the laws and the hostile tools in docs/reference. Exits with 1 if the sources do not compile or a link is broken.
+import { Laws, Zoo } from "@toolscope/testing"
+import { execFileSync } from "node:child_process"
+import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { dirname, resolve } from "node:path"
+import { Application, Comment, CommentTag, Converter, ReflectionKind, TSConfigReader } from "typedoc"
+import "./check-node.mjs"
+import { purposes } from "./docs.purposes.mjs"
+
+const out = ".cache/api"
+const scratch = ".cache/api-input"
+mkdirSync(scratch, { recursive: true })
+
+/** Replaces the rows of the table with this head. */
+const rewrite = (page, head, rows) => {
+  const lines = readFileSync(page, "utf8").split("\n")
+  const first = lines.indexOf(head) + 2
+  if (first === 1) throw new Error(`${page} has no table that begins with ${head}`)
+  lines.splice(first, lines.indexOf("", first) - first, ...rows.map((cells) => `| ${cells.join(" | ")} |`))
+  writeFileSync(page, lines.join("\n"))
+}
+rewrite(
+  "docs/reference/laws.md",
+  "| id | name | statement |",
+  Laws.all.map(({ id, name, statement }) => [id, name, statement])
+)
+rewrite(
+  "docs/reference/zoo.md",
+  "| animal | tool | what the tool does |",
+  Object.entries(Zoo.animals).map(([name, { shows, tool }]) => [`\`${name}\``, `\`${tool}\``, shows])
+)
+
+/** The help of a command, followed by that of its subcommands. */
+const helpOf = (...command) => {
+  const args = ["--conditions=@toolscope/source", "packages/cli/src/bin.ts", ...command, "--help"]
+  const text = execFileSync(process.execPath, args, { encoding: "utf8", env: { ...process.env, NO_COLOR: "1" } })
+  const subcommands = text.split("SUBCOMMANDS\n")[1]?.match(/^ {2}[a-z]+/gm) ?? []
+  return [
+    `## ${["toolscope", ...command].join(" ")}\n\n\`\`\`text\n${text.trimEnd()}\n\`\`\`\n`,
+    ...subcommands.flatMap((name) => helpOf(...command, name.trim()))
+  ]
+}
+writeFileSync(`${scratch}/flags.md`, `---\ntitle: Flags\ncategory: The command\n---\n\n${helpOf().join("\n")}`)
+
+/** The name of each published package, by its entry point. */
+const entries = new Map(
+  globSync("packages/*/package.json").flatMap((file) => {
+    const { name, private: isPrivate } = JSON.parse(readFileSync(file, "utf8"))
+    const entry = ["index", "main"].map((base) => resolve(dirname(file), `src/${base}.ts`)).find(existsSync)
+    return isPrivate || entry === undefined ? [] : [[entry, name]]
+  })
+)
+const compilerOptions = { noEmit: true, composite: false, incremental: false, declarationMap: false, rootDir: "../.." }
+writeFileSync(
+  `${scratch}/tsconfig.json`,
+  JSON.stringify({
+    extends: "../../tsconfig.json",
+    compilerOptions: { ...compilerOptions, tsBuildInfoFile: null },
+    files: [...entries.keys()]
+  })
+)
+
+const app = await Application.bootstrap(
+  {
+    name: "Toolscope",
+    entryPoints: [...entries.keys()],
+    tsconfig: `${scratch}/tsconfig.json`,
+    projectDocuments: [`${scratch}/flags.md`],
+    readme: "none",
+    excludeInternal: true,
+    excludeExternals: true,
+    excludePrivate: true,
+    disableSources: true,
+    // `npm run check` has checked the types with the compiler that builds the packages
+    skipErrorChecking: true,
+    categoryOrder: [...new Set(Object.values(purposes).flatMap(Object.keys)), "*", "Other", "Deprecated"],
+    navigation: { includeCategories: true, includeFolders: false },
+    sortEntryPoints: false,
+    sort: ["source-order"],
+    validation: { notExported: false, invalidLink: true },
+    treatValidationWarningsAsErrors: true
+  },
+  [new TSConfigReader()]
+)
+
+/** Files the children of a package, or of one of its modules, under their purposes. */
+const categorise = (parent, groups) => {
+  for (const child of parent.children ?? []) {
+    const comment = child.comment ?? child.signatures?.[0]?.comment ?? (child.comment = new Comment())
+    const category = child.isDeprecated()
+      ? "Deprecated"
+      : Object.keys(groups).find((purpose) => groups[purpose].split(" ").includes(child.name))
+    if (category !== undefined) comment.blockTags.push(new CommentTag("@category", [{ kind: "text", text: category }]))
+  }
+}
+app.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
+  if (!reflection.kindOf(ReflectionKind.Module)) return
+  const file = context.getSymbolFromReflection(reflection)?.valueDeclaration?.fileName
+  reflection.name = entries.get(resolve(file ?? "")) ?? reflection.name
+})
+app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+  for (const [path, groups] of Object.entries(purposes)) {
+    const parent = path === "" ? project : project.getChildByName(path.split(" "))
+    if (parent === undefined) throw new Error(`scripts/docs.purposes.mjs names ${path}, which does not exist`)
+    categorise(parent, groups)
+  }
+})
+
+const project = await app.convert()
+if (project === undefined) process.exit(1)
+app.validate(project)
+await app.generateDocs(project, out)
+console.log(`open ${out}/index.html`)
+process.exit(app.logger.hasErrors() || app.logger.hasWarnings() ? 1 : 0)

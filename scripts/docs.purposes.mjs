@@ -1,0 +1,48 @@
+// How the API reference groups its entries: by package or module ("" is the list of packages), then by purpose. Anything that is missing here
+// appears under "Other".
+export const purposes = {
+  "": {
+    "Run plans": "@toolscope/core @toolscope/promise @toolscope/effect3",
+    "Connect models": "@toolscope/agent @toolscope/ai-sdk @toolscope/code",
+    "Connect tools": "@toolscope/mcp @toolscope/node",
+    "Survive restarts": "@toolscope/durable @toolscope/cluster",
+    "Observe and test": "@toolscope/trace @toolscope/testing @toolscope/eval @toolscope/lint",
+    "The command": "toolscope"
+  },
+  "@toolscope/core": {
+    "Define tools": "Tool Toolset Contract Commit Attempt",
+    "Plan and run": "Plan PlanDocument Fanout Budget",
+    "Replan, and survive restarts": "Session Log",
+    "Ask people": "Question Questions",
+    "Read results": "Report Outcome Journal Quarantine Telemetry Format",
+    "Write an adapter for a model": "Judgement Excerpt ExactJson",
+    Errors: "PlanError FanoutError CallError SessionError QuestionError AtomicError",
+    "For maintainers": "Decision"
+  },
+  "@toolscope/core Session": {
+    "Replan within a session": "make layer Current Session Options FanoutOptions Settled",
+    "Run a durable program": "run step answer deny send ProgramOptions Message Begun",
+    "Read a log": "status questions runs journal beginsWith Status StoredRun"
+  },
+  "@toolscope/promise": {
+    "Define tools":
+      "tool contract Tool ToolOptions Contract ContractData ExecuteContext CommitOptions Done FailureMeaning FanoutInside InsideOptions ModelOutput Progress",
+    "Plan and run":
+      "run call all advisory quorum firstSuccess settled atomic deadline Plan Advisory CallOptions RunOptions FanoutOptions Budget Amounts Duration DurationUnit",
+    "Replan within a session":
+      "openSession Session SessionOptions SessionFanoutOptions ReplanOptions WaitOptions SettledCall Usage",
+    "Run a durable program": "runSession openLog answer deny Log StoredSession SessionContext RunSessionOptions",
+    "Ask people": "Question QuestionOptions Answers Approval Ask Asked AskForResult AskOptions AskResult",
+    "Read results":
+      "Report SucceededReport FailedReport RefusedReport SuspendedReport CallReport CallFailure Outcome EffectReport NodeReport RunEvent StopReason LeftBehind Shortage Fault",
+    "Write an adapter for a model": "Judgement Excerpt ExactJson",
+    Errors: "SessionError SessionRefusal LogError LogRefusal SuspendedError QuestionError QuestionRefusal DeniedError",
+    "Schemas and inferred types":
+      "AnySchema JsonSchema StandardSchema StandardIssue StandardResult Json InputOf OutputOf Children Member ValueOf Values SomeValues OutcomesOf ChildOutcomes"
+  },
+  "@toolscope/testing": {
+    "Test your tools and services": "ContractTest Sweep Laws Simulation",
+    "Make hostile input": "Zoo Ledger Arbitraries",
+    "For maintainers": "Explorer"
+  }
+}

@@ -149,16 +149,12 @@ const planOf = (
   translated: ReadonlyMap<string, Definitions | undefined>
 ): object => {
   const { $defs } = document
-  const properties = document.properties as Definitions
-  const { costs: _, ...counted } = properties.budget!.properties as Definitions
-  // Strict mode cannot express `costs`, whose keys are arbitrary.
-  const budget = { ...properties.budget, properties: counted }
   const ofTools = new Set([...names.values()].flatMap((name) => Object.keys(partsOf($defs, name))))
   const definitions: Record<string, unknown> = {}
   for (const [name, schema] of Object.entries($defs)) if (!ofTools.has(name)) definitions[name] = toStrict(schema)
   for (const [tool, name] of names)
     Object.assign(definitions, translated.get(tool) ?? { [name]: asText(partsOf($defs, name), name) })
-  return { ...toStrict({ ...document, properties: { ...properties, budget } }), $defs: definitions }
+  return { ...toStrict(document), $defs: definitions }
 }
 
 const asText = (parts: Definitions, name: string): JsonSchema => {

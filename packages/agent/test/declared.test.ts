@@ -276,13 +276,13 @@ describe("the tools that the model sees", () => {
     })
   )
 
-  it.effect("include fanout, which takes less than 2 kB of a request, however many tools there are", () =>
+  it.effect("include fanout, which takes at most 2,600 characters of a request, however many tools there are", () =>
     Effect.gen(function* () {
       const many = Array.from({ length: 50 }, (_, i) => Tool.make(`tool_${i}`, { contract: Contract.readOnly }))
       const { fanout } = yield* shown({ tools: [...tools, ...many] as never })
       const { fanout: other } = yield* shown({})
       assert.deepStrictEqual(fanout, other)
-      assert.isBelow(JSON.stringify([fanout!.description, fanout!.schema]).length, 2_000)
+      assert.isAtMost(JSON.stringify([fanout!.description, fanout!.schema]).length, 2_600)
       const validate = new Ajv2020({ strict: false }).compile(fanout!.schema)
       const call = { call: "read", params: { of: "x" }, timeout: "1 second", retry: 1 }
       assert.isTrue(

@@ -131,7 +131,7 @@ describe("what a model writes in strict mode", () => {
       Effect.gen(function* () {
         const strict = StrictSchema.make(tools)
         const { $defs } = strict.plan as { readonly $defs: Record<string, any> }
-        const settings = { drain: null, undo: null, concurrency: 3, budget: null }
+        const settings = { concurrency: 3 }
         const document = {
           toolscope: 1,
           plan: written(plan, [...$defs.AllChild.anyOf, ...$defs.Node.anyOf]),

@@ -7,6 +7,7 @@
  * @since 0.2.0
  */
 import type * as Format from "./Format.ts"
+import { faultText } from "./internal/data/faultText.ts"
 import { failureText, withoutFrames, withoutStackFields } from "./internal/data/failureText.ts"
 
 /**
@@ -101,6 +102,17 @@ export const withoutStacks = <C extends Format.CallReport>(call: C): C => {
     )
   }
 }
+
+/**
+ * Replaces the advice of a fault, such as "add compensate to the contract", by something that a model can do. `author` says who made the plan: a model
+ * can change only its own. `PlanDocument.decode` does this itself for `author: "model"`.
+ *
+ * @since 0.2.0
+ */
+export const ofFault = <F extends Format.Fault>(fault: F, author: "model" | "application"): F => ({
+  ...fault,
+  message: faultText(fault, author === "model")
+})
 
 type State = Format.EffectReport["state"]
 

@@ -9,10 +9,15 @@ import { parseDuration } from "./internal/data/duration.ts"
 import { compile } from "./internal/plan/compile.ts"
 import { Document, readDocument } from "./internal/plan/document.ts"
 import { encodeNode } from "./internal/plan/encode.ts"
+import { compactSchema } from "./internal/plan/forms/compact.ts"
+import { planDescription, toolDescription } from "./internal/plan/forms/description.ts"
+import { fullSchema } from "./internal/plan/forms/full.ts"
+import { inlineSchema } from "./internal/plan/forms/inline.ts"
 import { budgetWith, Faults, limitsOf, type Settings } from "./internal/plan/limits.ts"
-import { planSchemaOf } from "./internal/plan/planSchema.ts"
 import { DocumentRules } from "./internal/plan/sessionRules.ts"
+import { expandLists, writtenPointer } from "./internal/plan/settledLists.ts"
 import { documentLimits, excessOf, isTooLong, tooDeep, tooLong } from "./internal/plan/size.ts"
+import * as Judgement from "./Judgement.ts"
 import * as Plan from "./Plan.ts"
 import { type Fault, PlanError } from "./PlanError.ts"
 import { parseJson } from "./TextFile.ts"
@@ -38,18 +43,35 @@ export interface Decoded<R> {
 export interface Options {
   /**
    * The author of the document. Default `"application"`. A `"model"` may not set a call's `idempotencyKey` or
-   * `totalTimeout`, because it could give two changes the same key, or override a tool's time limit.
+   * `totalTimeout`, because it could give two changes the same key, or override a tool's time limit. Faults then tell it what it can
+   * do, and its schema omits `drain`, `undo` and `budget`, which are still accepted.
    */
   readonly author?: "application" | "model"
   /**
    * The version of the rules by which the document is judged. Default 2, or under `Session.run` the version with which
    * the session began, so that a replay refuses the same plans.
    *
-   * Rules 1 accept only Effect's spelling of a duration (`"300 millis"`), refuse `$schema`, and have no limits.
+   * Rules 1 accept only Effect's spelling of a duration (`"300 millis"`), refuse `$schema` and a list under `settled`, and have no limits.
    */
   readonly rules?: 1 | 2
   /** Lifts the {@link limits}, for a document that your own code has built. Default `false`. */
   readonly unlimited?: boolean
+}
+
+/**
+ * @since 0.2.0
+ */
+export interface SchemaOptions extends Options {
+  /**
+   * The form of the schema. {@link decode} accepts the same plans with each.
+   *
+   * - `"full"` (default): recursive, with the parameters of every tool
+   * - `"inline"`: names the tools, but has neither their parameters nor references. The gateway offers it to MCP hosts
+   * - `"compact"`: the same few hundred characters for any tools. The agent sends it with every request
+   *
+   * The last two are for models, and omit the version: add `toolscope: 1` before you decode the answer.
+   */
+  readonly form?: "full" | "inline" | "compact"
 }
 
 /**
@@ -92,8 +114,38 @@ export const jsonSchema = (): object => {
  *
  * @since 0.1.0
  */
-export const jsonSchemaOf = (tools: ReadonlyArray<Tool.Any>, options: Options = {}): object =>
-  planSchemaOf(tools, options.author === "model")
+export const jsonSchemaOf = (tools: ReadonlyArray<Tool.Any>, { author, form }: SchemaOptions = {}): object =>
+  form === "compact" ? compactSchema() : form === "inline" ? inlineSchema(tools) : fullSchema(tools, author === "model")
+
+/**
+ * The description of a tool that takes a plan. It explains every kind of node to a model, and fits every form of {@link jsonSchemaOf}.
+ *
+ * @since 0.2.0
+ */
+export const description: string = planDescription
+
+/**
+ * Returns the description of a tool for a model that writes plans. If the tool has side effects, the last sentence says whether they can be undone.
+ *
+ * @example
+ * ```ts
+ * import { Contract, PlanDocument, Tool } from "@toolscope/core"
+ *
+ * const Mail = Tool.make("mail", { description: "Sends an e-mail", contract: Contract.irreversible })
+ * console.log(PlanDocument.descriptionOf(Mail)) // => Sends an e-mail. Cannot be undone.
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const descriptionOf = (tool: Tool.Any): string => toolDescription(tool)
+
+/**
+ * Writes out each `{ settled: [a, b] }` of a document as `{ all: [{ settled: a }, { settled: b }] }`. Reports, journals and logs describe this long
+ * form. {@link decode} does this itself.
+ *
+ * @since 0.2.0
+ */
+export const expand = <D>(document: D): D => expandLists(document) as D
 
 const fail = (faults: ReadonlyArray<Fault>): Effect.Effect<never, PlanError> =>
   Effect.fail(new PlanError({ faults: inPlanOrder(faults) }))
@@ -129,14 +181,22 @@ export const decode = <T extends Tool.Any>(
     const { author, rules = fiber.getRef(DocumentRules), unlimited = false } = options
     const excess = rules === 1 || unlimited ? undefined : excessOf(document)
     if (excess !== undefined) return fail([excess])
+    const long = rules === 1 ? document : expandLists(document)
     const faults = new Faults()
-    const { node, settings } = readDocument(document, tools, { isByModel: author === "model", rules }, faults)
+    const { node, settings } = readDocument(long, tools, { isByModel: author === "model", rules }, faults)
     limitsOf(settings, faults)
     compile(node, faults)
-    return faults.all.length > 0
-      ? fail(faults.all)
-      : Effect.succeed({ plan: Plan.unsafeFromNode(node), settings } as Decoded<any>)
+    if (faults.all.length === 0) return Effect.succeed({ plan: Plan.unsafeFromNode(node), settings } as Decoded<any>)
+    const placed = long === document ? faults.all : faults.all.map((fault) => placedIn(document, fault))
+    return fail(author === "model" ? placed.map((fault) => Judgement.ofFault(fault, "model")) : placed)
   })
+
+/** A message may name a second node by its pointer. */
+const placedIn = (document: unknown, fault: Fault): Fault => ({
+  ...fault,
+  pointer: writtenPointer(document, fault.pointer),
+  message: fault.message.replaceAll(/(?<= at )\/plan[\w/]*/g, (pointer) => writtenPointer(document, pointer))
+})
 
 /**
  * Makes a plan from JSON text; see {@link decode}. The text may have comments and trailing commas. A repeated key is a

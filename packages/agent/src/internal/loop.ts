@@ -5,7 +5,16 @@
  * - If the session refuses a plan (a loop, or something left behind), the model gets one chance to react. The second
  *   refusal in a row ends the run.
  */
-import { Attempt, Excerpt, type FanoutError, Plan, type Report, Session, SessionError } from "@toolscope/core"
+import {
+  Attempt,
+  Excerpt,
+  type FanoutError,
+  Judgement,
+  Plan,
+  type Report,
+  Session,
+  SessionError
+} from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import type { Options } from "../Agent.ts"
 import * as End from "../End.ts"
@@ -321,7 +330,7 @@ const conclude = (
           })
         }
         case "PlanError": {
-          const { faults } = error
+          const faults = error.faults.map((fault) => Judgement.ofFault(fault, "application"))
           const why = faults.map(({ message, pointer }) => `${pointer}: ${message}`).join("; ")
           return addResults(run, state, refuseAll(turn, `the plan of this turn is invalid. ${why}`))
         }

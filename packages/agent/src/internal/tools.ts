@@ -4,7 +4,7 @@
  * The model may see two additions: a parameter `toolscope_policy` of every tool, and a tool `fanout` that takes a whole
  * plan.
  */
-import { PlanError, Tool } from "@toolscope/core"
+import { PlanDocument, PlanError, Tool } from "@toolscope/core"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -19,7 +19,16 @@ import {
   offer,
   type Toolkit
 } from "./ai.ts"
-import { fanoutName, fanoutTool } from "./fanoutTool.ts"
+
+/** The tool that takes a plan. */
+export const fanoutName = "fanout"
+
+const fanoutTool: Offered = {
+  name: fanoutName,
+  description: PlanDocument.description,
+  schema: PlanDocument.jsonSchemaOf([], { form: "compact" }) as Offered["schema"],
+  isStrict: false
+}
 
 /** The parameter with which the model declares a call as essential or advisory. */
 export const policyName = "toolscope_policy"
@@ -101,7 +110,8 @@ export const toolsOf = (
     const inStrictMode = new Set<string>()
     const withPolicy = new Set<string>()
     const offered = tools.map((tool): Offered => {
-      const { description, name } = tool
+      const { name } = tool
+      const description = PlanDocument.descriptionOf(tool)
       const strictSchema = declarations.strict ? (strict.parameters(name) as Json | undefined) : undefined
       const isStrict = strictSchema !== undefined
       if (isStrict) inStrictMode.add(name)

@@ -9,10 +9,9 @@ import * as Schema from "effect/Schema"
 import type { Call } from "../Agent.ts"
 import { maxDepth, type ModelCall, modelOutput, type Output, type Prompt, type Result, textPart } from "./ai.ts"
 import { caveatOf, explain, type Explanation, faulty, gravity, isSuccess, notRun } from "./explain.ts"
-import { fanoutName } from "./fanoutTool.ts"
 import { faultOf, isCutOff } from "./received.ts"
 import type { Rules } from "./rules.ts"
-import { type AgentTools, policyName } from "./tools.ts"
+import { type AgentTools, fanoutName, policyName } from "./tools.ts"
 
 /** A valid call. */
 export interface Planned extends Call {
@@ -118,8 +117,8 @@ const readCall = (
       notRun(`${policyName} must be "essential", "advisory" or absent, got ${JSON.stringify(policy)}`)
     )
   const encoded = tools.inStrictMode.has(name) ? tools.strict.readParameters(name, rest) : rest
-  const options = { author: "application", rules } as const
-  return PlanDocument.decode({ toolscope: 1, plan: { call: name, params: encoded } }, [tool], options).pipe(
+  const document = { toolscope: 1, plan: { call: name, params: encoded } }
+  return PlanDocument.decode(document, [tool], { author: "model", rules }).pipe(
     Effect.map(({ plan }): Planned => ({ id, key, name, tool, params: encoded, policy, plan, settings: undefined })),
     Effect.catch(({ faults }) => Effect.succeed(faulty("invalid parameters", faults, "/plan/params")))
   )
@@ -140,7 +139,9 @@ const readPlan = (
 ): Effect.Effect<Planned | Explanation> => {
   const common = { id, key, name: fanoutName, tool: undefined, params, policy: undefined }
   const options = { author: "model", rules } as const
-  return PlanDocument.decode(tools.strict.readPlan(params), [...tools.byName.values()], options).pipe(
+  const written = tools.strict.readPlan(params)
+  const document = rules > 1 && isRecord(written) ? { toolscope: 1, ...written } : written
+  return PlanDocument.decode(document, [...tools.byName.values()], options).pipe(
     Effect.map(({ plan, settings }): Planned => ({ ...common, plan, settings })),
     Effect.catch(({ faults }) => Effect.succeed(faulty("invalid plan", faults)))
   )

@@ -59,10 +59,10 @@ describe("the gateway offers", () => {
         tools.map(({ annotations, description, name }) => [name, description?.slice(0, 8), annotations]),
         [
           ["double", "Twice as", { readOnlyHint: true }],
-          ["act", "", { readOnlyHint: false, destructiveHint: true, idempotentHint: false }],
+          ["act", "Cannot b", { readOnlyHint: false, destructiveHint: true, idempotentHint: false }],
           [
             "fanout",
-            "Runs a p",
+            "Runs cal",
             {
               title: "Run tools in parallel",
               readOnlyHint: false,

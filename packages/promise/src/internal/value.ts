@@ -2,6 +2,7 @@
  * The value of a run in its plain form: a list where the plan was built with a list, `null` for an advisory that gave nothing, and outcomes
  * with plain errors. Nothing here recurses, because a plan may be nested as deep as memory allows.
  */
+import { expand } from "@toolscope/core/PlanDocument"
 import type * as CoreReport from "@toolscope/core/Report"
 import * as Option from "effect/Option"
 import { wasList } from "./plan.ts"
@@ -38,7 +39,7 @@ type Data = Readonly<Record<string, unknown>>
 /** All nodes of a plan without faults, in plan order. */
 export const partsOf = (plan: unknown): ReadonlyArray<Part> => {
   const parts: Array<Part> = []
-  const pending = [{ data: plan as Data, parent: -1, pointer: "/plan" }]
+  const pending = [{ data: expand({ plan }).plan as Data, parent: -1, pointer: "/plan" }]
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     const { data, parent, pointer } = next
     const above = parts[parent]

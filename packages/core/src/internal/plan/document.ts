@@ -55,7 +55,7 @@ const kinds = <N extends Schema.Constraint, C extends Schema.Constraint>(node: N
   }),
   firstSuccess: Schema.Struct({ firstSuccess: children, stagger: Schema.optionalKey(DurationText) }),
   advisory: Schema.Struct({ advisory: node, grace: Schema.optionalKey(DurationText) }),
-  settled: Schema.Struct({ settled: node }),
+  settled: Schema.Struct({ settled: Schema.Union([node, children]) }),
   atomic: Schema.Struct({ atomic: node }),
   deadline: Schema.Struct({ deadline: DurationText, of: node })
 })

@@ -2,11 +2,15 @@
  * The list of tools that the gateway offers: the given tools, and `fanout`. Pure.
  */
 import type { Tool as Listed, ToolAnnotations } from "@modelcontextprotocol/server"
-import { Contract, Tool } from "@toolscope/core"
+import { PlanDocument, Tool } from "@toolscope/core"
 import { isPortable } from "../jsonSchema.ts"
 import { hostName } from "../names.ts"
 import { originOf, remember } from "../origins.ts"
-import { type Form, type Json, planSchema } from "./planSchema.ts"
+
+/** `refs` is the full schema of plans, with references. */
+export type Form = "inline" | "refs"
+
+type Json = { readonly [key: string]: unknown }
 
 export const fanout = "fanout"
 
@@ -44,7 +48,7 @@ const listed = (tool: Tool.Any): Listed => {
   return {
     name: tool.name,
     ...(title === undefined ? {} : { title }),
-    description: tool.description,
+    description: PlanDocument.descriptionOf(tool),
     inputSchema: inputOf(tool),
     ...(hasStructure(tool) ? { outputSchema: outputSchema as ObjectSchema } : {}),
     ...more,
@@ -65,40 +69,24 @@ const annotationsOfAll = (tools: ReadonlyArray<Tool.Any>): ToolAnnotations => {
   }
 }
 
-const describe = (
-  tools: ReadonlyArray<Tool.Any>,
-  instructions: Instructions,
-  starting: ReadonlyArray<string>
-): string => {
-  const names = (some: ReadonlyArray<Tool.Any>) => some.map(({ name }) => name).join(", ") || "none"
-  const reading = tools.filter(({ contract }) => contract.effect === "none")
-  const beside = tools.filter(({ contract }) => Contract.canUndo(contract))
-  const example = {
-    plan: {
-      all: [
-        { id: "a", call: tools[0]?.name ?? "TOOL", params: {} },
-        {
-          id: "b",
-          quorum: 1,
-          of: ["c", "d"].map((id, i) => ({ id, call: (tools[i + 1] ?? tools[0])?.name ?? "TOOL", params: {} }))
-        }
-      ]
-    }
+const planSchema = (tools: ReadonlyArray<Tool.Any>, form: Form): object => {
+  if (form === "refs") {
+    // the version is optional, and a host that validates arguments must pass on the settings that we accept but do not offer
+    const {
+      $schema: _,
+      additionalProperties: _closed,
+      ...full
+    } = PlanDocument.jsonSchemaOf(tools, { author: "model" }) as Json
+    const schema = { ...full, required: ["plan"] }
+    // one tool with a broken reference in its schema must not break the whole list
+    if (isPortable(schema)) return schema
   }
-  return [
-    "Runs a plan: several calls of the other tools, in parallel. Reports how each call ended. The value has the shape of the plan, with the ids as keys.",
-    "A NODE is one of:",
-    '{"call": TOOL, "params": {…}, "timeout"?: DURATION, "retry"?: number of further attempts}',
-    '{"all": [CHILD…]}: every child must succeed, except optional ones: {"id", "advisory": NODE, "grace"?: DURATION}',
-    '{"quorum": N, "of": [CHILD…], "agree"?: true}: N children must succeed (with equal values); the rest is stopped',
-    '{"firstSuccess": [CHILD…], "stagger"?: DURATION}: the first child that succeeds; the rest is stopped. "stagger": "infinity" tries one after the other',
-    '{"settled": NODE}: never fails · {"atomic": NODE}: undone if it fails · {"deadline": DURATION, "of": NODE}',
-    'A CHILD is a NODE with an "id" that is unique among its siblings.',
-    `Example: ${JSON.stringify(example)}`,
-    reading.length === tools.length
-      ? "All tools only read."
-      : `Tools that only read: ${names(reading)}. All others act, so they are never repeated, and never run beside other children of a firstSuccess unless their effects can be undone${beside.length > reading.length ? ` (${names(beside.filter((tool) => !reading.includes(tool)))})` : ""}.`,
-    "An invalid plan is refused before anything starts, with a list of all faults.",
+  return PlanDocument.jsonSchemaOf(tools, { form: "inline" })
+}
+
+const describe = (instructions: Instructions, starting: ReadonlyArray<string>): string =>
+  [
+    PlanDocument.description,
     ...Object.entries(instructions).map(
       ([server, said]) => `Server ${JSON.stringify(server)} says about its tools: ${JSON.stringify(said)}`
     ),
@@ -107,7 +95,6 @@ const describe = (
         `Server ${JSON.stringify(server)} is still starting, or waits until the user has logged in. Its tools come later.`
     )
   ].join("\n")
-}
 
 /** The tools under names that every host accepts. */
 export const hosted = (tools: ReadonlyArray<Tool.Any>): ReadonlyArray<Tool.Any> =>
@@ -137,7 +124,7 @@ export const listing = (
   {
     name: fanout,
     title: "Run tools in parallel",
-    description: describe(tools, instructions, starting),
+    description: describe(instructions, starting),
     inputSchema: planSchema(tools, form) as Listed["inputSchema"],
     annotations: annotationsOfAll(tools)
   }

@@ -8,8 +8,7 @@ import * as Effect from "effect/Effect"
 import { isDeepStrictEqual } from "node:util"
 import type { Servers } from "../../McpTools.ts"
 import { isToolOf } from "../names.ts"
-import { hosted, listing } from "./listing.ts"
-import type { Form } from "./planSchema.ts"
+import { type Form, hosted, listing } from "./listing.ts"
 
 /** The first list waits so long for the servers: half a second is left to write it, so that the host has it within five seconds. */
 const listPatience = "4500 millis"

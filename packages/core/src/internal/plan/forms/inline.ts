@@ -1,59 +1,23 @@
 /**
- * The JSON Schema for the parameters of `fanout`: plans over the offered tools, and only what their contracts allow. Pure.
- *
- * There are two forms, because some hosts drop `$defs`, and some cannot read recursive schemas.
- *
- * - `inline`: without references, and without the parameters of the tools, which the host reads in their own schemas. Nodes below the first list are
- *   described in words.
- * - `refs`: the whole recursive format with all parameters, with references into `$defs`.
- *
- * We check plans against the whole format in both cases.
+ * A schema of plans without references, because some MCP hosts drop `$defs`, and some cannot read recursive schemas. It names the tools, and allows only
+ * what their contracts allow, but leaves their parameters to their own schemas. Nodes below the first list are described by their keys.
  */
-import { Contract, PlanDocument, type Tool } from "@toolscope/core"
-import { isPortable } from "../jsonSchema.ts"
+import * as Contract from "../../../Contract.ts"
+import type * as Tool from "../../../Tool.ts"
 
-export type Form = "inline" | "refs"
-
-/** A JSON Schema, as an object. */
-export type Json = { readonly [key: string]: unknown }
-
-export const planSchema = (tools: ReadonlyArray<Tool.Any>, form: Form): Json => {
-  const whole = form === "refs" ? withRefs(tools) : undefined
-  // one tool with a broken reference in its schema must not break the whole list
-  return whole !== undefined && isPortable(whole) ? whole : inline(tools)
-}
+type Json = { readonly [key: string]: unknown }
 
 /** Milliseconds, or text such as "2 seconds". */
-const duration = (description?: string): Json => ({
-  anyOf: [{ type: "string" }, { type: "number" }],
-  ...(description === undefined ? {} : { description })
-})
+const duration = (): Json => ({ anyOf: [{ type: "string" }, { type: "number" }] })
 
 const id: Json = { type: "string" }
 const positive: Json = { type: "integer", minimum: 1 }
 
+/** Stays open, so that a host that validates arguments passes on the settings that we accept but do not offer. */
 const top = (plan: Json): Json => ({
   type: "object",
-  properties: {
-    toolscope: { type: "integer", minimum: 1, maximum: 1, description: "Version of the plan format, optional" },
-    plan,
-    drain: duration("How long to wait for stopped calls. Default 2 seconds"),
-    undo: duration("How long undoing effects may take. Default 5 seconds"),
-    concurrency: { ...positive, description: "How many calls may run at the same time. Default 8" },
-    budget: {
-      type: "object",
-      description: "Limits for the plan. Without a limit, use is unlimited",
-      properties: {
-        calls: { type: "integer", minimum: 0 },
-        attempts: { type: "integer", minimum: 0 },
-        wallClock: duration(),
-        costs: { type: "object", additionalProperties: { type: "number" } }
-      },
-      additionalProperties: false
-    }
-  },
-  required: ["plan"],
-  additionalProperties: false
+  properties: { plan, concurrency: { ...positive, description: "How many calls may run at the same time. Default 8" } },
+  required: ["plan"]
 })
 
 /** An object with these keys and no others. */
@@ -87,17 +51,24 @@ const groupNodes = (list: (undoable: boolean) => Json): ReadonlyArray<Json> => {
   const overlapping = { firstSuccess: list(true), stagger: duration() }
   const oneByOne = { firstSuccess: list(false), stagger: { type: "string", enum: ["infinity"] } }
   const node = { type: "object", description: "A node in the same form as plan" }
+  const children = {
+    type: "array",
+    items: { type: "object" },
+    description: "Children in the same form as those of all"
+  }
   return [
     closed(false, { all: list(false) }, ["all"]),
     closed(false, keeping, ["quorum", "of"]),
     closed(false, undoing, ["quorum", "of", "surplus"]),
     closed(false, overlapping, ["firstSuccess"]),
     closed(false, oneByOne, ["firstSuccess", "stagger"]),
-    closed(false, { settled: node }, ["settled"]),
+    closed(false, { settled: { anyOf: [node, children] } }, ["settled"]),
     closed(false, { atomic: node }, ["atomic"]),
     closed(false, { deadline: duration(), of: node }, ["deadline", "of"])
   ]
 }
+
+const nodes: Json = { type: "array", items: { type: "object" } }
 
 /** A group inside another group, described only by its keys. */
 const nestedGroup: Json = {
@@ -105,10 +76,9 @@ const nestedGroup: Json = {
   description: "A group in the same form as plan, with an id",
   properties: {
     id,
-    ...Object.fromEntries(
-      ["all", "of", "firstSuccess"].map((key) => [key, { type: "array", items: { type: "object" } }])
-    ),
-    ...Object.fromEntries(["advisory", "settled", "atomic"].map((key) => [key, { type: "object" }])),
+    ...Object.fromEntries(["all", "firstSuccess"].map((key) => [key, nodes])),
+    ...Object.fromEntries(["of", "settled"].map((key) => [key, { anyOf: [nodes, { type: "object" }] }])),
+    ...Object.fromEntries(["advisory", "atomic"].map((key) => [key, { type: "object" }])),
     ...Object.fromEntries(["stagger", "grace", "deadline"].map((key) => [key, duration()])),
     quorum: positive,
     agree: { type: "boolean" },
@@ -118,16 +88,10 @@ const nestedGroup: Json = {
   additionalProperties: false
 }
 
-const inline = (tools: ReadonlyArray<Tool.Any>): Json => {
+export const inlineSchema = (tools: ReadonlyArray<Tool.Any>): Json => {
   const list = (undoable: boolean): Json => {
     const allowed = tools.filter(({ contract }) => !undoable || Contract.canUndo(contract))
     return { type: "array", items: { anyOf: [...calls(true, allowed), nestedGroup] } }
   }
   return top({ anyOf: [...calls(false, tools), ...groupNodes(list)] })
-}
-
-/** The schema of the core, but with an optional version. */
-const withRefs = (tools: ReadonlyArray<Tool.Any>): Json => {
-  const { $schema: _, ...schema } = PlanDocument.jsonSchemaOf(tools, { author: "model" }) as Json
-  return { ...schema, required: ["plan"] }
 }

@@ -3,10 +3,10 @@
  * retry, a race or an undo only where the contracts do. Decoding checks what depends on the whole plan, such as unique
  * ids.
  */
-import * as Contract from "../../Contract.ts"
-import type * as Tool from "../../Tool.ts"
-import { defined } from "../data/json.ts"
-import { hoistAll, type JsonSchema } from "../tool/parametersSchema.ts"
+import * as Contract from "../../../Contract.ts"
+import type * as Tool from "../../../Tool.ts"
+import { defined } from "../../data/json.ts"
+import { hoistAll, type JsonSchema } from "../../tool/parametersSchema.ts"
 
 const ref = (name: string): JsonSchema => ({ $ref: `#/$defs/${name}` })
 const only = (value: string): JsonSchema => ({ type: "string", enum: [value] })
@@ -19,7 +19,7 @@ type Family = "" | "Undoable"
 
 type Kind = readonly [required: Fields, optional: Fields]
 
-export const planSchemaOf = (tools: ReadonlyArray<Tool.Any>, isByModel: boolean): object => {
+export const fullSchema = (tools: ReadonlyArray<Tool.Any>, isByModel: boolean): object => {
   const all = hoistAll(tools)
   const definitions: Record<string, unknown> = {}
   const object = (required: Fields, optional: Fields = {}): JsonSchema => ({
@@ -87,6 +87,7 @@ export const planSchemaOf = (tools: ReadonlyArray<Tool.Any>, isByModel: boolean)
       ...(isUndoable ? [] : acting),
       ...(isUndoable || hasUndoable ? undone : []),
       [{ settled: node }, {}],
+      [{ settled: list(ref(`${family}AllChild`)) }, {}],
       [{ deadline: duration, of: node }, {}]
     ]
   }
@@ -118,7 +119,7 @@ export const planSchemaOf = (tools: ReadonlyArray<Tool.Any>, isByModel: boolean)
     $schema: "https://json-schema.org/draft/2020-12/schema",
     ...object(
       { toolscope: { type: "integer", enum: [1], description: "Version of the format" }, plan: ref("Node") },
-      { drain: duration, undo: duration, concurrency: whole(1), budget }
+      isByModel ? { concurrency: whole(1) } : { drain: duration, undo: duration, concurrency: whole(1), budget }
     ),
     $defs: definitions
   }

@@ -77,6 +77,7 @@ const app = await Application.bootstrap(
     categoryOrder: [...new Set(Object.values(purposes).flatMap(Object.keys)), "*", "Other", "Deprecated"],
     navigation: { includeCategories: true, includeFolders: false },
     sortEntryPoints: false,
+    useFirstParagraphOfCommentAsSummary: true,
     sort: ["source-order"],
     validation: { notExported: false, invalidLink: true },
     treatValidationWarningsAsErrors: true
@@ -94,10 +95,20 @@ const categorise = (parent, groups) => {
     if (category !== undefined) comment.blockTags.push(new CommentTag("@category", [{ kind: "text", text: category }]))
   }
 }
+/** The comment at the top of a module. TypeDoc reads it only if it has a `@module` tag. */
+const headerOf = (source) => {
+  const text = (/^\/\*\*([\s\S]*?)\*\//.exec(source)?.[1] ?? "").replaceAll(/^ *\* ?|@since .*/gm, "").trim()
+  return new Comment(
+    text.split(/\{@link ([^}]*)\}/).map((part, i) => ({ text: part, ...(i % 2 === 0 ? { kind: "text" } : link) }))
+  )
+}
+const link = { kind: "inline-tag", tag: "@link" }
 app.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
-  if (!reflection.kindOf(ReflectionKind.Module)) return
-  const file = context.getSymbolFromReflection(reflection)?.valueDeclaration?.fileName
-  reflection.name = entries.get(resolve(file ?? "")) ?? reflection.name
+  if (!reflection.kindOf(ReflectionKind.SomeModule)) return
+  const file = context.getSymbolFromReflection(reflection)?.valueDeclaration
+  if (file?.fileName === undefined) return
+  reflection.name = entries.get(resolve(file.fileName)) ?? reflection.name
+  reflection.comment = headerOf(file.text)
 })
 app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
   for (const [path, groups] of Object.entries(purposes)) {

@@ -22,7 +22,7 @@ export const purposes = {
   "@toolscope/core Session": {
     "Replan within a session": "make layer Current Session Options FanoutOptions Settled",
     "Run a durable program": "run step answer deny send ProgramOptions Message Begun",
-    "Read a log": "status questions runs journal beginsWith Status StoredRun"
+    "Read a log": "status questions runs journal beginsWith rules Status StoredRun"
   },
   "@toolscope/promise": {
     "Define tools":

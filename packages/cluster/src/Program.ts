@@ -48,7 +48,10 @@ export interface Program<in out I, in out A, in out E> {
    * the stream is ready. Fails when the session moves to another runner: then ask again.
    */
   readonly events: (id: string) => Stream.Stream<Journal.Event | undefined, ProgramError, Runner>
-  /** Lets the runner of this process run the program. Every runner of the cluster needs it. `tools` is the option of `Session.run`. */
+  /**
+   * Lets the runner of this process run the program. Every runner of the cluster needs it. `tools` is the option of
+   * `Session.run`. The program gets the services of this layer, not those of the cluster, such as its `SqlClient`.
+   */
   readonly layer: <R>(
     program: (input: I, id: string) => Effect.Effect<A, E, R>,
     options?: { readonly tools?: ReadonlyArray<Tool.Any> }

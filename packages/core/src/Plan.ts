@@ -371,6 +371,14 @@ export const quorum = <const C extends Children<Any>>(
     /**
      * The counted results must agree: `true` compares them as JSON, an `Equivalence` by your own rule. Default: they
      * may differ.
+     *
+     * If your function throws or returns a promise, the quorum fails at once. The report lists that error with the
+     * quorum, and it is the `cause` if the fan-out fails as a result. A durable program compares each pair only once.
+     *
+     * `true` compares the results after their `success` schemas have encoded them. The comparison calls `toJSON`, and
+     * ignores the order of keys and fields that are `undefined`. But `Schema.optional` encodes `undefined` as `null`,
+     * so under that schema `{ note: undefined }` and `{}` differ. Results also agree if they differ only in a field that
+     * `toJSON` omits, or in a private one without a getter: use a `success` schema or an `Equivalence` for those.
      */
     readonly agree?: true | Equivalence<Value<Members<C>>>
     /**

@@ -170,7 +170,10 @@ export interface Options<P extends AnySchema, S extends AnySchema, F extends Sch
   readonly parameters?: P
   /** Checks the answer. Default: any value, unchecked. */
   readonly success?: S
-  /** The errors that the handler declares. Default: none. */
+  /**
+   * The errors that the handler declares. Default: none. If this schema throws, Toolscope logs a warning, and the caller
+   * still gets the typed error.
+   */
   readonly failure?: F
   /** Says what the tool does to the world, what its failure means, and how it stops. */
   readonly contract: Contract

@@ -83,6 +83,20 @@ export interface ProgramOptions {
   /**
    * Stops an unfinished program: replays its log, then interrupts it. Only undos and finalizers start new work.
    * Default `false`.
+   *
+   * A program that has succeeded or failed returns its stored result instead, and one that died usually dies again. A
+   * program that still runs one second after its replay has ended is interrupted. These limits also apply to an
+   * interruption during a replay or a suspension:
+   *
+   * - Only code that cannot be interrupted may start a call. So a finalizer must call `Fanout.run` directly, and not
+   *   under a timeout or in a parallel branch. A forked fiber keeps running until its parent's finalizers have ended.
+   * - The interruption comes at the last stored run, even if that run had ended. So an `onInterrupt` around that run is
+   *   called, and a finalizer that the program added after it is not.
+   * - If the process died while a finalizer ran a plan, that plan is stopped too. If a finalizer died with a defect, the
+   *   plans that it had not started do not run.
+   * - If the program has changed, and now waits outside a run, the stop may never end.
+   * - A nested `Session.run` may be left unfinished, so stop that session too. If the program had continued without the
+   *   nested result, the stop may fail before its undos. Check that `Session.status` is `interrupted` afterwards.
    */
   readonly stop?: boolean
   /** How long a handover waits for running calls to end, and how long a stop waits for a replay to catch up. Default 2 seconds. */

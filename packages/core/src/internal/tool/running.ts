@@ -31,6 +31,11 @@ export interface CommitOptions<A, RUndo = never, RProbe = never> {
   readonly success?: Schema.ConstraintCodec<A, any>
   /**
    * Undoes this effect, by its key. Must also work if nothing had happened. Default: the `compensate` of the contract.
+   *
+   * The undo gets the handler's services, including an SQL transaction around the gate, which may have ended by then. If
+   * you cannot move the transaction inside the gate, detach the undo with
+   * `Effect.updateContext(undo, Context.omit(sql.transactionService))`. A detached undo cannot see uncommitted rows, so
+   * do this only if it never runs while the transaction is open.
    */
   readonly compensate?: (done: Done<A>) => Effect.Effect<unknown, unknown, RUndo>
   /**

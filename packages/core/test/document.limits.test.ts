@@ -24,7 +24,7 @@ describe("a document beyond a limit is refused with one short fault", () => {
       for (const read of readers) {
         assert.deepStrictEqual(yield* messagesOf(read(deepest)), [])
         assert.deepStrictEqual(yield* messagesOf(read(tooDeep)), [
-          "the document is nested too deeply: at most 500 levels"
+          "the document is nested too deeply: at most 2,500 levels"
         ])
         assert.deepStrictEqual(yield* messagesOf(read(tooDeep, { rules: 1 })), [])
         assert.deepStrictEqual(yield* messagesOf(read(tooDeep, { unlimited: true })), [])

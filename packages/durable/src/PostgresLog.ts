@@ -31,7 +31,7 @@ const maxMessageSize = 2 ** 30
 export const make = (
   url: string | Redacted.Redacted,
   options: SqlLog.Options = {}
-): Effect.Effect<SqlLog.SqlLog, LogError, Scope.Scope> =>
+): Effect.Effect<SqlLog.PagedLog, LogError, Scope.Scope> =>
   Effect.gen(function* () {
     // with a `catch`, a bundler accepts that the package is missing
     const PgClient = yield* Effect.promise(() =>

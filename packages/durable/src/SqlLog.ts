@@ -28,6 +28,7 @@ import type { RowCodec } from "./Encryption.ts"
 import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { mailKey, withCheckedIds } from "./internal/ids.ts"
 import { durably, inTransaction } from "./internal/postgres.ts"
+import { listSessions, type Page, type StoredSession } from "./internal/listing.ts"
 import { migrate } from "./internal/schema.ts"
 
 /**
@@ -38,20 +39,7 @@ export interface Options {
   readonly encryption?: RowCodec
 }
 
-/**
- * A session, as the database knows it without reading its ticks.
- *
- * @since 0.1.0
- */
-export interface StoredSession {
-  readonly id: string
-  /** When its first and its last tick were stored, in milliseconds since the epoch. */
-  readonly startedAt: number
-  readonly updatedAt: number
-  /** The process that owns the session, or owned it last. `pid` is 0 if that process has released the session. */
-  readonly host: string
-  readonly pid: number
-}
+export type { Page, StoredSession } from "./internal/listing.ts"
 
 /**
  * A process that runs sessions.
@@ -115,6 +103,34 @@ export interface SqlLog extends Log {
   ) => Effect.Effect<Option<A>, E | LogError, R>
   /** Gives the space of deleted sessions back to the disk. PostgreSQL does that by itself. */
   readonly compact: Effect.Effect<void, LogError>
+}
+
+/**
+ * A log that can list its sessions page by page. Every log that this package makes is one.
+ *
+ * @since 0.2.0
+ */
+export interface PagedLog extends SqlLog {
+  /**
+   * Returns a part of {@link SqlLog.sessions}, in the same order. The database selects it. A session that changes
+   * between two pages moves to the front, so no later page has it. Dies if `limit` is not a whole number of at least 1.
+   *
+   * @example
+   * ```ts
+   * import { Session } from "@toolscope/core"
+   * import { SqliteLog } from "@toolscope/durable"
+   * import * as Effect from "effect/Effect"
+   *
+   * const secondPage = Effect.gen(function* () {
+   *   const log = yield* SqliteLog.make(":memory:")
+   *   for (const id of ["a", "b", "c"]) yield* Session.run(Effect.sleep(1), { id, log })
+   *   const first = yield* log.page({ limit: 2 })
+   *   return yield* log.page({ limit: 2, after: first.at(-1) })
+   * })
+   * console.log((await Effect.runPromise(Effect.scoped(secondPage))).length) // => 1
+   * ```
+   */
+  readonly page: (page: Page) => Effect.Effect<ReadonlyArray<StoredSession>, LogError>
 }
 
 const thisProcess = (): Process => ({ host: hostname(), pid: process.pid })
@@ -201,7 +217,7 @@ const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
  *
  * @since 0.1.0
  */
-export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog, LogError, SqlClient.SqlClient> =>
+export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedLog, LogError, SqlClient.SqlClient> =>
   Effect.gen(function* () {
     const sql = yield* SqlClient.SqlClient
     yield* whenFree(migrate)
@@ -412,24 +428,10 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
       )
     }
 
+    const page = (page: Page) => use(persist(listSessions(sql, page)))
+
     const log: SqlLog = {
-      sessions: use(
-        Effect.map(
-          persist(sql<{ readonly [K in keyof StoredSession]: StoredSession[K] | null }>`
-            SELECT id, host, pid,
-              (SELECT time FROM toolscope_ticks WHERE session = id ORDER BY seq LIMIT 1) AS ${sql("startedAt")},
-              (SELECT time FROM toolscope_ticks WHERE session = id ORDER BY seq DESC LIMIT 1) AS ${sql("updatedAt")}
-            FROM toolscope_sessions ORDER BY 5 DESC, id`),
-          (rows) =>
-            rows
-              .filter(({ startedAt }) => startedAt !== null)
-              // PostgreSQL returns a bigint
-              .map(
-                (row) =>
-                  ({ ...row, startedAt: Number(row.startedAt), updatedAt: Number(row.updatedAt) }) as StoredSession
-              )
-        )
-      ),
+      sessions: page({}),
       mail: (session) => use(mailOf(session)),
       drop,
       claim: (session, from = thisProcess()) =>
@@ -491,5 +493,5 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<SqlLog
         return use(Effect.map(posted, (rows) => rows.length > 0))
       }
     }
-    return withCheckedIds(sql, log)
+    return { ...withCheckedIds(sql, log), page }
   }).pipe(Effect.mapError(toLogError))

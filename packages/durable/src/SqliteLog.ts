@@ -52,7 +52,7 @@ const busyTimeout = "10 millis"
  *
  * @since 0.1.0
  */
-export const make = (filename: string, options: Options = {}): Effect.Effect<SqlLog.SqlLog, LogError, Scope.Scope> =>
+export const make = (filename: string, options: Options = {}): Effect.Effect<SqlLog.PagedLog, LogError, Scope.Scope> =>
   Effect.flatMap(
     Effect.mapError(persist(Effect.suspend(() => Layer.build(clientOf(filename, options)))), (error) =>
       toLogError(cannotOpen(error) ? new Error(`cannot open ${filename}: check that its folder exists`) : error)

@@ -7,7 +7,7 @@
  *
  * @since 0.1.0
  */
-import { Contract } from "@toolscope/core"
+import { Contract, PlanDocument, TextFile } from "@toolscope/core"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { escapeToken } from "effect/JsonPointer"
@@ -156,6 +156,13 @@ const globalFilters = ["mcp", "allowMCPServers", "excludeMCPServers", "includeTo
 const readInputs = Schema.decodeUnknownResult(Inputs, { errors: "all" })
 const readOwn = Schema.decodeUnknownResult(Own, { errors: "all", onExcessProperty: "error" })
 
+/** Writes a `startTimeout` such as `"90s"` in the spelling that its schema reads. */
+const respelled = (own: unknown): unknown => {
+  if (!isObject(own) || typeof own.startTimeout !== "string") return own
+  const millis = PlanDocument.millisOf(own.startTimeout)
+  return millis === undefined ? own : { ...own, startTimeout: millis === Infinity ? "Infinity" : `${millis} millis` }
+}
+
 /**
  * A configuration from JSON.
  *
@@ -214,7 +221,7 @@ export const decode = (json: unknown): Effect.Effect<Config, McpError> =>
         continue
       }
       const read = readServer(at, entry)
-      const own = entry.toolscope === undefined ? Result.succeed(undefined) : readOwn(entry.toolscope)
+      const own = entry.toolscope === undefined ? Result.succeed(undefined) : readOwn(respelled(entry.toolscope))
       if (Result.isFailure(read)) faults.push(...read.failure)
       if (Result.isFailure(own)) faults.push(...pointersOf(`${at}/toolscope`, own.failure))
       if (Result.isFailure(read) || Result.isFailure(own)) continue
@@ -233,17 +240,17 @@ export const decode = (json: unknown): Effect.Effect<Config, McpError> =>
   })
 
 /**
- * Parses the text of a configuration: JSON that may have comments and trailing commas.
+ * Parses the text of a configuration: JSON that may have comments, trailing commas, single quotes and bare keys. Fails
+ * with the line and column of a repeated key or a stray backslash. An integer that JavaScript cannot hold is a bigint.
  *
  * @since 0.1.0
  */
 export const toJson = (text: string): Effect.Effect<unknown, McpError> =>
   Effect.suspend(() => {
     try {
-      return Effect.succeed(JSON5.parse<unknown>(text))
+      return Effect.succeed(TextFile.parseJson(text, { json5: (literal) => JSON5.parse(literal) }))
     } catch (error) {
-      const why = (error as SyntaxError).message.replace("JSON5: ", "")
-      return fail([{ pointer: "", message: `not valid JSON: ${why}` }])
+      return fail([{ pointer: "", message: `not valid JSON: ${(error as SyntaxError).message}` }])
     }
   })
 

@@ -1,22 +1,21 @@
 /**
  * `toolscope run`: checks all input, runs the plan, and prints the report.
  */
-import { Contract, Fanout, PlanDocument } from "@toolscope/core"
+import { Contract, Fanout } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import { readFile } from "node:fs/promises"
-import { buffer } from "node:stream/consumers"
 import type { RunFlags } from "../internal/arguments.ts"
 import type { Foreign } from "../internal/foreign.ts"
+import { checkJournal, type JournalFile } from "../internal/journalFile.ts"
 import { launch, openJournal, type Options, type Result as Ended, type Running, runToEnd } from "../internal/launch.ts"
 import type { Output } from "../internal/output.ts"
-import { describe, type Fault, fault, Refusal } from "../internal/refusal.ts"
+import { decodePlan, type IsEarlier, readPlan } from "../internal/planFile.ts"
+import { type Fault, Refusal } from "../internal/refusal.ts"
 import { newRunId } from "../internal/runId.ts"
-import { openSession, post } from "../internal/session.ts"
+import { continuesEarlier, openSession, post } from "../internal/session.ts"
 import { loadAll, openAll, type Step } from "../internal/sources.ts"
-import { decodeText } from "../internal/textFile.ts"
 import { userName } from "../internal/user.ts"
 
 export const run = (flags: RunFlags, output: Output, foreign: Foreign, options: Options): Promise<number> =>
@@ -28,29 +27,31 @@ const program = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusa
 const elsewhere = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const { misplaced, runRemote } = yield* Effect.promise(() => import("../internal/remote.ts"))
-    const document = yield* Effect.promise(() => readPlan(flags.plan))
-    const journal = yield* Effect.promise(() => openJournal(flags.journal))
-    yield* Effect.addFinalizer(() => Effect.promise(async () => journal.value?.close()))
-    const faults = [...misplaced(flags), ...document.faults, ...journal.faults]
+    const file = yield* Effect.promise(() => readPlan(flags.plan, () => Effect.succeed(false)))
+    const journal = yield* journalOf(running, flags)
+    const faults = [...misplaced(flags), ...file.faults, ...journal.faults]
     if (faults.length > 0) return yield* new Refusal({ faults })
-    return yield* runRemote(running, document.value as Schema.Json, journal.value)
+    return yield* runRemote(running, Result.getOrThrow(file.document) as Schema.Json, journal.value)
   })
 
 const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const tracing =
       flags.trace === undefined ? undefined : yield* Effect.promise(() => import("../internal/traceFile.ts"))
-    const [loaded, document, journal, picture] = yield* Effect.all(
+    const journal = yield* journalOf(running, flags)
+    // without its journal, we cannot tell which session the command means
+    const hasSession = journal.faults.length === 0
+    const isEarlier: IsEarlier = (plan) => (hasSession ? continuesEarlier(flags, plan) : Effect.succeed(false))
+    const [loaded, file, picture] = yield* Effect.all(
       [
         Effect.promise(() => loadAll(flags)),
-        Effect.promise(() => readPlan(flags.plan)),
-        Effect.promise(() => openJournal(flags.journal)),
+        Effect.promise(() => readPlan(flags.plan, isEarlier)),
         Effect.promise(async () => tracing?.checkFile(flags.trace!))
       ],
-      { concurrency: 4 }
+      { concurrency: 3 }
     )
-    yield* Effect.addFinalizer(() => Effect.promise(async () => journal.value?.close()))
-    const faults = [...document.faults, ...loaded.faults, ...journal.faults, ...(picture?.faults ?? [])]
+    const faults = [...file.faults, ...loaded.faults, ...journal.faults, ...(picture?.faults ?? [])]
+    if (!hasSession) return yield* new Refusal({ faults })
     const refuse = (faults: ReadonlyArray<Fault>) =>
       Effect.flatMap(Effect.result(openSession(flags, undefined)), (session) => {
         const more = Result.isFailure(session) ? session.failure.faults : []
@@ -59,9 +60,7 @@ const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, 
     if (faults.length > 0) return yield* refuse(faults)
 
     const tools = (yield* openAll(loaded.value, running.output)).map(({ tool }) => tool)
-    const { plan, settings } = yield* Effect.catch(PlanDocument.decode(document.value, tools), ({ faults }) =>
-      refuse(faults)
-    )
+    const { document, plan, settings } = yield* Effect.catch(decodePlan(file, tools, isEarlier), refuse)
     // choose the session last, because another process may begin it while the tools open
     const stored = yield* openSession(flags, plan)
     const { id, isContinued } = stored
@@ -70,7 +69,7 @@ const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, 
       const contracts = Object.fromEntries(tools.map(({ contract, name }) => [name, Contract.toData(contract)]))
       running.scene.continues({
         run: `${id}.1`,
-        plan: (document.value as { readonly plan: Schema.Json }).plan,
+        plan: (document as { readonly plan: Schema.Json }).plan,
         contracts
       })
     }
@@ -87,18 +86,13 @@ const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, 
     return { ...ended, unwritten: yield* tracing.writeTrace(flags.trace!, stored.log, id) }
   })
 
-const readPlan = async (path: string): Promise<Step<unknown>> => {
-  const name = path === "-" ? "the plan on standard input" : `the plan ${path}`
-  const wrong = (message: string, tag: Fault["_tag"]) => ({ value: undefined, faults: [fault(message, tag)] })
-  let text: string
-  try {
-    text = decodeText(await (path === "-" ? buffer(process.stdin) : readFile(path)))
-  } catch (error) {
-    return wrong(`${name} cannot be read: ${describe(error)}`, "BadFile")
-  }
-  try {
-    return { value: JSON.parse(text), faults: [] }
-  } catch (error) {
-    return wrong(`${name} is not valid JSON: ${describe(error)}`, "BadJson")
-  }
-}
+/** Opens and checks the file of `--journal`, and closes it with the scope. */
+const journalOf = (
+  { output }: Running,
+  { journal: path }: RunFlags
+): Effect.Effect<Step<JournalFile | undefined>, never, Scope.Scope> =>
+  Effect.gen(function* () {
+    const { faults, value } = yield* Effect.promise(() => openJournal(path))
+    yield* Effect.addFinalizer(() => Effect.promise(async () => value?.close()))
+    return { value, faults: value === undefined ? faults : yield* Effect.promise(() => checkJournal(path!, output)) }
+  })

@@ -24,6 +24,7 @@ import { describe, type Fault, fault, Refusal } from "../internal/refusal.ts"
 import { closing, type ServeFlags } from "../internal/serveArguments.ts"
 import * as Signals from "../internal/signals.ts"
 import { loadAll, openAll } from "../internal/sources.ts"
+import { durationOf } from "../internal/time.ts"
 
 export const serve = async (flags: ServeFlags, output: Output, foreign: Foreign): Promise<number> => {
   const fiber = Effect.runFork(Effect.scoped(program(flags, output)))
@@ -59,8 +60,6 @@ export const serve = async (flags: ServeFlags, output: Output, foreign: Foreign)
   return first === undefined ? exitCodes.internal : exitCodes[first]
 }
 
-const durationOf = (text: string) => Duration.fromInput(text as Duration.Input)
-
 const program = (flags: ServeFlags, output: Output): Effect.Effect<never, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const loaded = yield* Effect.promise(() => loadAll(flags))
@@ -92,13 +91,13 @@ const program = (flags: ServeFlags, output: Output): Effect.Effect<never, Refusa
     if (faults.length > 0) return yield* new Refusal({ faults })
 
     const target = flags.log ?? defaultLog()
-    const options = { ...(yield* prepare(target)), drain: flags.drain as Duration.Input }
+    const options = { ...(yield* prepare(target)), drain: Option.getOrThrow(drain) }
     if (!isDatabase(target)) createFile(`${target}-runner`)
     const runner = isDatabase(target)
       ? Runner.postgres(target, {
           ...options,
           address: { host, port: Number(port) },
-          lease: flags.lease as Duration.Input
+          lease: Option.getOrThrow(lease)
         })
       : Runner.sqlite(target, options)
     const tools = (yield* openAll(loaded.value, output)).map(({ tool }) => tool)

@@ -8,7 +8,6 @@ import * as Result from "effect/Result"
 import { existsSync } from "node:fs"
 import { readAnswers } from "../internal/answers.ts"
 import { forgetFirst } from "../internal/choice.ts"
-import { shellLine } from "../internal/commandLine.ts"
 import { exitCodes } from "../internal/exitCodes.ts"
 import { reportText } from "../internal/human.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../internal/logs.ts"
@@ -16,7 +15,9 @@ import type { Output } from "../internal/output.ts"
 import { fault, Refusal } from "../internal/refusal.ts"
 import { newRunId } from "../internal/runId.ts"
 import { copy, post } from "../internal/session.ts"
+import { findSessions, type Listed, nextPageLine } from "../internal/sessionList.ts"
 import type { AnswerFlags, DeleteFlags, ListFlags, SessionsFlags } from "../internal/sessionsArguments.ts"
+import { flag, sessionFlag, shellLine } from "../internal/shell.ts"
 import { isOver, isTaken, type Summary, summaryOf } from "../internal/summary.ts"
 import { questionLines } from "../internal/suspension.ts"
 import { oneLine, paintFor, printable, table } from "../internal/text.ts"
@@ -49,10 +50,11 @@ const run = (flags: SessionsFlags) =>
     const target = flags.log ?? defaultLog()
     // looking for sessions must not create a log
     if (!isDatabase(target) && !existsSync(target)) {
-      if (flags.action === "list" && flags.log === undefined) return printList([])
+      if (flags.action === "list" && flags.log === undefined) return printList(flags, { found: [], next: undefined })
       return yield* refuse(`there is no log ${nameOf(target)}`)
     }
     const log = yield* (isWriting(flags) ? openLog : readLog)(target)
+    if (flags.action === "list") return printList(flags, yield* findSessions(flags, target, log))
     const all = yield* orRefuse(target, log.sessions)
     const find = (id: string) => {
       const session = all.find((one) => one.id === id)
@@ -61,8 +63,6 @@ const run = (flags: SessionsFlags) =>
         : orRefuse(target, summaryOf(log, session))
     }
     switch (flags.action) {
-      case "list":
-        return yield* list(flags, all, (session) => orRefuse(target, summaryOf(log, session)))
       case "show":
         return show(flags, yield* find(flags.id), yield* orRefuse(target, log.mail(flags.id)))
       case "answer":
@@ -72,38 +72,17 @@ const run = (flags: SessionsFlags) =>
         yield* copy(log, flags.id, flags.file, yield* orRefuse(target, log.mail(flags.id)))
         return {
           json: { session: flags.id, log: nameOf(flags.file) },
-          text: `copied session ${flags.id}: continue it with \`toolscope run PLAN --log ${nameOf(flags.file)}\`\n`
+          text: `copied session ${oneLine(flags.id)}: continue it with \`toolscope run PLAN ${shellLine(flag("--log", nameOf(flags.file)))}\`\n`
         }
       case "delete":
         return yield* remove(flags, target, log, all, find)
     }
   })
 
-type Summarize = (session: SqlLog.StoredSession) => Effect.Effect<Summary, Refusal>
-
-const list = (
-  { before, outcome, since, state, tool }: ListFlags,
-  all: ReadonlyArray<SqlLog.StoredSession>,
-  summarize: Summarize
-): Effect.Effect<Printed, Refusal> =>
-  Effect.gen(function* () {
-    const [from, to] = [yield* timeOf("--since", since), yield* timeOf("--before", before)]
-    const inTime = all.filter(({ updatedAt }) => updatedAt >= (from ?? -Infinity) && updatedAt < (to ?? Infinity))
-    const found = yield* Effect.forEach(inTime, summarize)
-    const isWanted = (call: Report.Json["calls"][number]) =>
-      (tool === undefined || call.tool === tool) && (outcome === undefined || call.outcome === outcome)
-    return printList(
-      found.filter(
-        (session) =>
-          (state === undefined || session.state === state) &&
-          ((tool === undefined && outcome === undefined) || callsOf(session).some(isWanted))
-      )
-    )
-  })
-
 const callsOf = ({ runs }: Summary) => runs.flatMap(({ report }) => report.calls)
 
-const printList = (found: ReadonlyArray<Summary>): Printed => {
+const printList = (flags: ListFlags, { found, next }: Listed): Printed => {
+  const more = next === undefined ? "" : `more sessions: ${nextPageLine(flags, next)}\n`
   const rows = found.map((session) => {
     const counts = new Map<string, number>()
     for (const { outcome } of callsOf(session)) counts.set(outcome, (counts.get(outcome) ?? 0) + 1)
@@ -115,9 +94,11 @@ const printList = (found: ReadonlyArray<Summary>): Printed => {
       sessions: found.map(({ runs, ...session }) => ({
         ...session,
         calls: runs.flatMap(({ report }) => report.calls.map(({ id, outcome, tool }) => ({ id, tool, outcome })))
-      }))
+      })),
+      ...(next === undefined ? {} : { next })
     },
-    text: rows.length === 0 ? "no sessions\n" : table(["session", "state", "started", "last event", "calls"], rows)
+    text:
+      rows.length === 0 ? "no sessions\n" : table(["session", "state", "started", "last event", "calls"], rows) + more
   }
 }
 
@@ -141,12 +122,19 @@ const show = (flags: SessionsFlags, session: Summary, mail: ReadonlyArray<Log.Ma
 }
 
 /** Hints repeat `--log`. Without it, the command would not find the session and would start the run again. */
-const logFlag = ({ log }: SessionsFlags): string => (log === undefined ? "" : ` ${shellLine(["--log", nameOf(log)])}`)
+const logFlag = ({ log }: SessionsFlags): ReadonlyArray<string> => flag("--log", log && nameOf(log))
 
 /** A server stores a session as `TOKEN.ID`, and its client passes only the id. */
 const howToContinue = (flags: SessionsFlags, id: string): string => {
-  const remote = id.includes(".") ? ` (with --remote: --session ${id.slice(id.indexOf(".") + 1)})` : ""
-  return `run its plan again with --session ${id}${logFlag(flags)}${remote} to continue`
+  const remote = id.includes(".") ? ` (with --remote: ${sessionFlag(id.slice(id.indexOf(".") + 1))})` : ""
+  return `run its plan again with ${shellLine([...flag("--session", id), ...logFlag(flags)])}${remote} to continue`
+}
+
+/** An id that begins with a dash must stand behind `--`. */
+const answerLine = (flags: SessionsFlags, id: string): string => {
+  const words = id.startsWith("-") ? [...logFlag(flags), "--", id] : [id]
+  const after = id.startsWith("-") ? [] : [shellLine(logFlag(flags))]
+  return [shellLine(["toolscope", "sessions", "answer", ...words]), "'QUESTION=ANSWER'", ...after].join(" ").trimEnd()
 }
 
 /** Tells the user how to continue the session. */
@@ -161,10 +149,7 @@ const nextSteps = (
   if (state !== "suspended") return []
   return unanswered.length === 0
     ? [`all questions have an answer: ${again}`]
-    : [
-        ...questionLines(unanswered),
-        `answer with \`toolscope sessions answer ${id} 'QUESTION=ANSWER'${logFlag(flags)}\``
-      ]
+    : [...questionLines(unanswered), `answer with \`${answerLine(flags, id)}\``]
 }
 
 const answer = (

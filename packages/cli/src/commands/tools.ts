@@ -2,7 +2,7 @@
  * `toolscope tools`: lists every tool with its contract, and says what the contract allows. With `--write`, writes a
  * configuration that contains all contracts.
  */
-import { Contract, Report, Tool } from "@toolscope/core"
+import { Contract, Report, Tool, TextFile } from "@toolscope/core"
 import type { Gateway, McpTools } from "@toolscope/mcp"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -23,7 +23,6 @@ import { loadAll, openAll } from "../internal/sources.ts"
 import { oneLine, type Paint, paintFor, printable } from "../internal/text.ts"
 import type { Found } from "../internal/toolModules.ts"
 import { refusalLines } from "../internal/launch.ts"
-import { decodeText } from "../internal/textFile.ts"
 
 export const tools = async (flags: ToolsFlags, output: Output): Promise<number> => {
   const listing = Effect.gen(function* () {
@@ -101,7 +100,7 @@ const write = (
   output: Output
 ): Effect.Effect<string, Refusal> =>
   Effect.gen(function* () {
-    const text = decodeText(readFileSync(config!))
+    const text = TextFile.decode(readFileSync(config!))
     const { Config } = yield* Effect.promise(mcp)
     const before = (yield* Effect.orDie(Config.toJson(text))) as Record<string, unknown>
     const entries = found.flatMap(({ entry }) => entry ?? [])

@@ -2,15 +2,14 @@
  * `toolscope trace`: draws a session from a journal, or from a log.
  */
 import { type Journal, Session } from "@toolscope/core"
-import { Chrome, Format, Html, Svg, Trace } from "@toolscope/trace"
+import { Chrome, Html, Svg, Trace } from "@toolscope/trace"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { existsSync } from "node:fs"
 import { open, writeFile } from "node:fs/promises"
 import { exitCodes } from "../internal/exitCodes.ts"
-import { eventsIn } from "../internal/journalFile.ts"
+import { takeSession } from "../internal/journalSession.ts"
 import { isDatabase, nameOf, readLog, orRefuse } from "../internal/logs.ts"
 import type { Output } from "../internal/output.ts"
 import { describe, fault, Refusal } from "../internal/refusal.ts"
@@ -22,7 +21,7 @@ const renderers = { svg: Svg.render, html: Html.render, chrome: Chrome.render }
 const formats = ["svg", "html", "chrome"] as const
 
 export const trace = async (flags: TraceFlags, output: Output): Promise<number> => {
-  const found = await Effect.runPromise(Effect.result(Effect.scoped(find(flags))))
+  const found = await Effect.runPromise(Effect.result(Effect.scoped(find(flags, output))))
   if (Result.isFailure(found)) {
     for (const { message } of found.failure.faults) output.error(`toolscope: ${printable(message)}`)
     return exitCodes.refused
@@ -45,7 +44,7 @@ export const trace = async (flags: TraceFlags, output: Output): Promise<number> 
   return exitCodes.succeeded
 }
 
-const find = (flags: TraceFlags): Effect.Effect<Trace.Trace, Refusal, Scope.Scope> =>
+const find = (flags: TraceFlags, output: Output): Effect.Effect<Trace.Trace, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const { log, session } = flags
     const name = nameOf(log)
@@ -57,16 +56,18 @@ const find = (flags: TraceFlags): Effect.Effect<Trace.Trace, Refusal, Scope.Scop
         try: () => work(log),
         catch: (error) => new Refusal({ faults: [fault(`${name} cannot be read: ${describe(error)}`, "BadFile")] })
       })
-    const traces = (yield* read(isJournal))
-      ? Trace.make((yield* read(eventsIn)).filter(Schema.is(Format.Event)))
-      : yield* storedIn(log, session)
+    const taken = (yield* read(isJournal)) ? yield* read((path) => takeSession(path, session)) : undefined
+    for (const warning of taken?.damage.warnings(log) ?? []) output.error(warning)
+    if (taken?.isEmpty === true)
+      return yield* refuse(taken.damage.count === 0 ? `${name} is empty` : `${name} is neither a journal nor a log`)
+    const traces = taken === undefined ? yield* storedIn(log, session) : Trace.make(taken.events)
     const found = session === undefined ? traces.at(-1) : traces.find((trace) => trace.session === session)
     if (found !== undefined) return found
     if (session === undefined)
       return yield* refuse(
         `${name} has no runs that start there. If it continues an earlier run, pass the session's log instead`
       )
-    const others = traces.map((trace) => trace.session)
+    const others = taken?.sessions ?? []
     return yield* refuse(
       `${name} has no session ${session}${others.length === 0 ? "" : `: it has ${others.slice(-10).join(", ")}`}`
     )

@@ -3,24 +3,20 @@
  */
 import type { RunFlags } from "./arguments.ts"
 import { nameOf } from "./logs.ts"
+import { flag, shellLine } from "./shell.ts"
 
 /** The line that runs this plan in a stored session. Without a `log`, it uses the default one. */
 export const runLine = (
   flags: RunFlags,
   session: string,
   log: string | undefined,
-  ...more: ReadonlyArray<string>
+  ...more: readonly [] | readonly [flag: string, value: string]
 ): string =>
   shellLine([
-    ...["toolscope", "run", flags.plan, ...flags.tools.flatMap((path) => ["--tools", path])],
-    ...(flags.mcp === undefined ? [] : ["--mcp", flags.mcp]),
-    ...(flags.remote === undefined ? [] : ["--remote", flags.remote]),
-    ...(flags.approve === undefined ? [] : ["--approve", flags.approve]),
-    ...(flags.journal === undefined ? [] : ["--journal", flags.journal]),
-    ...(log === undefined ? [] : ["--log", nameOf(log)]),
-    ...["--session", session, ...more]
+    ...["toolscope", "run", /^-./s.test(flags.plan) ? `./${flags.plan}` : flags.plan],
+    ...flags.tools.flatMap((path) => flag("--tools", path)),
+    ...(["mcp", "remote", "approve", "journal"] as const).flatMap((name) => flag(`--${name}`, flags[name])),
+    ...flag("--log", log && nameOf(log)),
+    ...flag("--session", session),
+    ...(more.length === 0 ? [] : flag(...more))
   ])
-
-export const shellLine = (words: ReadonlyArray<string>): string => words.map(quoted).join(" ")
-
-const quoted = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`)

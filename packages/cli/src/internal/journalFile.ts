@@ -2,12 +2,15 @@
  * Writes a journal into a file, one JSON object per line, soon after each event. A flush waits until the system has all
  * lines, but not for the disk. After the first error, the file refuses all further events, so no further attempt starts.
  */
-import { Journal } from "@toolscope/core"
+import { Journal, type TextFile } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { existsSync, statSync } from "node:fs"
-import { access, constants, open, readFile, type FileHandle } from "node:fs/promises"
+import { access, constants, open, type FileHandle } from "node:fs/promises"
 import { dirname } from "node:path"
-import { describe } from "./refusal.ts"
+import { eventOf, nextSeqIn, type Survey, survey, type Unfinished } from "./journalReader.ts"
+import { encode, encodingOf, startOfLastLine } from "./lines.ts"
+import type { Output } from "./output.ts"
+import { describe, type Fault, fault } from "./refusal.ts"
 
 /** The approximate size of a batch. */
 const batchChars = 1_000_000
@@ -20,12 +23,15 @@ export class JournalFile implements Journal.Store {
   readonly flush: Effect.Effect<void, Journal.JournalError>
 
   private readonly path: string
+  /** We append in the encoding that the file has. */
+  private readonly encoding: TextFile.Encoding
   private file: FileHandle | undefined
   private lines: Array<string> = []
   private writing: Promise<void> | undefined
 
-  private constructor(path: string, file: FileHandle | undefined) {
+  private constructor(path: string, file: FileHandle | undefined, encoding: TextFile.Encoding = "utf-8") {
     this.path = path
+    this.encoding = encoding
     this.file = file
     this.flush = Effect.suspend(() => {
       const result = () => (this.failure === undefined ? Effect.void : Effect.fail(this.refused()))
@@ -41,7 +47,10 @@ export class JournalFile implements Journal.Store {
 
   /** Opens the file, and keeps its content. A new file appears with its first event, so a refused run leaves none. */
   static async open(path: string): Promise<JournalFile> {
-    if (existsSync(path)) return new JournalFile(path, await open(path, "a"))
+    if (existsSync(path)) {
+      const encoding = statSync(path).isFile() ? await reading(path, encodingOf) : "utf-8"
+      return new JournalFile(path, await open(path, "a"), encoding)
+    }
     await access(dirname(path), constants.W_OK)
     return new JournalFile(path, undefined)
   }
@@ -53,8 +62,10 @@ export class JournalFile implements Journal.Store {
   async add(path: string): Promise<void> {
     try {
       if (this.file === undefined || !(await this.file.stat()).isFile()) return
-      const bytes = await readFile(path)
-      if (bytes.length > 0 && bytes.at(-1) !== 10) await this.file.appendFile("\n")
+      const { size, start } = await reading(path, (file) => this.lastLine(file))
+      // a cut may have split a unit of UTF-16
+      const padding = Buffer.alloc(this.encoding === "utf-8" ? 0 : size % 2)
+      if (start < size) await this.file.appendFile(Buffer.concat([padding, encode("\n", this.encoding)]))
     } catch (error) {
       this.failure = describe(error)
     }
@@ -64,15 +75,29 @@ export class JournalFile implements Journal.Store {
   async continue(path: string, session: string): Promise<void> {
     try {
       if (this.file === undefined || !(await this.file.stat()).isFile()) return
-      const bytes = await readFile(path)
-      const end = bytes.lastIndexOf(10) + 1
-      if (end < bytes.length) await this.file.truncate(end)
+      const cut = await reading(path, (file) => this.cutLine(file))
+      if (cut === undefined) await this.add(path)
+      else await this.file.truncate(cut)
+      this.firstSeq = await nextSeqIn(path, session)
     } catch (error) {
       this.failure = describe(error)
-      return
     }
-    const last = (await eventsIn(path)).findLast((event) => event.session === session)
-    if (last !== undefined) this.firstSeq = last.seq + 1
+  }
+
+  /** The offsets of what follows the last line end. */
+  private async lastLine(file: FileHandle): Promise<{ readonly start: number; readonly size: number }> {
+    const { size } = await file.stat()
+    return { start: await startOfLastLine(file, this.encoding), size }
+  }
+
+  /** The offset of a last line that we began and did not finish. An editor may also have saved a whole line without its end. */
+  private async cutLine(file: FileHandle): Promise<number | undefined> {
+    const { size, start } = await this.lastLine(file)
+    // the first line stays, because it may hold the byte order mark
+    if (start >= size || (start === 0 && this.encoding !== "utf-8")) return undefined
+    const { buffer } = await file.read(Buffer.alloc(size - start), 0, size - start, start)
+    const line = new TextDecoder(this.encoding).decode(buffer)
+    return line.startsWith("{") && !("seq" in eventOf(line)!) ? start : undefined
   }
 
   readonly write = (event: Journal.Event): void => {
@@ -117,10 +142,10 @@ export class JournalFile implements Journal.Store {
         for (const line of lines) {
           batch += line
           if (batch.length < batchChars) continue
-          await file.appendFile(batch)
+          await file.appendFile(encode(batch, this.encoding))
           batch = ""
         }
-        if (batch !== "") await file.appendFile(batch)
+        if (batch !== "") await file.appendFile(encode(batch, this.encoding))
       }
     } catch (error) {
       this.failure ??= describe(error)
@@ -132,27 +157,35 @@ export class JournalFile implements Journal.Store {
   }
 }
 
-/** The events in a file. Skips lines that are not events. */
-export const eventsIn = async (path: string): Promise<ReadonlyArray<Journal.Event>> => {
-  const text = existsSync(path) && statSync(path).isFile() ? await readFile(path, "utf8") : ""
-  return text.split("\n").flatMap((line) => {
-    try {
-      const event = JSON.parse(line) as Journal.Event | null
-      return typeof event?.seq === "number" ? [event] : []
-    } catch {
-      return []
-    }
-  })
+const reading = async <A>(path: string, read: (file: FileHandle) => Promise<A>): Promise<A> => {
+  const file = await open(path)
+  try {
+    return await read(file)
+  } finally {
+    await file.close()
+  }
 }
 
-type Opened = Extract<Journal.Event, { readonly type: "fanout.opened" }>
+/** A command asks several times, and a large journal takes seconds to read. */
+let last: { readonly version: string; readonly survey: Promise<Survey> } | undefined
+
+const surveyOf = (path: string): Promise<Survey> => {
+  const stats = existsSync(path) ? statSync(path) : undefined
+  const version = `${path} ${stats?.size} ${stats?.mtimeMs}`
+  if (last?.version !== version) last = { version, survey: survey(path) }
+  return last.survey
+}
 
 /** The fan-outs in a journal that have no final report, the last one last. Those inside handlers do not count. */
-export const unfinishedIn = async (path: string): Promise<ReadonlyArray<Opened>> => {
-  const open = new Map<string, Opened>()
-  for (const event of await eventsIn(path)) {
-    if (event.type === "fanout.opened" && event.inside === undefined) open.set(event.run, event)
-    if (event.type === "fanout.closed" && event.report.status !== "suspended") open.delete(event.run)
+export const unfinishedIn = async (path: string): Promise<ReadonlyArray<Unfinished>> =>
+  (await surveyOf(path)).unfinished
+
+/** Warns of damaged lines. Returns a fault if we cannot tell which runs of the journal are unfinished. */
+export const checkJournal = async (path: string, output: Output): Promise<ReadonlyArray<Fault>> => {
+  try {
+    for (const warning of (await surveyOf(path)).damage.warnings(path)) output.error(warning)
+    return []
+  } catch (error) {
+    return [fault(`the journal ${path} cannot be read: ${describe(error)}`, "BadFile")]
   }
-  return [...open.values()]
 }

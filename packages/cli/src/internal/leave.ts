@@ -4,6 +4,7 @@
 import type { Output } from "./output.ts"
 import { reportJson } from "./jsonText.ts"
 import type { Scene } from "./scene.ts"
+import { sessionFlag } from "./shell.ts"
 import { oneLine, table } from "./text.ts"
 
 const maxLines = 20
@@ -17,7 +18,7 @@ interface Leaving {
 }
 
 export const leave = ({ flags, output, remoteSession, runId, scene }: Leaving, signal: string): void => {
-  const elsewhere = `toolscope: exited at once (${signal}); the server may not have received the stop, so any call may still act. To follow the run, repeat the command with --session ${remoteSession}`
+  const elsewhere = `toolscope: exited at once (${signal}); the server may not have received the stop, so any call may still act. To follow the run, repeat the command with ${sessionFlag(remoteSession ?? "")}`
   for (const line of remoteSession === undefined ? linesOf(scene, signal) : [elsewhere]) output.error(line)
   if (!flags.json) return
   for (const piece of reportJson(scene.report(runId, Date.now()))) output.writeSync(piece)

@@ -55,14 +55,14 @@ const optionsOf = (target: string, options: typeof encryption): Effect.Effect<Sq
   Effect.tryPromise({ try: options, catch: (error) => refusalOf(target, describe(error)) })
 
 /** Opens a log, and creates it if it is missing. */
-export const openLog = (target: string): Effect.Effect<SqlLog.SqlLog, Refusal, Scope.Scope> =>
+export const openLog = (target: string): Effect.Effect<SqlLog.PagedLog, Refusal, Scope.Scope> =>
   Effect.flatMap(prepare(target), (options) => open(target, options))
 
 /** Opens an existing log to read it. Its file may be read-only. */
-export const readLog = (target: string): Effect.Effect<SqlLog.SqlLog, Refusal, Scope.Scope> =>
+export const readLog = (target: string): Effect.Effect<SqlLog.PagedLog, Refusal, Scope.Scope> =>
   Effect.flatMap(optionsOf(target, encryption), (options) => open(target, { ...options, readOnly: true }))
 
-const open = (target: string, options: SqliteLog.Options): Effect.Effect<SqlLog.SqlLog, Refusal, Scope.Scope> =>
+const open = (target: string, options: SqliteLog.Options): Effect.Effect<SqlLog.PagedLog, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const { PostgresLog, SqliteLog } = yield* Effect.promise(() => import("@toolscope/durable"))
     return yield* orRefuse(

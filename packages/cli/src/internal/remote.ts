@@ -21,6 +21,7 @@ import { openDisplay } from "./display.ts"
 import { closeIn, endedBefore, isTerminal, record, type Result, type Running, terminal } from "./launch.ts"
 import { describe, type Fault, fault, type FaultTag, Refusal } from "./refusal.ts"
 import { newRunId } from "./runId.ts"
+import { sessionFlag } from "./shell.ts"
 import { linesOf, type Suspension } from "./suspension.ts"
 import { oneLine } from "./text.ts"
 import { userName } from "./user.ts"
@@ -115,7 +116,7 @@ export const runRemote = (
       let hasStarted = false
       /** After a reconnect, a server with other tools or tokens may refuse a running plan. We must not report that nothing started. */
       const refusedLate = (why: string): End => {
-        const message = `the plan has started, but the server now refuses it (${why}). Correct that, then run the command again with --session ${id}`
+        const message = `the plan has started, but the server now refuses it (${why}). Correct that, then run the command again with ${sessionFlag(id)}`
         return { error: { _tag: "Disconnected", message } }
       }
       const followed = Client.run(id, { document, ...approve }).pipe(
@@ -136,7 +137,7 @@ export const runRemote = (
         Effect.catchTag(["HttpClientError", "Disconnected", "Unavailable"], (error): Effect.Effect<End, Refusal> => {
           if (error._tag === "HttpClientError" && error.response?.status === 413)
             return new Refusal({ faults: [fault("the plan is too large for the server: split it", "BadServer")] })
-          const message = `lost the connection to the server (${describe(error)}). The plan may have started: to reconnect, run the command again with --session ${id}`
+          const message = `lost the connection to the server (${describe(error)}). The plan may have started: to reconnect, run the command again with ${sessionFlag(id)}`
           return Effect.succeed<End>({ error: { _tag: "Disconnected", message } })
         }),
         Effect.catch((error) => (hasStarted ? Effect.succeed(refusedLate(explain(error))) : Effect.fail(error)))

@@ -7,12 +7,13 @@ import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
+import { existsSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { type Given, readAnswers } from "./answers.ts"
 import type { RunFlags } from "./arguments.ts"
 import { type Choice, chooseSession, claim, fromJournal } from "./choice.ts"
-import { defaultLog, nameOf, openLog, orRefuse } from "./logs.ts"
+import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "./logs.ts"
 import { fault, Refusal } from "./refusal.ts"
 import { newRunId } from "./runId.ts"
 
@@ -54,6 +55,21 @@ export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect
     if (!choice.hasEnded && !flags.takeOver) yield* claim(log, target, choice.id, choice.lastOwner)
     return { ...choice, log, target, replies: value }
   })
+
+/** Whether the command would continue a session that began under rules 1. Changes nothing, and leaves all faults to {@link openSession}. */
+export const continuesEarlier = (flags: RunFlags, plan: Plan.Any | undefined): Effect.Effect<boolean> =>
+  Effect.gen(function* () {
+    const target = flags.log ?? defaultLog()
+    if ((flags.log ?? flags.session ?? flags.journal) === undefined) return false
+    if (!isDatabase(target) && !existsSync(target)) return false
+    const log = yield* readLog(target)
+    if ((yield* log.page({ limit: 1 })).length === 0) return false
+    const { id } = yield* chooseSession(log, target, flags, plan)
+    return (yield* Session.rules(log, id)) === 1
+  }).pipe(
+    Effect.scoped,
+    Effect.orElseSucceed(() => false)
+  )
 
 /**
  * Releases the session, because other machines cannot see that this process has ended. If a call that was left behind

@@ -20,6 +20,9 @@ export interface ListFlags extends Where {
   readonly state: string | undefined
   readonly since: string | undefined
   readonly before: string | undefined
+  readonly limit: number | undefined
+  /** What the previous page has printed. */
+  readonly after: string | undefined
 }
 
 export interface AnswerFlags extends Where {
@@ -89,7 +92,17 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
         "Only sessions in this state"
       ),
       since: optional("since", "TIME", `Only sessions in which something has happened since then: ${time}`),
-      before: optional("before", "TIME", `Only sessions in which nothing has happened since then: ${time}`)
+      before: optional("before", "TIME", `Only sessions in which nothing has happened since then: ${time}`),
+      limit: Flag.Int("limit").pipe(
+        Flag.withDescription("List at most this many sessions, and say how to continue. Default: all"),
+        Flag.withMetavar("N"),
+        Flag.filter(
+          (limit) => limit >= 1 && limit <= 1e9,
+          () => "a whole number between 1 and 1000000000"
+        ),
+        Flag.optional
+      ),
+      after: optional("after", "PLACE", "Continue a list: the place that its previous page has printed")
     },
     (flags) => find({ action: "list", ...given(flags) })
   ).pipe(Command.withDescription("List stored sessions, the one that changed last first"))

@@ -2,6 +2,7 @@
  * Loads tools from modules and MCP servers. We first check everything that we can check without starting anything. If all
  * of that is valid, we start servers and build layers. Each step reports all of its faults together.
  */
+import { TextFile } from "@toolscope/core"
 import type * as Mcp from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -13,7 +14,6 @@ import type { Output } from "./output.ts"
 import { describe, type Fault, fault, Refusal } from "./refusal.ts"
 import { oneLine } from "./text.ts"
 import { build, type Found, load, type ToolModule } from "./toolModules.ts"
-import { decodeText } from "./textFile.ts"
 
 export interface Loaded {
   readonly modules: ReadonlyArray<ToolModule>
@@ -48,7 +48,7 @@ export const loadAll = async (flags: {
 const readConfig = async (path: string): Promise<Result.Result<Mcp.Config.Config, Fault>> => {
   let text: string
   try {
-    text = decodeText(await readFile(path))
+    text = TextFile.decode(await readFile(path))
   } catch (error) {
     return Result.fail(fault(`MCP configuration ${path} cannot be read: ${describe(error)}`, "BadFile"))
   }

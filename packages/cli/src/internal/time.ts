@@ -1,17 +1,27 @@
 /**
- * Points in time on the command line.
+ * Durations and points in time on the command line.
  */
+import { PlanDocument } from "@toolscope/core"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { fault, Refusal } from "./refusal.ts"
 
-/** Reads a date (`2026-12-24`), or a duration (`30 days`) that counts back from now. */
+/** Reads a duration in every spelling that a plan may use. */
+export const durationOf = (text: string): Option.Option<Duration.Duration> => {
+  const millis = PlanDocument.millisOf(text)
+  return millis === undefined ? Duration.fromInput(text as Duration.Input) : Option.some(Duration.millis(millis))
+}
+
+/** `Date.parse` makes a day of 2001 out of "7", so a date must name its year. */
+const dateOf = (text: string): number => (/\d{4}|\d+\/\d+\/\d+/.test(text) ? Date.parse(text) : NaN)
+
+/** Reads a date (`2026-12-24`), or a duration (`30 days`, `12h`) that counts back from now. */
 export const timeOf = (flag: string, text: string | undefined): Effect.Effect<number | undefined, Refusal> => {
   if (text === undefined) return Effect.succeed(undefined)
-  const duration = Duration.fromInput(text as Duration.Input)
-  const time = Option.isSome(duration) ? Date.now() - Duration.toMillis(duration.value) : Date.parse(text)
-  return Number.isFinite(time)
+  const duration = durationOf(text)
+  const time = Option.isSome(duration) ? Date.now() - Duration.toMillis(duration.value) : dateOf(text)
+  return Math.abs(time) <= Number.MAX_SAFE_INTEGER
     ? Effect.succeed(time)
     : Effect.fail(
         new Refusal({

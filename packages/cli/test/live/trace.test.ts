@@ -59,14 +59,15 @@ describe("toolscope trace", () => {
     for (const name of ["first", "agent", "inner"]) assert.include(stdout, `/${name}`)
   })
 
-  it("draws what is left of a journal that was cut off, and skips lines that are no events", async () => {
+  it("draws what is left of a journal that was cut off, and names the lines that are no events", async () => {
     using it = place()
     await it.run("--journal", it.path("journal"))
     const journal = it.read("journal")
     const cut = journal.slice(0, journal.indexOf("attempt.ended") + 5)
     writeFileSync(it.path("journal"), `{"seq":0,"type":"fanout.opened","plan":7}\n${cut}`)
     const { code, stderr, stdout } = await it.trace(it.path("journal"), "--svg", "-")
-    assert.deepStrictEqual([code, stderr], [0, ""])
+    assert.strictEqual(code, 0)
+    assert.match(stderr, /line 1 is left out: it is not an event\n.*line \d+ is left out/)
     assert.include(stdout, "Not finished: the journal ends after")
   })
 
@@ -77,7 +78,7 @@ describe("toolscope trace", () => {
     const [folder, other] = [await it.trace(it.path("."), ...svg), await it.trace(it.path("plan.json"), ...svg)]
     assert.deepStrictEqual([file.code, missing.code, folder.code, other.code], [2, 2, 2, 2])
     assert.include(folder.stderr, "cannot be read: EISDIR")
-    assert.include(other.stderr, "plan.json has no runs")
+    assert.include(other.stderr, "plan.json is neither a journal nor a log")
     assert.include(file.stderr, "there is no such file")
     assert.include(missing.stderr, "name a file to write")
     assert.isFalse(existsSync(it.path("a.svg")))

@@ -25,7 +25,7 @@ const runs = Metric.counter("toolscope_runs", { description: "Plans that have en
 type Tools = ReadonlyArray<Tool.Tool<string, any, any, any, never>>
 
 /** `JSON.stringify` runs out of stack after a few thousand levels. */
-const maxDepth = PlanDocument.limits.depth
+const maxDepth = 500
 
 const isDeeperThan = (levels: number, json: unknown): boolean =>
   typeof json === "object" &&

@@ -26,7 +26,10 @@ const harmless = new Set([
 ])
 
 /** Numbers and booleans become text, as in an environment. */
-const Strings = Schema.Record(Schema.String, Schema.Union([Schema.String, Schema.Number, Schema.Boolean]))
+const Strings = Schema.Record(
+  Schema.String,
+  Schema.Union([Schema.String, Schema.Number, Schema.BigInt, Schema.Boolean])
+)
 const Names = Schema.optionalKey(Schema.Array(Schema.String))
 const common = { disabled: Schema.optionalKey(Schema.Boolean), includeTools: Names, excludeTools: Names }
 
@@ -128,7 +131,9 @@ const filterFaults = (at: string, entry: Record<string, unknown>): ReadonlyArray
     .map((key) => ({ pointer: `${at}/${key}`, message: `patterns with "*" are not supported: name each tool` }))
 ]
 
-const texts = (values: { readonly [name: string]: string | number | boolean }): { readonly [name: string]: string } =>
+const texts = (values: {
+  readonly [name: string]: string | number | bigint | boolean
+}): { readonly [name: string]: string } =>
   Object.fromEntries(Object.entries(values).map(([name, value]) => [name, String(value)]))
 
 /** The keys that matter to us, under our names. */

@@ -7,9 +7,9 @@ import { escapeToken } from "effect/JsonPointer"
 import { readFileSync } from "node:fs"
 import { homedir } from "node:os"
 import { basename, resolve as toPath, sep } from "node:path"
-import { parseEnv } from "node:util"
 import type { Config, Server } from "../Config.ts"
 import type { ConfigFault } from "../McpError.ts"
+import { readEnvFile } from "./envFile.ts"
 import { Secrets } from "./secrets.ts"
 
 export interface Resolved {
@@ -123,17 +123,19 @@ const resolveServer = (
     }
   }
   const { args, command, cwd, env, envFile, ...rest } = server
-  const ofFile = (): NodeJS.Dict<string> => {
+  const ofFile = (): { readonly [name: string]: string } => {
     if (envFile === undefined) return {}
     const path = text("envFile", envFile)
     try {
-      return parseEnv(readFileSync(toPath(path), "utf8"))
+      return readEnvFile(readFileSync(toPath(path)))
     } catch (error) {
-      onFault("envFile", `cannot be read (${(error as NodeJS.ErrnoException).code ?? "invalid"})`)
+      const why =
+        error instanceof SyntaxError ? `: ${error.message}` : ` (${(error as NodeJS.ErrnoException).code ?? "invalid"})`
+      onFault("envFile", `cannot be read${why}`)
       return {}
     }
   }
-  const all = { ...(ofFile() as { readonly [name: string]: string }), ...record("env", env ?? {}) }
+  const all = { ...ofFile(), ...record("env", env ?? {}) }
   return {
     ...rest,
     command: text("command", command),

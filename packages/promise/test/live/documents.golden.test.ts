@@ -24,7 +24,7 @@ const tools = [
 const program = async ({ run }: SessionContext) => [
   (await run(hurried)).status,
   (await run({ $schema: "plan.json", toolscope: 1, plan: { call: "look" } })).status,
-  (await run(nested(510))).status,
+  (await run(nested(2_510))).status,
   (await run({ call: "confirm" })).value
 ]
 

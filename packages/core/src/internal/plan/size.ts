@@ -6,13 +6,13 @@ import type { Fault } from "../../PlanError.ts"
 import { isRecord } from "../data/json.ts"
 import { keyBelow } from "./node.ts"
 
-export const documentLimits = { bytes: 32 * 1024 * 1024, depth: 500, calls: 100_000, nodes: 300_000 } as const
+export const documentLimits = { bytes: 32 * 1024 * 1024, depth: 2_500, calls: 100_000, nodes: 300_000 } as const
 
 const tooLarge = (message: string): Fault => ({ pointer: "", _tag: "BadShape", message })
 
 const figure = (count: number): string => count.toLocaleString("en")
 
-export const tooDeep = tooLarge(`the document is nested too deeply: at most ${documentLimits.depth} levels`)
+export const tooDeep = tooLarge(`the document is nested too deeply: at most ${figure(documentLimits.depth)} levels`)
 
 export const tooLong = tooLarge(
   `the document is too large: at most ${documentLimits.bytes / 1024 / 1024} MiB. Split the plan, or pass large values as files`

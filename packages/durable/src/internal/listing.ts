@@ -1,0 +1,68 @@
+/**
+ * Lists the sessions of a log. A page begins behind a session and not at an offset, so sessions that are added or
+ * deleted between two pages shift nothing.
+ */
+import * as Effect from "effect/Effect"
+import type * as SqlClient from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
+
+/**
+ * A session, as the database knows it without reading its ticks.
+ *
+ * @since 0.1.0
+ */
+export interface StoredSession {
+  readonly id: string
+  /** When its first and its last tick were stored, in milliseconds since the epoch. */
+  readonly startedAt: number
+  readonly updatedAt: number
+  /** The process that owns the session, or owned it last. `pid` is 0 if that process has released the session. */
+  readonly host: string
+  readonly pid: number
+}
+
+/**
+ * Selects a part of the sessions of a log.
+ *
+ * @since 0.2.0
+ */
+export interface Page {
+  /** The most sessions to return: a whole number of at least 1. Default: all. */
+  readonly limit?: number | undefined
+  /** The last session of the previous page. It need not exist any more. */
+  readonly after?: Pick<StoredSession, "id" | "updatedAt"> | undefined
+  /** Only sessions that changed last at this time or later, in milliseconds since the epoch. */
+  readonly since?: number | undefined
+  /** Only sessions that changed last before this time. */
+  readonly before?: number | undefined
+}
+
+export const listSessions = (
+  sql: SqlClient.SqlClient,
+  { after, before, limit, since }: Page
+): Effect.Effect<ReadonlyArray<StoredSession>, SqlError> => {
+  if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1))
+    return Effect.die(new RangeError(`page: limit must be a whole number of at least 1, got ${limit}`))
+  const time = (millis: number) => sql`CAST(${Math.ceil(millis)} AS bigint)`
+  const conditions = [
+    sql`updated IS NOT NULL`,
+    ...(since === undefined ? [] : [sql`updated >= ${time(since)}`]),
+    ...(before === undefined ? [] : [sql`updated < ${time(before)}`]),
+    ...(after === undefined
+      ? []
+      : [sql`(updated < ${time(after.updatedAt)} OR (updated = ${time(after.updatedAt)} AND id > ${after.id}))`])
+  ]
+  type Row = Pick<StoredSession, "id" | "host" | "pid"> & { readonly started: unknown; readonly updated: unknown }
+  const rows = sql<Row>`
+    SELECT * FROM (
+      SELECT id, host, pid,
+        (SELECT time FROM toolscope_ticks WHERE session = id ORDER BY seq LIMIT 1) AS started,
+        (SELECT time FROM toolscope_ticks WHERE session = id ORDER BY seq DESC LIMIT 1) AS updated
+      FROM toolscope_sessions
+    ) AS sessions
+    WHERE ${sql.and(conditions)} ORDER BY updated DESC, id ${limit === undefined ? sql`` : sql`LIMIT ${limit}`}`
+  // PostgreSQL returns a bigint
+  return Effect.map(rows, (rows) =>
+    rows.map(({ started, updated, ...row }) => ({ ...row, startedAt: Number(started), updatedAt: Number(updated) }))
+  )
+}

@@ -4,14 +4,15 @@
 import type { Arrival } from "./arrival.ts"
 
 /**
- * A signal that is aborted when `other` or the signals of all calls are. If only some calls are given up, their own `alone` signals are
- * aborted.
+ * `signal` is aborted when `other` or the signals of all calls are. In the second case the AI SDK has given up the results, and `abandon` is aborted
+ * too. If only some calls are given up, their own `alone` signals are aborted.
  */
 export const wholeOf = (
   arrivals: ReadonlyArray<Arrival>,
   other: AbortSignal | undefined
-): { readonly signal: AbortSignal; readonly forget: () => void } => {
+): { readonly signal: AbortSignal; readonly abandon: AbortSignal; readonly forget: () => void } => {
   const whole = new AbortController()
+  const abandoned = new AbortController()
   const undone: Array<() => void> = []
   const listen = (signal: AbortSignal | undefined, listener: () => void): void => {
     if (signal === undefined) return
@@ -30,7 +31,7 @@ export const wholeOf = (
   for (const { alone, options } of arrivals) {
     listen(options.abortSignal, () => {
       const reason: unknown = options.abortSignal?.reason
-      if (arrivals.every(({ options }) => options.abortSignal?.aborted)) whole.abort(reason)
+      if (arrivals.every(({ options }) => options.abortSignal?.aborted)) for (const one of [whole, abandoned]) one.abort(reason)
       // Signals that follow a common one are aborted one after the other. Wait for the last before deciding.
       else
         queueMicrotask(() => {
@@ -40,6 +41,7 @@ export const wholeOf = (
   }
   return {
     signal: whole.signal,
+    abandon: abandoned.signal,
     forget: () => {
       for (const forget of undone) forget()
     }

@@ -33,9 +33,10 @@ export const run: {
       const runId = options.runId ?? (session === undefined ? `run_${crypto.randomUUID()}` : `${session.id}.1`)
       if (Option.isSome(span)) spans.set(runId, span.value)
       const controller = new AbortController()
+      const abandon = AbortSignal.any([controller.signal, ...(options.abandon === undefined ? [] : [options.abandon])])
       // let a stored session generate this id itself: if we passed it, the idempotency keys would lack their random part
       const id = session === undefined ? { runId } : {}
-      const report = Promised.run(plan as Promised.Plan, { ...options, ...id, signal: controller.signal }).finally(() =>
+      const report = Promised.run(plan as Promised.Plan, { ...options, ...id, abandon }).finally(() =>
         spans.delete(runId)
       )
       report.then(

@@ -83,6 +83,26 @@ describe("a booking", () => {
       })
     )
 
+  for (const [revision, rooms] of [["2025-06-18", 0], ["2025-11-25", 1]] as const)
+    it.live(`${rooms === 0 ? "is undone" : "waits for its host"} if a stream of ${revision} breaks`, () =>
+      Effect.gen(function* () {
+        const { booked, endDrain, state, tools } = hotel()
+        const gateway = yield* Gateway.serveHttp({ tools })
+        const host = new Client({ name: "host", version: "1" }, { supportedProtocolVersions: [revision] })
+        const connection = new AbortController()
+        const fetch = (to: string | URL, init?: RequestInit) =>
+          gateway.fetch(new Request(to, { ...init, signal: connection.signal }))
+        yield* Effect.promise(() => host.connect(new StreamableHTTPClientTransport(new URL("http://127.0.0.1/"), { fetch })))
+        yield* Effect.addFinalizer(() => Effect.promise(() => host.close()))
+        host.callTool({ name: "fanout", arguments: { plan } }).catch(() => {})
+        yield* booked
+        connection.abort()
+        yield* endDrain
+        yield* gateway.stop("the test has ended")
+        assert.strictEqual(state.rooms, rooms)
+      })
+    )
+
   it.live("remains if the gateway stops and still answers", () =>
     Effect.gen(function* () {
       const { booked, endDrain, state, tools } = hotel()

@@ -27,7 +27,7 @@ export const overStdio = (options: Gateway.Options, maxBufferSize?: number) =>
       Effect.promise(async () => {
         input.write(`${line}\n`)
         for (;;) {
-          const text: string = (await lines.next()).value
+          const text = String((await lines.next()).value)
           if (!("method" in JSON.parse(text))) return text
         }
       })

@@ -12,8 +12,9 @@ import type * as CoreReport from "@toolscope/core/Report"
 import { type Any as CoreTool, isTool, make } from "@toolscope/core/Tool"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
-import type * as Scope from "effect/Scope"
+import * as Scope from "effect/Scope"
 import { approvalOf, checkApproval } from "./answering.ts"
 import { isObject, mustBe } from "./arguments.ts"
 import type { FanoutOptions, InsideOptions } from "./fanoutTypes.ts"
@@ -21,7 +22,7 @@ import { wasBuilt } from "./plan.ts"
 import { plainReport, refused } from "./plainReport.ts"
 import { toolsIn } from "./planTools.ts"
 import type { Report } from "./report.ts"
-import { checkSignal } from "./signals.ts"
+import { checkSignal, eitherOf, onAbort, soon } from "./signals.ts"
 import type { Tool } from "./tool.ts"
 import { partsOf } from "./value.ts"
 
@@ -29,7 +30,7 @@ import { partsOf } from "./value.ts"
 const documented = ["drain", "undo", "concurrency", "budget"] as const
 /** The settings that the core checks. */
 const passed = ["timeout", "approvalExpires", "approveFirst"] as const
-export const knownOptions = ["tools", "signal", "approval", "author", ...passed, ...documented] as const
+export const knownOptions = ["tools", "signal", "abandon", "approval", "author", ...passed, ...documented] as const
 
 /** The tools of the run or session. Fan-outs inside its handlers may call them, too. */
 export const Tools: Context.Reference<ReadonlyArray<Tool>> = Context.Reference<ReadonlyArray<Tool>>(
@@ -110,7 +111,7 @@ export const start = (
       isProgram ? countRefusal(error) : Effect.void
     )
     return Effect.flatMap(prepared, ({ plain, plan, settings }) =>
-      Effect.map(Fanout.start(plan, { ...settings, ...pick(options, ["signal", "runId"]) }), ({ report }) =>
+      Effect.map(startUnlessAbandoned(plan, { ...settings, ...pick(options, ["signal", "runId"]) }, options.abandon), ({ report }) =>
         Effect.map(report, plain)
       )
     ).pipe(
@@ -118,6 +119,19 @@ export const start = (
       Effect.provideService(Tools, tools)
     )
   })
+
+/** The core abandons a fan-out whose scope closes, so this one gets a scope of its own. The stop comes first, and gives the reason. */
+const startUnlessAbandoned = (plan: Startable, settings: Fanout.Options, abandon: AbortSignal | undefined) => {
+  if (abandon === undefined) return Fanout.start(plan, settings)
+  return Effect.gen(function* () {
+    const owner = yield* Scope.fork(yield* Scope.Scope)
+    const signal = eitherOf(abandon, settings.signal)
+    const handle = yield* Scope.provide(Fanout.start(plan, { ...settings, signal }), owner)
+    const forget = onAbort(abandon, () => soon(() => Effect.runFork(Scope.close(owner, Exit.void))))
+    yield* Scope.addFinalizer(owner, Effect.sync(forget))
+    return handle
+  })
+}
 
 /**
  * Tells the core that we refused a plan, by running a placeholder with the same fault. If the log has a run in this place,
@@ -164,9 +178,10 @@ export const checkTools = (where: string, tools: unknown): void => {
   })
 }
 
-export const checkFanout = (where: string, { approval, author, signal, tools }: FanoutOptions): void => {
+export const checkFanout = (where: string, { abandon, approval, author, signal, tools }: FanoutOptions): void => {
   if (tools !== undefined) checkTools(where, tools)
   checkSignal(where, signal)
+  checkSignal(where, abandon, "abandon")
   checkApproval(where, approval)
   if (![undefined, "application", "model"].includes(author))
     throw mustBe(where, "author", '"application" or "model"', author)

@@ -20,6 +20,13 @@ export interface FanoutOptions {
    * nothing starts.
    */
   readonly signal?: AbortSignal
+  /**
+   * Like `signal`, for a caller who has left, such as a client that has disconnected. Nobody will use the result, so every `atomic` is undone, even
+   * one that has succeeded while other calls were still stopping. The report says `interrupted`.
+   *
+   * @since 0.2.0
+   */
+  readonly abandon?: AbortSignal
   /** How long we wait for stopped calls to end before we leave them behind. Default 2 seconds. */
   readonly drain?: Duration
   /** How long undoing effects may take. Default 5 seconds. */

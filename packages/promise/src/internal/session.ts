@@ -22,7 +22,7 @@ import type { Report } from "./report.ts"
 import { SessionError } from "./sessionError.ts"
 import { checkLaunch, checkSession } from "./sessionOptions.ts"
 import type { ReplanOptions, Session, SessionOptions } from "./sessionTypes.ts"
-import { onAbort, reasonOf, soon, until } from "./signals.ts"
+import { eitherOf, onAbort, reasonOf, soon, until } from "./signals.ts"
 import type { Tool } from "./tool.ts"
 
 /** The core keeps at least this many reports, so that we find the one of a fan-out that has just ended. */
@@ -207,7 +207,8 @@ class State {
     } catch (error) {
       return Promise.reject(error)
     }
-    const { despite, signal } = options
+    const { abandon, despite } = options
+    const signal = abandon === undefined ? options.signal : eitherOf(abandon, options.signal)
     if (signal?.aborted === true) return handled(Promise.reject(aborted(signal)))
     const launch: Launch = { fiber: undefined, runId: undefined, closed: false, report: undefined }
     const tools = withTools(this.tools, options.tools)
@@ -231,14 +232,19 @@ class State {
             : onAbort(signal, () => {
                 this.abort(launch, signal)
               })
+        // The core abandons a fan-out whose owner is interrupted. The stop above comes first, and gives the reason.
+        const leave = () => soon(() => launch.closed || launch.fiber?.interruptUnsafe())
+        const stay = abandon === undefined ? () => {} : onAbort(abandon, leave)
         soon(() => {
           if (signal?.aborted === true) {
+            stay()
             reject(aborted(signal))
             return
           }
           const fiber = Effect.runFork(provideQuestions(Effect.provideService(run, Tools, tools), this.questions))
           fiber.addObserver((exit) => {
             forget()
+            stay()
             this.launches.delete(fiber)
             const error = Exit.isFailure(exit) ? Cause.findErrorOption(exit.cause) : undefined
             // A fan-out that has started has a report, no matter how it ended.

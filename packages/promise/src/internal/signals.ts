@@ -9,9 +9,9 @@ import { checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
 import { handled } from "./promises.ts"
 import type { WaitOptions } from "./sessionTypes.ts"
 
-export const checkSignal = (where: string, signal: unknown): void => {
+export const checkSignal = (where: string, signal: unknown, option = "signal"): void => {
   if (signal !== undefined && !(isObject(signal) && typeof signal.addEventListener === "function")) {
-    throw mustBe(where, "signal", "an AbortSignal", signal)
+    throw mustBe(where, option, "an AbortSignal", signal)
   }
 }
 
@@ -26,6 +26,10 @@ export const onAbort = (signal: AbortSignal, listener: () => void): (() => void)
     signal.removeEventListener("abort", listener)
   }
 }
+
+/** Aborted as soon as one of the two is. */
+export const eitherOf = (one: AbortSignal, other: AbortSignal | undefined): AbortSignal =>
+  other === undefined ? one : AbortSignal.any([one, other])
 
 export const reasonOf = ({ reason }: AbortSignal): string =>
   typeof reason === "string" ? reason : reason instanceof Error ? reason.message : "the signal was aborted"

@@ -20,6 +20,8 @@ import type { Step } from "./progress.ts"
 export interface Request extends Omit<ServerContext["mcpReq"], "log" | "elicitInput" | "requestSampling"> {
   /** The forms that the host supports, if it speaks a revision before 2026-07-28. */
   readonly elicitation: { readonly form?: unknown } | undefined
+  /** Aborted when the HTTP connection breaks, if the host can resume it only after it has received a message. */
+  readonly broken: AbortSignal | undefined
 }
 
 /** The longest timer that Node allows: people may take their time. */
@@ -40,6 +42,7 @@ export class Link {
   private request: Request
   private readonly asked = new Map<string, Asked>()
   private questions = 0
+  private mayResume = false
   private onAsked = () => {}
   private readonly cancelled = () => {
     this.onCancel(this.request.signal.reason)
@@ -48,6 +51,16 @@ export class Link {
   constructor(request: Request) {
     this.request = request
     this.attach(request)
+  }
+
+  /** Calls `onCancel` also if the connection breaks, and the answer can never reach the host. */
+  cancelIfLost(): void {
+    const { broken } = this.request
+    const onBreak = () => {
+      if (!this.mayResume) this.onCancel("its connection broke")
+    }
+    if (broken?.aborted === true) onBreak()
+    else broken?.addEventListener("abort", onBreak, { once: true })
   }
 
   /** Tells `onCancel` of a cancel that came before it was set. */
@@ -80,6 +93,7 @@ export class Link {
   tell(step: Step): void {
     const progressToken = this.request._meta?.progressToken
     if (progressToken === undefined) return
+    this.mayResume = true
     void this.request.notify({ method: "notifications/progress", params: { progressToken, ...step } }).catch(() => {})
   }
 
@@ -88,11 +102,13 @@ export class Link {
     const { elicitation, envelope } = this.request
     if (envelope === undefined) {
       if (elicitation?.form === undefined) return undefined
-      return (params, signal) =>
-        this.request.send(
+      return (params, signal) => {
+        this.mayResume = true
+        return this.request.send(
           { method: "elicitation/create", params: { ...params, mode: "form" } },
           { signal, timeout: noTimeout }
         )
+      }
     }
     const { elicitation: declared } = ((envelope as Record<string, unknown>)[CLIENT_CAPABILITIES_META_KEY] ?? {}) as {
       readonly elicitation?: { readonly form?: unknown; readonly url?: unknown }

@@ -73,17 +73,22 @@ export class Progress {
 }
 
 /** The names of the tools in a plan document, one for each call. */
-export const toolsIn = (plan: unknown): ReadonlyArray<string> => {
-  const names: Array<string> = []
+export const toolsIn = (plan: unknown): ReadonlyArray<string> =>
+  nodesIn(plan).flatMap(({ call }) => (typeof call === "string" ? [call] : []))
+
+export const hasAtomic = (plan: unknown): boolean => nodesIn(plan).some((node) => "atomic" in node)
+
+const nodesIn = (plan: unknown): ReadonlyArray<Record<string, unknown>> => {
+  const nodes: Array<Record<string, unknown>> = []
   const open: Array<unknown> = [plan]
   for (let node = open.pop(); node !== undefined; node = open.pop()) {
     if (typeof node !== "object" || node === null) continue
-    const { advisory, all, atomic, call, firstSuccess, of, settled } = node as Record<string, unknown>
-    if (typeof call === "string") names.push(call)
+    const { advisory, all, atomic, firstSuccess, of, settled } = node as Record<string, unknown>
+    nodes.push(node as Record<string, unknown>)
     for (const below of [advisory, all, atomic, firstSuccess, of, settled]) {
       if (Array.isArray(below)) for (const child of below) open.push(child)
       else if (below !== undefined) open.push(below)
     }
   }
-  return names
+  return nodes
 }

@@ -19,7 +19,7 @@ import { listen } from "../origins.ts"
 import { writable } from "../wire.ts"
 import { policyOf } from "./asking.ts"
 import { Link, Parked, type Request } from "./link.ts"
-import { Own, Progress, type Step, toolsIn } from "./progress.ts"
+import { hasAtomic, Own, Progress, type Step, toolsIn } from "./progress.ts"
 import { ofCall, ofPlan, refusedCall } from "./results.ts"
 
 /** The pause between signs of life: hosts give up on requests that are silent for long. */
@@ -136,7 +136,7 @@ export class Requests {
     if (why !== undefined) return refuse(why)
     const link = new Link(request)
     const result = PlanDocument.decode({ toolscope: 1, ...document }, tools, { author: "model" }).pipe(
-      Effect.flatMap((decoded) => this.run(decoded, steps, link, metaOf(request))),
+      Effect.flatMap((decoded) => this.run(decoded, steps, link, metaOf(request), hasAtomic(document.plan))),
       Effect.map(resultOf),
       Effect.catchTag("PlanError", ({ faults }) => Effect.succeed(refused(faults)))
     )
@@ -151,7 +151,8 @@ export class Requests {
     { plan, settings }: PlanDocument.Decoded<unknown>,
     steps: Steps,
     link: Link,
-    meta: object
+    meta: object,
+    isAtomic: boolean
   ): Effect.Effect<Decided, PlanError.PlanError> {
     return Effect.scoped(
       Effect.gen({ self: this }, function* () {
@@ -194,10 +195,13 @@ export class Requests {
           running.abandon(this.stopped ?? cancelled(reason))
         }
         link.catchUp()
+        // the protocol lets other calls continue without their connection
+        if (isAtomic) link.cancelIfLost()
         const report = yield* Effect.ensuring(
           handle.report,
           Effect.sync(() => {
             forget()
+            link.onCancel = () => {}
             this.running.delete(running)
           })
         )

@@ -62,14 +62,15 @@ export const serverOf = (
       writable({ tools: [...(await offer.list()).map(withExactSchemas), ...(rest.isNeeded ? [restTool] : [])] })
     )
   )
-  server.setRequestHandler("tools/call", async ({ params }, { mcpReq }) => {
+  server.setRequestHandler("tools/call", async ({ params }, { http, mcpReq }) => {
     const { arguments: args = {}, name } = params
     if (name === readRest && rest.isNeeded) return rest.read(rounded(args))
     await offer.arrival(name === fanout ? toolsIn(args.plan) : [name])
     const { tools } = offer
     const tool = tools.find((one) => one.name === name)
     if (tool === undefined && name !== fanout) throw unknown(name, offer.starting(name))
-    const request = { ...mcpReq, elicitation: server.getClientCapabilities()?.elicitation }
+    const broken = era === "legacy" ? brokenOf(http?.req) : undefined
+    const request = { ...mcpReq, elicitation: server.getClientCapabilities()?.elicitation, broken }
     // since 2026-07-28 log messages belong to a request
     const log: Log = ({ data, level, logger }) => mcpReq.log(level, data, logger)
     if (era === "modern") logs.add(log)
@@ -99,6 +100,10 @@ export const serverOf = (
   }
   return server
 }
+
+/** Since 2025-11-25 each stream begins with an event from which the host can resume it. */
+const brokenOf = (request: globalThis.Request | undefined): AbortSignal | undefined =>
+  (request?.headers.get("mcp-protocol-version") ?? "") < "2025-11-25" ? request?.signal : undefined
 
 const withExactSchemas = ({ inputSchema, outputSchema, ...tool }: Listed): Listed => ({
   ...tool,

@@ -8,7 +8,7 @@
  *
  * @since 0.1.0
  */
-import { PlanDocument, type Tool } from "@toolscope/core"
+import { ExactJson, PlanDocument, type Tool } from "@toolscope/core"
 import { withoutNulls } from "./internal/strict/read.ts"
 import { isRecord, type JsonSchema, toStrict } from "./internal/strict/write.ts"
 
@@ -72,7 +72,7 @@ export const make = (tools: ReadonlyArray<Tool.Any>): StrictSchema => {
     if (name === undefined) return json
     if (typeof json === "string" && translated.get(tool) === undefined) {
       try {
-        return JSON.parse(json)
+        return ExactJson.parse(json)
       } catch {
         return json
       }

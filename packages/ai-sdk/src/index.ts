@@ -10,6 +10,7 @@
  * @since 0.1.0
  */
 export { contextOf } from "./internal/bridge.ts"
+export { exactIntegers } from "./internal/digits.ts"
 export { ToolCallError } from "./internal/error.ts"
 export { toolscope } from "./internal/toolscope.ts"
 export type {

@@ -1,6 +1,7 @@
 /**
  * A model with fixed answers, and one interface for `generateText` and `streamText`.
  */
+import { ExactJson } from "@toolscope/promise"
 import { generateText, stepCountIs, streamText, type ModelMessage, type ToolSet } from "ai"
 import { convertArrayToReadableStream, MockLanguageModelV4 } from "ai/test"
 
@@ -35,7 +36,7 @@ export const modelOf = (...turns: ReadonlyArray<Said>) => {
       type: "tool-call" as const,
       toolCallId: id,
       toolName: name,
-      input: JSON.stringify(input ?? {}),
+      input: ExactJson.stringify(input ?? {}),
       ...(providerExecuted === undefined ? {} : { providerExecuted })
     }))
   const model = new MockLanguageModelV4({

@@ -106,6 +106,13 @@ export class Checks extends HttpApiMiddleware.Service<Checks>()("@toolscope/clus
  */
 export const SessionId = Schema.String.check(Schema.isPattern(/^[\w.:@-]{1,150}$/))
 
+const longIntegers = Schema.optionalKey(
+  Schema.Array(Schema.String).annotate({
+    description:
+      "JSON Pointers to strings in the document that stand for long integers, for clients that cannot write them as numbers"
+  })
+)
+
 /**
  * A plan to run.
  *
@@ -114,6 +121,7 @@ export const SessionId = Schema.String.check(Schema.isPattern(/^[\w.:@-]{1,150}$
 export const PlanRequest = Schema.Struct({
   /** The plan document: see `toolscope schema plan`. */
   document: Schema.Json,
+  longIntegers,
   approve: Schema.optionalKey(Schema.Literals(["always", "never", "byContract"])),
   /** How many milliseconds a person has to approve a call. */
   approvalExpires: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))),
@@ -187,7 +195,8 @@ export const Replies = Schema.Struct({
   deny: Schema.Array(Schema.String),
   by: Schema.optionalKey(Schema.String),
   /** The plan that the client will run next. If the server would refuse that plan, it stores no reply. */
-  document: Schema.optionalKey(Schema.Json)
+  document: Schema.optionalKey(Schema.Json),
+  longIntegers
 })
 
 const params = { id: SessionId }

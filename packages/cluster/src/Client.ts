@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+import type * as ExactJson from "@toolscope/core/ExactJson"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
@@ -17,6 +18,7 @@ import type * as Redacted from "effect/Redacted"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { Api, Authorization, type PlanRequest, Unavailable } from "./Api.ts"
+import { pack, unpack } from "./internal/document.ts"
 
 /**
  * Each endpoint of the API as a method: `client.sessions.run({ params: { id: "trip-7" }, payload: { document } })`.
@@ -64,15 +66,37 @@ const mayPass = (error: unknown): boolean =>
     (error.reason._tag !== "StatusCodeError" || error.reason.response.status >= 500))
 
 /**
- * Runs a plan in the session `id`, or continues it, and streams its events. The last element has `end`.
+ * Returns the fields `document` and `longIntegers` of a request, for a plan document that may have bigints. {@link run} does this itself.
+ *
+ * @example
+ * ```ts
+ * import { Client } from "@toolscope/cluster"
+ *
+ * const { longIntegers } = Client.documentOf({ toolscope: 1, plan: { call: "find", params: { id: 4100200300400500601n } } })
+ * console.log(longIntegers) // => [ '/plan/params/id' ]
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const documentOf: (document: ExactJson.Value) => Pick<typeof PlanRequest.Type, "document" | "longIntegers"> =
+  pack
+
+type Request = Omit<typeof PlanRequest.Type, "document"> & { readonly document: ExactJson.Value }
+
+/**
+ * Runs a plan in the session `id`, or continues it, and streams its events. The last element has `end`. The document may have bigints.
  *
  * If the connection is lost, the session runs on. The client connects again, to whichever runner answers at this URL, for up to a minute. It may miss
  * events meanwhile. A report of more than 64 MiB fails the stream with an `HttpClientError`.
  *
  * @since 0.1.0
  */
-export const run = (id: string, request: typeof PlanRequest.Type) =>
-  Stream.unwrap(Effect.flatMap(Client, (client) => client.sessions.run({ params: { id }, payload: request }))).pipe(
+export const run = (id: string, request: Request) =>
+  Stream.unwrap(
+    Effect.flatMap(Client, (client) =>
+      client.sessions.run({ params: { id }, payload: { ...request, ...pack(unpack(request)) } })
+    )
+  ).pipe(
     Stream.concat(Stream.fail(new Disconnected({ session: id }))),
     Stream.takeUntil(({ end }) => end !== undefined),
     Stream.retry(

@@ -4,6 +4,7 @@
  * @since 0.1.0
  */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import * as ExactJson from "@toolscope/core/ExactJson"
 import type { Log, LogError, Mail } from "@toolscope/core/Log"
 import type { QuestionError } from "@toolscope/core/QuestionError"
 import * as Session from "@toolscope/core/Session"
@@ -17,13 +18,27 @@ import type { HttpServer } from "effect/http/HttpServer"
 import * as HttpIncomingMessage from "effect/http/HttpIncomingMessage"
 import * as HttpRouter from "effect/http/HttpRouter"
 import { HttpServerError, RequestParseError, type ServeError } from "effect/http/HttpServerError"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
 import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 import type { Redacted } from "effect/Redacted"
 import { createServer } from "node:http"
 import { isDeepStrictEqual } from "node:util"
-import { Api, Authorization, Caller, Checks, Malformed, NoSession, Refused, Unauthorized, Unavailable } from "./Api.ts"
+import {
+  Api,
+  Authorization,
+  Caller,
+  Checks,
+  Malformed,
+  NoSession,
+  type PlanRequest,
+  Refused,
+  type Replies,
+  Unauthorized,
+  Unavailable
+} from "./Api.ts"
+import { pack, rounded, unpack } from "./internal/document.ts"
 import { follow } from "./internal/follow.ts"
 import * as Plans from "./internal/plans.ts"
 import { finder, parse, type Tokens } from "./internal/tokens.ts"
@@ -59,6 +74,15 @@ const rehearsal = (log: Log, unread: ReadonlyArray<Mail>): Log => {
   return { ...log, post: (_, mail) => Effect.sync(() => taken.size < taken.add(keyOf(mail)).size) }
 }
 
+/** Parses a body again, because Effect has checked its shape, but has rounded its long integers. */
+const exactBody = <A>({ text }: HttpServerRequest): Effect.Effect<A, Refused> =>
+  Effect.flatMap(Effect.orDie(text), (text) =>
+    Effect.try({
+      try: () => ExactJson.parse(text) as A,
+      catch: (error) => new Refused({ faults: [{ pointer: "", _tag: "BadJson", message: (error as Error).message }] })
+    })
+  )
+
 const handlers = (tools: Options["tools"]) =>
   HttpApiBuilder.group(
     Api,
@@ -67,9 +91,10 @@ const handlers = (tools: Options["tools"]) =>
       const runner = yield* Runner
       const { log } = runner
       const provided = Effect.provideService(Runner, runner)
-      /** Refuses a plan that has faults, or differs from the one in the session. */
-      const checkPlan = Effect.fnUntraced(function* (own: string, document: unknown) {
+      /** Refuses a plan that has faults, or differs from the one in the session. Returns the document to run. */
+      const checkPlan = Effect.fnUntraced(function* (own: string, exact: unknown) {
         const rules = yield* Effect.orElseSucceed(Session.rules(log, own), () => undefined)
+        const document = rules === 1 ? rounded(exact) : exact
         const { plan } = yield* Plans.decode(document, tools, rules === undefined ? {} : { rules })
         // refuse now, or this client would follow the other plan, and could stop it
         const isOther = Effect.zipWith(
@@ -82,6 +107,7 @@ const handlers = (tools: Options["tools"]) =>
           const message = `${diverged.message}. To run this plan instead, use a new session id`
           return yield* new Refused({ faults: [{ pointer: "", _tag: "Diverged", message }] })
         }
+        return document
       })
       return group.handleAll({
         list: () =>
@@ -102,16 +128,19 @@ const handlers = (tools: Options["tools"]) =>
             if (runs.length === 0) return yield* new NoSession({ message: `there is no session ${id}` })
             return { runs: runs, questions }
           }),
-        run: ({ params: { id }, payload }) =>
+        run: ({ params: { id }, payload: { longIntegers: _, ...settings }, request }) =>
           Effect.gen(function* () {
             const own = yield* owned(id)
-            yield* checkPlan(own, payload.document)
+            const document = yield* checkPlan(own, unpack(yield* exactBody<typeof PlanRequest.Type>(request)))
+            const payload = { ...settings, ...pack(document) }
             return yield* provided(Effect.mapError(follow(own, payload), unavailable))
           }),
-        reply: ({ params: { id }, payload: { answers, by, deny, document } }) =>
+        reply: ({ params: { id }, payload: { by, deny }, request }) =>
           Effect.gen(function* () {
             const own = yield* owned(id)
-            if (document !== undefined) yield* checkPlan(own, document)
+            const { answers: exact, document, longIntegers } = yield* exactBody<typeof Replies.Type>(request)
+            if (document !== undefined) yield* checkPlan(own, unpack({ document, longIntegers }))
+            const answers = ExactJson.toJson(exact) as typeof exact
             yield* Plans.checkDepth("an answer", Object.values(answers))
             const who = by === undefined ? {} : { by }
             const mail = yield* log.mail(own)

@@ -13,7 +13,11 @@ it("undoes a booking that had succeeded while a loser was still draining", () =>
     const book = yield* tool({
       name: "book",
       contract: { effect: "additive", compensate: () => Effect.sync(() => ledger.push("undo")) },
-      handler: () => Effect.delay(Effect.sync(() => ledger.push("book")), 5)
+      handler: () =>
+        Effect.delay(
+          Effect.sync(() => ledger.push("book")),
+          5
+        )
     })
     const drain = Effect.andThen(Deferred.succeed(isDraining, undefined), Effect.sleep(30))
     const search = yield* tool({

@@ -1,7 +1,7 @@
 /**
  * The answer of a model: how we ask for it, and how we read it. With `ai.ts`, the adapter to `effect/ai`.
  */
-import { Attempt } from "@toolscope/core"
+import { Attempt, ExactJson } from "@toolscope/core"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -13,12 +13,21 @@ import * as Response from "effect/ai/Response"
 import type * as AiTool from "effect/ai/Tool"
 import type * as Toolkit from "effect/ai/Toolkit"
 import * as Headers from "effect/http/Headers"
-import { asObject, isCutOff, readCalls, type Repair } from "./received.ts"
+import { asObject, isCutOff, readCalls, type Received, type Repair } from "./received.ts"
 import { currentRules, Rules } from "./rules.ts"
 
 type AiTools = Record<string, AiTool.Any>
 
-const ModelCall = Schema.Struct({ id: Schema.String, name: Schema.String, params: Schema.Json })
+const ModelCall = Schema.Struct({
+  id: Schema.String,
+  name: Schema.String,
+  /** Has long integers as text. */
+  params: Schema.Json,
+  /** The parameters as JSON text, if they have long integers. */
+  exact: Schema.optionalKey(Schema.String),
+  /** The places of numbers that the provider's package may have rounded. */
+  rounded: Schema.optionalKey(Schema.Array(Schema.String))
+})
 /** A call, as the model wrote it. */
 export type ModelCall = typeof ModelCall.Type
 
@@ -85,7 +94,7 @@ export const ask = (
       const failed = received.find((part) => part.type === "error")
       if (failed !== undefined) return Effect.fail(providerError(String(failed.error)))
       return received.some(({ type }) => type === "finish")
-        ? Effect.succeed(answerOf(restored(received), history, mayRepair))
+        ? Effect.succeed(answerOf(received, history, mayRepair))
         : Effect.fail(providerError("the answer broke off before its end"))
     })
   })
@@ -126,12 +135,12 @@ const writtenIn = (received: ReadonlyArray<Response.AnyPart>) => {
 
 /**
  * Puts the calls back as the model wrote them. If arguments are not JSON, some provider packages replace them by `{}`, move the
- * call to the end, or leave it out.
+ * call to the end, or leave it out. Returns `undefined` if the provider has not streamed their text.
  */
-const restored = (received: ReadonlyArray<Response.AnyPart>): ReadonlyArray<Response.AnyPart> => {
+const restored = (received: ReadonlyArray<Response.AnyPart>): ReadonlyArray<Response.AnyPart> | undefined => {
   const written = writtenIn(received)
   const given = received.filter(isCallForUs)
-  if (given.length > written.length) return received
+  if (given.length > written.length) return undefined
   const calls = written.map(({ id, name, text }, i) =>
     Response.makePart("tool-call", {
       ...given[i],
@@ -152,7 +161,7 @@ const isCallForUs = (part: Response.AnyPart): part is Response.ToolCallPart<stri
 
 const jsonOr = (text: string): unknown => {
   try {
-    return JSON.parse(text)
+    return ExactJson.parse(text)
   } catch {
     return text
   }
@@ -172,22 +181,40 @@ export const maxDepth = 100
  * Cuts parameters off right below the level at which they are refused. A number that is too large (`1e400`) has no JSON any more, and must not pass for
  * something else.
  */
-const cut = (json: unknown, depth = 0): Schema.Json => {
+const cut = (json: unknown, depth = 0): ExactJson.Value => {
   if (typeof json === "number" && !Number.isFinite(json)) return { invalid: String(json) }
-  if (typeof json !== "object" || json === null) return (json ?? null) as Schema.Json
+  if (typeof json !== "object" || json === null) return (json ?? null) as ExactJson.Value
   if (depth > maxDepth) return null
   if (Array.isArray(json)) return json.map((one) => cut(one, depth + 1))
   return Object.fromEntries(Object.entries(json).map(([key, value]) => [key, cut(value, depth + 1)]))
 }
 
-const answerOf = (received: ReadonlyArray<Response.AnyPart>, history: Prompt.Prompt, repair: Repair): Answer => {
+/** `wasParsed`: the provider's package gave us values instead of text. */
+const storedCall = ({ id, name, params: written }: Received, wasParsed: boolean): ModelCall => {
+  // arguments that came as text have been parsed only now
+  const exact = cut(written)
+  const params = ExactJson.toJson(exact) as Schema.Json
+  const rounded = wasParsed ? ExactJson.roundedIn(exact) : []
+  return {
+    id,
+    name,
+    params,
+    ...(params === exact ? {} : { exact: ExactJson.stringify(exact) }),
+    ...(rounded.length === 0 ? {} : { rounded })
+  }
+}
+
+const answerOf = (given: ReadonlyArray<Response.AnyPart>, history: Prompt.Prompt, repair: Repair): Answer => {
+  const asWritten = restored(given)
+  const received = asWritten ?? given
   const written = received.flatMap((part) =>
     part.type === "tool-call" && !part.providerExecuted
       ? [{ id: part.id, name: part.name as string, params: cut(part.params) }]
       : []
   )
-  // arguments that came as text have been parsed only now
-  const calls = readCalls(written, idsIn(history), repair).map((call) => call && { ...call, params: cut(call.params) })
+  const calls = readCalls(written, idsIn(history), repair).map(
+    (call, i) => call && storedCall(call, asWritten === undefined && typeof written[i]!.params !== "string")
+  )
   let next = 0
   const parts = received.flatMap((part) => {
     if (part.type !== "tool-call" || part.providerExecuted) return [part]

@@ -2,8 +2,10 @@
  * Reads calls as providers deliver them. Afterwards, each id is unique in the conversation, and arguments that came as
  * text are parsed.
  */
+import { ExactJson } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import type { Json } from "effect/Schema"
+
+type Json = ExactJson.Value
 
 export interface Received {
   readonly id: string
@@ -39,7 +41,7 @@ export const readCalls = (
   const ids = new Set(taken).add("")
   const seen = new Set<string>()
   return received.map((call) => {
-    const delivered = JSON.stringify([call.id, call.name, call.params])
+    const delivered = ExactJson.stringify([call.id, call.name, call.params])
     if (call.id !== "" && seen.has(delivered)) return undefined
     seen.add(delivered)
     let { id } = call
@@ -56,22 +58,32 @@ const readArguments = (name: string, params: Json, repair: Repair): Json => {
   if (typeof params !== "string") return params
   const error = faultOf(params)
   // the text may contain an object that is text again
-  if (error === undefined) return readArguments(name, JSON.parse(params) as Json, repair)
+  if (error === undefined) return readArguments(name, ExactJson.parse(params), repair)
   try {
     const repaired = repair?.({ name, text: params, error }) ?? params
     if (repaired instanceof Promise) repaired.catch(() => {})
     // As JSON, a promise is `{}`: the call would run without its arguments.
     if (repaired instanceof Promise || Effect.isEffect(repaired)) return params
-    const json = JSON.parse(typeof repaired === "string" ? repaired : JSON.stringify(repaired)) as Json
-    return typeof json === "string" ? params : json
+    const json = ExactJson.parse(typeof repaired === "string" ? repaired : ExactJson.stringify(repaired))
+    return typeof json === "string" || !keepsDigits(json, params) ? params : json
   } catch {
     return params
   }
 }
 
+/** A repair that calls `JSON.parse` rounds long integers. */
+const keepsDigits = (repaired: Json, text: string): boolean => {
+  let keeps = true
+  ExactJson.map(repaired, (leaf) => {
+    if (typeof leaf === "bigint") keeps &&= text.includes(String(leaf))
+    return leaf
+  })
+  return keeps
+}
+
 const syntaxErrorOf = (text: string): string | undefined => {
   try {
-    JSON.parse(text)
+    ExactJson.parse(text)
     return undefined
   } catch (error) {
     return (error as SyntaxError).message

@@ -3,7 +3,7 @@
  * result. An invalid call (an unknown tool, parameters that do not fit, a faulty plan) gets its result at once, and the
  * others run.
  */
-import { Plan, PlanDocument, Report, type Tool } from "@toolscope/core"
+import { ExactJson, Plan, PlanDocument, Report, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Call } from "../Agent.ts"
@@ -95,7 +95,9 @@ const readCall = (
   key: string,
   rules: Rules
 ): Effect.Effect<Planned | Explanation> => {
-  const { id, name, params } = call
+  const { exact, id, name, rounded } = call
+  const params = exact === undefined ? call.params : ExactJson.parse(exact)
+  if (rounded !== undefined) return Effect.succeed(notRun(mayBeRounded(rounded)))
   if (typeof params === "string") {
     const why = isCutOff(params)
       ? `the arguments end too early: ${faultOf(params)}. If your answer was cut off, make fewer or shorter calls at a time`
@@ -114,15 +116,31 @@ const readCall = (
   const { policy, rest } = tools.withPolicy.has(name) ? splitPolicy(params) : { policy: undefined, rest: params }
   if (policy !== undefined && policy !== "essential" && policy !== "advisory")
     return Effect.succeed(
-      notRun(`${policyName} must be "essential", "advisory" or absent, got ${JSON.stringify(policy)}`)
+      notRun(`${policyName} must be "essential", "advisory" or absent, got ${ExactJson.stringify(policy)}`)
     )
-  const encoded = tools.inStrictMode.has(name) ? tools.strict.readParameters(name, rest) : rest
+  const encoded = tools.inStrictMode.has(name) ? underRules(rules, tools.strict.readParameters(name, rest)) : rest
   const document = { toolscope: 1, plan: { call: name, params: encoded } }
   return PlanDocument.decode(document, [tool], { author: "model", rules }).pipe(
-    Effect.map(({ plan }): Planned => ({ id, key, name, tool, params: encoded, policy, plan, settings: undefined })),
+    Effect.map(({ plan }): Planned => ({
+      id,
+      key,
+      name,
+      tool,
+      params: ExactJson.toJson(encoded),
+      policy,
+      plan,
+      settings: undefined
+    })),
     Effect.catch(({ faults }) => Effect.succeed(faulty("invalid parameters", faults, "/plan/params")))
   )
 }
+
+const mayBeRounded = (pointers: ReadonlyArray<string>): string =>
+  `the number at ${pointers.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call.`
+
+/** In strict mode, parameters may be JSON text. Rules 1 rounded the long integers in it. */
+const underRules = (rules: Rules, json: unknown): unknown =>
+  rules === 1 ? ExactJson.map(json, (leaf) => (typeof leaf === "bigint" ? Number(leaf) : leaf)) : json
 
 const splitPolicy = (params: unknown): { readonly policy: unknown; readonly rest: unknown } => {
   if (!isRecord(params)) return { policy: undefined, rest: params }
@@ -137,9 +155,9 @@ const readPlan = (
   params: unknown,
   rules: Rules
 ): Effect.Effect<Planned | Explanation> => {
-  const common = { id, key, name: fanoutName, tool: undefined, params, policy: undefined }
+  const common = { id, key, name: fanoutName, tool: undefined, params: ExactJson.toJson(params), policy: undefined }
   const options = { author: "model", rules } as const
-  const written = tools.strict.readPlan(params)
+  const written = underRules(rules, tools.strict.readPlan(params))
   const document = rules > 1 && isRecord(written) ? { toolscope: 1, ...written } : written
   return PlanDocument.decode(document, [...tools.byName.values()], options).pipe(
     Effect.map(({ plan, settings }): Planned => ({ ...common, plan, settings })),

@@ -6,6 +6,7 @@
  */
 import { Excerpt } from "@toolscope/promise"
 import { jsonSchema, type Tool, tool, type ToolExecutionOptions, type ToolSet } from "ai"
+import { hasJson, notShown, resultJson } from "./json.ts"
 
 type Given = { readonly toolCallId: string; readonly input: any; readonly output: any }
 type Output = Awaited<ReturnType<NonNullable<ToolSet[string]["toModelOutput"]>>>
@@ -61,7 +62,7 @@ export class Reading {
   async outputOf(definition: Shows, given: Given): Promise<Output> {
     const { toolCallId: id } = given
     const caveat = this.calls.get(id)?.caveat
-    const shown = definition.toModelOutput === undefined ? usual(given.output) : await definition.toModelOutput(given)
+    const shown = await shownBy(definition, given)
     const output = caveat === undefined ? shown : withMessage(shown, caveat)
     if (output.type === "execution-denied") return output
     if (output.type === "content") {
@@ -129,12 +130,23 @@ const isText = (part: Part): part is Extract<Part, { readonly type: "text" }> =>
 
 const textPart = (text: string) => ({ type: "text", text }) as const
 
-/** A value without JSON, such as a function, becomes `null` in an array. */
-const asJson = (value: unknown): unknown => (JSON.parse(JSON.stringify([value])) as ReadonlyArray<unknown>)[0]
+/** A result with a bigint or a cycle must not fail the turn, even if `toModelOutput` passes it on, or cannot write it. */
+const shownBy = async (definition: Shows, given: Given): Promise<Output> => {
+  if (definition.toModelOutput === undefined) return usual(given.output)
+  try {
+    const shown = await definition.toModelOutput(given)
+    const isJson = shown.type === "json" || shown.type === "error-json"
+    return isJson && !hasJson(shown.value) ? { ...shown, value: resultJson(shown.value) as never } : shown
+  } catch (error) {
+    if (hasJson(given.output)) throw error
+    // the value may hold fields that `toModelOutput` was meant to hide
+    return { type: "text", value: notShown(error) }
+  }
+}
 
 /** The AI SDK shows a value like this if its tool does not say otherwise. */
 const usual = (output: unknown): Output =>
-  typeof output === "string" ? { type: "text", value: output } : { type: "json", value: asJson(output) as never }
+  typeof output === "string" ? { type: "text", value: output } : { type: "json", value: resultJson(output) as never }
 
 const withMessage = (output: Output, message: string): Output => {
   switch (output.type) {

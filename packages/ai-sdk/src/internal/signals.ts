@@ -31,7 +31,8 @@ export const wholeOf = (
   for (const { alone, options } of arrivals) {
     listen(options.abortSignal, () => {
       const reason: unknown = options.abortSignal?.reason
-      if (arrivals.every(({ options }) => options.abortSignal?.aborted)) for (const one of [whole, abandoned]) one.abort(reason)
+      if (arrivals.every(({ options }) => options.abortSignal?.aborted))
+        for (const one of [whole, abandoned]) one.abort(reason)
       // Signals that follow a common one are aborted one after the other. Wait for the last before deciding.
       else
         queueMicrotask(() => {

@@ -3,18 +3,20 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { Excerpt, openSession, type Contract, type Tool } from "@toolscope/promise"
-import type { ToolExecutionOptions, ToolSet } from "ai"
+import type { FlexibleSchema, ToolExecutionOptions, ToolSet } from "ai"
 import { asksByContract } from "./approvals.ts"
 import { Arrival, type Requested } from "./arrival.ts"
 import { contractOf, isStreaming, toTool, type Definition } from "./bridge.ts"
 import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
+import { Digits } from "./digits.ts"
 import { Gather } from "./gather.ts"
+import { jsonOf } from "./json.ts"
 import { Order } from "./order.ts"
 import { Reading } from "./reading.ts"
 import { makeAround } from "./scope.ts"
 import { streamed } from "./stream.ts"
-import { jsonOf, Turns } from "./turns.ts"
+import { Turns } from "./turns.ts"
 import type { Options, Settings, Toolscope } from "./types.ts"
 import { nobody } from "./wording.ts"
 
@@ -87,19 +89,28 @@ export const toolscope = async <TOOLS extends ToolSet>(
   })
 
   const reading = new Reading(options.resultLimits ?? {})
-  const arrive = (requested: Requested): Arrival => {
+  const arrive = (requested: Requested, refusal: string | undefined): Arrival => {
     const inside = around.current()
     // the code of a code mode reads its results itself
     if (inside?.arrival.options.messages !== requested.options.messages) reading.expect(requested.options)
     const arrival = new Arrival(requested, inside, reading)
-    gather.arrive(arrival)
+    if (refusal === undefined) gather.arrive(arrival)
+    else {
+      gather.withdraw(requested.options.messages, arrival.id)
+      arrival.refuse(refusal)
+    }
     return arrival
   }
   const wrapped = Object.fromEntries(
     Object.entries(tools).map(([name, definition]) => {
       if (!isExecutable(definition)) return [name, definition]
-      const join = (definition: Executable) =>
-        wrap(name, definition, options.settings?.[name] ?? {}, { gather, order, reading }, arrive)
+      const digits = new Digits()
+      const join = (definition: Executable) => ({
+        ...wrap(name, definition, options.settings?.[name] ?? {}, { gather, order, reading }, (requested) =>
+          arrive(requested, digits.refusalOf(requested.input))
+        ),
+        ...(definition.inputSchema === undefined ? {} : { inputSchema: digits.watching(definition.inputSchema) })
+      })
       const caller = callerOf(definition)
       return [name, caller === undefined ? join(definition) : wrapCaller(definition, caller, around, join)]
     })
@@ -153,6 +164,7 @@ export const toolscope = async <TOOLS extends ToolSet>(
 interface Executable extends Definition {
   readonly onInputAvailable?: (options: any) => unknown
   readonly needsApproval?: unknown
+  readonly inputSchema?: FlexibleSchema
 }
 
 const isExecutable = (definition: unknown): definition is Executable =>

@@ -27,6 +27,7 @@ import type { ModelMessage } from "ai"
 import { type Approval, approvalsIn, claimHere, giveBack, hold, remember, remembered, takeHeld } from "./approvals.ts"
 import type { Arrival, Inside } from "./arrival.ts"
 import type { Gathered } from "./gather.ts"
+import { jsonOf } from "./json.ts"
 import { pathsOf } from "./paths.ts"
 import { whenAborted, wholeOf } from "./signals.ts"
 import type { Call, CallSettings, Options, Turn } from "./types.ts"
@@ -53,6 +54,8 @@ interface State {
   /** The calls whose approvals another turn has claimed. They wait for that turn's results. */
   readonly repeated: Set<Arrival>
   readonly signal: AbortSignal
+  /** Aborted when the AI SDK no longer wants the results. */
+  readonly abandon: AbortSignal
   readonly keys: ReadonlyMap<Arrival, string>
   readonly paths: Map<Arrival, string>
   report: Report | undefined
@@ -102,7 +105,7 @@ export class Turns {
   }
 
   private async turn(messages: object, inside: Inside | undefined, arrivals: ReadonlyArray<Arrival>): Promise<void> {
-    const { forget, signal } = wholeOf(arrivals, this.options.signal)
+    const { abandon, forget, signal } = wholeOf(arrivals, this.options.signal)
     const stopped = whenAborted(signal)
     const approvals = approvalsIn(Array.isArray(messages) ? messages : [])
     const number = ++this.begun
@@ -118,6 +121,7 @@ export class Turns {
       claimed,
       repeated,
       signal,
+      abandon,
       keys,
       paths,
       report: undefined
@@ -293,10 +297,11 @@ export class Turns {
     for (const arrival of arrivals) arrival.refuse("the plan of the application does not include it")
   }
 
-  private async begin(plan: Plan, calls: ReadonlyArray<Call>, { inside, signal }: State): Promise<Report> {
+  private async begin(plan: Plan, calls: ReadonlyArray<Call>, { abandon, inside, signal }: State): Promise<Report> {
     const { concurrency, despite, drain, timeout, undo } = this.options
     const settings = {
       signal,
+      abandon,
       ...(concurrency === undefined ? {} : { concurrency }),
       ...(drain === undefined ? {} : { drain }),
       ...(timeout === undefined ? {} : { timeout }),
@@ -397,15 +402,3 @@ const hasUndo = ({ effects, outcome }: CallReport): boolean =>
   outcome === "Succeeded" && effects.some(({ state }) => state === "compensated" || state === "compensationFailed")
 
 const neverStarted = ({ given }: Arrival): boolean => given?._tag === "Error" && given.error.outcome === "Skipped"
-
-/** The parameters as JSON, for journals, budgets and undos. The tool itself gets the original input. */
-export const jsonOf = (input: unknown): unknown => {
-  try {
-    return JSON.parse(JSON.stringify(input ?? {}, replacer))
-  } catch {
-    return {}
-  }
-}
-
-const replacer = (_: string, u: unknown): unknown =>
-  typeof u === "bigint" ? String(u) : u instanceof Set || u instanceof Map ? [...u] : u

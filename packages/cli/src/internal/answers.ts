@@ -86,7 +86,10 @@ const check = (question: Question.Question, answer: unknown): Result.Result<unkn
   const lines = issues.map(({ message, path = [] }) =>
     path.length === 0 ? message : `${(path as ReadonlyArray<PropertyKey>).join(".")}: ${message}`
   )
-  return Result.fail(lines.join("; "))
+  const hasLongInteger = /"-?\d{16,}"/.test(JSON.stringify(answer))
+  return Result.fail(
+    `${lines.join("; ")}${hasLongInteger ? " (a JavaScript number cannot hold an integer this long)" : ""}`
+  )
 }
 
 type Reply = { readonly answer: unknown } | { readonly denied: string }

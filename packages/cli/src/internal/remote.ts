@@ -89,7 +89,12 @@ export const runRemote = (
       if (flags.answer.length + flags.deny.length > 0) {
         const by = flags.by ?? userName()
         const answers = value.answers as { readonly [id: string]: Schema.Json }
-        const payload = { answers, deny: value.deny, document, ...(by === undefined ? {} : { by }) }
+        const payload = {
+          answers,
+          deny: value.deny,
+          ...Client.documentOf(document),
+          ...(by === undefined ? {} : { by })
+        }
         yield* sessions.reply({ params, payload })
       }
       const isContinued = past.runs.length > 0

@@ -12,6 +12,7 @@ import * as Metric from "effect/Metric"
 import { PlanRequest, Refused, ReportJson } from "../Api.ts"
 import * as Program from "../Program.ts"
 import type { Runner } from "../Runner.ts"
+import { unpack } from "./document.ts"
 
 export const Plans = Program.make("ToolscopePlan", {
   input: PlanRequest,
@@ -46,10 +47,10 @@ export const decode = (document: unknown, tools: Tools, options?: PlanDocument.O
 
 export const layer = (tools: Tools): Layer.Layer<never, never, Runner> =>
   Plans.layer(
-    ({ approve, document, ...approvals }) =>
+    ({ approve, document, longIntegers, ...approvals }) =>
       Effect.gen(function* () {
         // a runner with other tools may have accepted the plan
-        const { plan, settings } = yield* decode(document, tools)
+        const { plan, settings } = yield* decode(unpack({ document, longIntegers }), tools)
         const approval = approve === undefined ? {} : { approval: approve }
         const handle = yield* Effect.mapError(
           Fanout.start(plan, { ...settings, ...approval, ...approvals }),

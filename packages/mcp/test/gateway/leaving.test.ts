@@ -83,7 +83,10 @@ describe("a booking", () => {
       })
     )
 
-  for (const [revision, rooms] of [["2025-06-18", 0], ["2025-11-25", 1]] as const)
+  for (const [revision, rooms] of [
+    ["2025-06-18", 0],
+    ["2025-11-25", 1]
+  ] as const)
     it.live(`${rooms === 0 ? "is undone" : "waits for its host"} if a stream of ${revision} breaks`, () =>
       Effect.gen(function* () {
         const { booked, endDrain, state, tools } = hotel()
@@ -92,7 +95,9 @@ describe("a booking", () => {
         const connection = new AbortController()
         const fetch = (to: string | URL, init?: RequestInit) =>
           gateway.fetch(new Request(to, { ...init, signal: connection.signal }))
-        yield* Effect.promise(() => host.connect(new StreamableHTTPClientTransport(new URL("http://127.0.0.1/"), { fetch })))
+        yield* Effect.promise(() =>
+          host.connect(new StreamableHTTPClientTransport(new URL("http://127.0.0.1/"), { fetch }))
+        )
         yield* Effect.addFinalizer(() => Effect.promise(() => host.close()))
         host.callTool({ name: "fanout", arguments: { plan } }).catch(() => {})
         yield* booked

@@ -111,8 +111,9 @@ export const start = (
       isProgram ? countRefusal(error) : Effect.void
     )
     return Effect.flatMap(prepared, ({ plain, plan, settings }) =>
-      Effect.map(startUnlessAbandoned(plan, { ...settings, ...pick(options, ["signal", "runId"]) }, options.abandon), ({ report }) =>
-        Effect.map(report, plain)
+      Effect.map(
+        startUnlessAbandoned(plan, { ...settings, ...pick(options, ["signal", "runId"]) }, options.abandon),
+        ({ report }) => Effect.map(report, plain)
       )
     ).pipe(
       Effect.catchTag("PlanError", (error) => Effect.succeed(Effect.succeed(refused(refusedId, error)))),

@@ -50,8 +50,11 @@ const yes = /^(y|yes)$/i
 const no = /^(n|no)$/i
 
 /** Reads JSON, or plain text if the question wants text. `y` and `n` answer a yes-or-no question. */
-export const read = (question: Question.Question, line: string): Result.Result<unknown, string> => {
-  const text = line.trim()
+export const read = (question: Question.Question, line: string): Result.Result<unknown, string> =>
+  // a mailbox holds only JSON, so a long integer travels as text, and the schema of the question takes it back
+  Result.map(readExactly(question, line.trim()), ExactJson.toJson)
+
+const readExactly = (question: Question.Question, text: string): Result.Result<unknown, string> => {
   if (question.kind === "approval") return readApproval(question, text)
   const all = ofQuestion(question)
   const said = yes.test(text) ? true : no.test(text) ? false : undefined
@@ -91,7 +94,7 @@ const parseExactly = (text: string): Result.Result<unknown, string> =>
 
 const parse = (text: string): Result.Result<unknown, string> => {
   try {
-    return Result.succeed(JSON.parse(text))
+    return Result.succeed(ExactJson.parse(text))
   } catch (error) {
     return Result.fail(error instanceof Error ? error.message : String(error))
   }

@@ -37,7 +37,7 @@ const layers = [
   ["decision", "Decision"],
   ["plan", "Plan", "PlanError", "PlanDocument"],
   ["admission"],
-  ["run", "Report", "FanoutError"],
+  ["run", "Report", "FanoutError", "AtomicError"],
   ["log", "Log"],
   ["report", "Journal"],
   ["telemetry", "Telemetry"],

@@ -110,6 +110,7 @@ export class JournalRefused extends Data.TaggedClass("JournalRefused")<{ readonl
  * - `asksAtGate`: asked a person inside `Commit.run`
  * - `commitsAtGate`: used `Commit.run` inside `Commit.run`
  * - `commitsInComposite`: used the gate in a tool made of tools
+ * - `commitsInAtomic`: used the gate inside `Fanout.atomic`, which undoes only the calls of fan-outs
  * - `anotherPath`: ran again in a stored session, left out a stored commit, and then made another commit in its place
  *
  * @since 0.1.0
@@ -133,6 +134,8 @@ const violations = {
   commitsAtGate: "it nested one commit inside another: finish the first commit before starting the second",
   commitsInComposite:
     "it committed an effect, but a tool made of tools acts only through its tools: make the effect a tool, and list it",
+  commitsInAtomic:
+    "it committed an effect inside an atomic scope, which undoes only calls: make the effect a tool, or commit outside the scope",
   anotherPath:
     "it took a different path on replay, so this commit would get another commit's result: if a lookup decides which commits run, wrap it in a step or a commit"
 } as const

@@ -8,17 +8,20 @@
  * @since 0.1.0
  */
 import * as Deferred from "effect/Deferred"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
+import type * as AtomicError from "./AtomicError.ts"
 import { Current } from "./Attempt.ts"
 import type { FanoutError } from "./FanoutError.ts"
 import { defined } from "./internal/data/json.ts"
 import { callerOf, type Closed, type LiveRun } from "./internal/engine/live.ts"
 import { execute, prepare, questionsInView, valueComes } from "./internal/engine/open.ts"
-import type { RunOptions } from "./internal/plan/limits.ts"
+import { mustBe, notADuration, type RunOptions, toMillis } from "./internal/plan/limits.ts"
 import { isAtOrInside } from "./internal/plan/node.ts"
 import { callsInValue, valueOf } from "./internal/run/run.ts"
+import { atomic as runAtomic } from "./internal/session/atomic.ts"
 import { inHandler } from "./internal/session/receive.ts"
 import * as Unwrap from "./internal/session/unwrap.ts"
 import type { Journal } from "./Journal.ts"
@@ -120,6 +123,8 @@ export const start = <A, E, R, O>(
  * Only an error that the tool declares comes out. The `FanoutError` stays if the call timed out, died or was denied,
  * and if a stop, a deadline or the budget ended the fan-out. `Report.deciderOf` says which call counts if several failed.
  *
+ * An `AtomicError` gives way to the error of its effect, but only if everything was undone.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Plan } from "@toolscope/core"
@@ -142,11 +147,16 @@ export const unwrap = <A, E, R>(self: Effect.Effect<A, E, R>): Effect.Effect<A, 
   Unwrap.unwrap(self) as never
 
 /**
- * The errors that the calls behind a `FanoutError` declare.
+ * The errors that the calls behind a `FanoutError` declare, and those behind an `AtomicError`.
  *
  * @since 0.2.0
  */
-export type ErrorOfCalls<E> = E extends FanoutError<infer Declared> ? Declared : never
+export type ErrorOfCalls<E> =
+  E extends FanoutError<infer Declared>
+    ? Declared
+    : E extends AtomicError.AtomicError<infer Own>
+      ? Own | ErrorOfCalls<Own>
+      : never
 
 /**
  * Returns the report behind a `FanoutError`, an error that came out of {@link unwrap} or {@link call}, or the `Cause`
@@ -187,6 +197,58 @@ export const call = <Name extends string, I, A, E, R>(
   const { idempotencyKey, retry, timeout, totalTimeout, ...settings } = options
   const own = defined({ idempotencyKey, retry, timeout, totalTimeout })
   return unwrap(run(Plan.call(tool as Tool<Name, unknown, A, E, R>, params, own), settings))
+}
+
+/**
+ * The options of {@link atomic}.
+ *
+ * @since 0.2.0
+ */
+export interface AtomicOptions {
+  /** How long all undos of the scope may take together. Default: the `undo` of its fan-outs, 5 seconds. */
+  readonly undo?: Duration.Input
+}
+
+/**
+ * Runs code whose fan-outs succeed or are undone together. If the effect fails, dies or is interrupted, Toolscope undoes
+ * the changes of every fan-out inside it, last first, before it returns. `Plan.atomic` does the same for one plan.
+ *
+ * A plan that calls a tool without an undo is refused before it starts (`UndoForbidden`). Scopes may nest, run in
+ * parallel and lose races. The changes of a nested scope that has succeeded are undone with the scope around it. The
+ * effect has a `Scope` of its own, so its fibers and handles end with it.
+ *
+ * Under `Session.run`, a suspension or a crash undoes nothing. The effect runs again and finds its fan-outs in the log,
+ * and an undo that was cut off continues. In a handler that is stopped, the undo must end within the `drain` of its call.
+ *
+ * Fails with an `AtomicError`, whose `reason` is the effect's own error, and which lists the changes that were `undone`
+ * and those `remaining`. A defect stays a defect. Dies if `undo` is not a finite duration.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Plan } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const book = (name: string) =>
+ *   Fanout.run(Plan.effect(Effect.void, Contract.compensable({ compensate: () => Effect.void }), { name }))
+ * const trip = Effect.gen(function* () {
+ *   yield* book("flight")
+ *   yield* book("hotel")
+ *   return yield* Effect.fail("no car")
+ * })
+ * const error = await Effect.runPromise(Effect.flip(Fanout.atomic(trip)))
+ * console.log(error.message) // => no car; undone: hotel, flight; nothing remains
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const atomic = <A, E, R>(
+  effect: Effect.Effect<A, E, R>,
+  { undo }: AtomicOptions = {}
+): Effect.Effect<A, AtomicError.Of<E>, Exclude<R, Scope.Scope>> => {
+  const millis = undo === undefined ? undefined : toMillis(undo)
+  if (undo === undefined || Number.isFinite(millis)) return runAtomic(effect, millis) as never
+  const wrong = millis === undefined ? `undo: ${notADuration(undo)}` : mustBe("undo", "finite", millis)
+  return Effect.die(new Error(`Fanout.atomic: ${wrong}`))
 }
 
 const request = (plan: Plan.Any, options: RunOptions, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>

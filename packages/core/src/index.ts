@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+export * as AtomicError from "./AtomicError.ts"
 export * as Attempt from "./Attempt.ts"
 export * as Budget from "./Budget.ts"
 export * as CallError from "./CallError.ts"

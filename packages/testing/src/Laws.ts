@@ -7,6 +7,7 @@
  * @since 0.1.0
  */
 import type { Journal } from "@toolscope/core"
+import * as atomic from "./internal/laws/atomic.ts"
 import * as attribution from "./internal/laws/attribution.ts"
 import * as budgets from "./internal/laws/budgets.ts"
 import * as decisions from "./internal/laws/decisions.ts"
@@ -88,6 +89,7 @@ export const all: ReadonlyArray<Law> = [
   effects.repeats,
   undo.undone,
   undo.neverSilent,
+  atomic.allOrNothing,
   effects.honest
 ]
 

@@ -215,6 +215,7 @@ export const Event = Schema.Union([
     answer: Schema.Literals(["success", "failure", "noAnswer"]),
     undo: Schema.optionalKey(Schema.Literal(true))
   }),
+  event("fanout.discarded", { scope: Schema.String, reason: Schema.String, undo: Schema.Number }),
   event("fanout.drained", { drained: Schema.Boolean, millis: Schema.Number }),
   event("fanout.closed", { report: Report }),
   event("session.opened", {

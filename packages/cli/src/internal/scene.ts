@@ -79,6 +79,7 @@ export class Scene {
         return
       case "fanout.resumed":
       case "fanout.abandoned":
+      case "fanout.discarded":
       case "fanout.drained":
       case "journal.dropped":
       case "attempt.progress":

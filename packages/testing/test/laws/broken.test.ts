@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Laws from "@toolscope/testing/Laws"
 import * as Effect from "effect/Effect"
 import { bases } from "./bases.ts"
+import { atomicBases, faults as atomic } from "./faults.atomic.ts"
 import { faults as decisions } from "./faults.decisions.ts"
 import { faults as effects } from "./faults.effects.ts"
 import { faults as lifecycle } from "./faults.lifecycle.ts"
@@ -29,8 +30,8 @@ import {
 import { questionBases } from "./questionBases.ts"
 import { sessionBases } from "./sessionBases.ts"
 
-const all = { ...bases, ...sessionBases, ...questionBases }
-const faults = [...lifecycle, ...reports, ...decisions, ...effects, ...undo, ...sessions, ...questions]
+const all = { ...bases, ...sessionBases, ...questionBases, ...atomicBases }
+const faults = [...lifecycle, ...reports, ...decisions, ...effects, ...undo, ...atomic, ...sessions, ...questions]
 const materialOf = (name: string): Effect.Effect<Material> => Effect.map(all[name as keyof typeof all](), fromFile)
 
 describe("honest journals break no law", () => {

@@ -174,6 +174,20 @@ export type EffectReport = {
 }
 
 /**
+ * One effect of a call inside an atomic scope.
+ *
+ * @since 0.2.0
+ */
+export type Change = EffectReport & {
+  readonly runId: string
+  /** Path of the call in its plan. */
+  readonly call: string
+  readonly tool: string
+  /** True if the call may still be running. Its effect is undone when it has ended. */
+  readonly leftBehind: boolean
+}
+
+/**
  * How a call ended.
  *
  * @since 0.1.0

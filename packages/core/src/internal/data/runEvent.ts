@@ -62,6 +62,11 @@ type Fields = {
   readonly "fanout.resumed": Inside & { readonly contracts?: { readonly [tool: string]: ContractData } }
   /** The owner has left: nobody gets the result, and every `atomic` is undone. */
   readonly "fanout.abandoned": { readonly reason: string }
+  /**
+   * The atomic scope around this fan-out has failed or was interrupted, so the fan-out's effects are undone. Comes after
+   * `fanout.closed`. All fan-outs of one scope name the same `scope`. `undo` limits their undos together, in milliseconds.
+   */
+  readonly "fanout.discarded": { readonly scope: string; readonly reason: string; readonly undo: number }
   readonly "fanout.drained": { readonly drained: boolean; readonly millis: number }
   readonly "fanout.closed": { readonly report: Report }
   readonly "call.queued": OfAttempt

@@ -26,6 +26,7 @@ import { agreeErrorOf, reasonOf, reportOf } from "../report/summary.ts"
 import type { Instant } from "../run/event.ts"
 import type { Commands } from "../run/facts.ts"
 import { valueOf } from "../run/run.ts"
+import { asLeftovers } from "./atomic.ts"
 import * as attempts from "./attempts.ts"
 import { refuse, withdrawAll } from "./ends.ts"
 import { doneInSuspended } from "./inside.ts"
@@ -36,6 +37,9 @@ import type { Storage } from "./storage.ts"
 import { Timers } from "./timers.ts"
 import { forCaller, undoLate, undoLeftovers, undoScope } from "./undo.ts"
 import * as waiting from "./waiting.ts"
+
+/** Engines without a log share one counter, because an atomic scope orders the effects of runs that have one each. */
+let sharedOrder = 0
 
 export class TheEngine implements Engine {
   readonly clock: Clock.Clock
@@ -85,7 +89,7 @@ export class TheEngine implements Engine {
 
   readonly now = (): number => Number(this.clock.monotonicTimeNanosUnsafe() / 1_000n) / 1_000
   readonly running = (): number => this.timers[1].now()
-  readonly nextOrder = (): number => this.order++
+  readonly nextOrder = (): number => (this.storage === undefined ? sharedOrder++ : this.order++)
   readonly age = (): number => this.since.age + this.now() - this.since.now
   readonly instant = (): Instant => ({ time: this.clock.currentTimeMillisUnsafe(), age: this.age() })
   readonly after: Engine["after"] = (millis, then, of) => {
@@ -380,7 +384,8 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
       .filter(({ state }) => state !== "absent")
     // recovery has given the caller an older state of these effects, which this one replaces
     const isRecovered = engine.storage?.past.of(place) !== undefined
-    const effects = isRecovered || isSuspended ? done.map((effect) => ({ origin: place, ...effect })) : done
+    const known = isRecovered || isSuspended ? done.map((effect) => ({ origin: place, ...effect })) : done
+    const effects = asLeftovers(live, known)
     const { live: parent, own } = caller
     const { index: node } = own.spec
     const isHandedOver = isSuspended && engine.storage?.isHandingOver === true

@@ -23,6 +23,7 @@ import { keyOf } from "../plan/node.ts"
 import type { CommitFailure, EffectFact, EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
 import { hasActed } from "../run/effects.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
+import { atomicOf } from "./atomic.ts"
 import { type Attempt, suspension } from "./attempt.ts"
 import { hadUndo } from "./contracts.ts"
 import { compensateOf, withServices } from "./ends.ts"
@@ -36,7 +37,8 @@ type AnyOptions = CommitOptions<any, any, any>
 /** Gives the exit of the effect, once its state is known and stored. If a stop came first, the handler is interrupted here. */
 export const commit = (caller: Caller, forward: Forward, options: AnyOptions): Effect.Effect<unknown, unknown> =>
   Effect.uninterruptibleMask((restore) =>
-    Effect.withFiber(({ context }) => {
+    Effect.withFiber((fiber) => {
+      const { context } = fiber
       const { live, own: attempt } = caller
       const { number, spec } = attempt
       if (options.timeout !== undefined && Option.isNone(Duration.fromInput(options.timeout)))
@@ -52,7 +54,7 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
       const ordinal = gate.commits++
       const turns = live.engine.storage?.turnsOf(caller)
       const place = turns === undefined ? "" : `${placeOfAttempt(caller)}#${ordinal}`
-      const rule = turns?.isLeftOut(place) === true ? "anotherPath" : violationOf(caller, options)
+      const rule = turns?.isLeftOut(place) === true ? "anotherPath" : violationOf(caller, options, fiber)
       const key = keyOf(live.run.opening, spec, ordinal)
       if (rule === undefined) {
         // in this synchronous step, so that intents are stored in the order of their numbers
@@ -259,11 +261,13 @@ export const asks = (probe: Contract.Probe, done: Contract.Done): Effect.Effect<
 
 const violationOf = (
   { inCommit, own: attempt }: Caller,
-  options: AnyOptions
+  options: AnyOptions,
+  fiber: Fiber.Fiber<unknown, unknown>
 ): ContractViolation["rule"] | undefined => {
   const { contract, tool } = attempt.spec
   if (inCommit !== "") return "commitsAtGate"
   if (tool.tools !== undefined) return "commitsInComposite"
+  if (atomicOf(fiber) !== undefined) return "commitsInAtomic"
   if (contract.effect === "none") return "readsOnly"
   if (contract.commit !== "marked") return "commitsAtStart"
   if (contract.compensate === "atCommit" && options.compensate === undefined) return "undoIsMissing"

@@ -129,7 +129,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
     const isListed = caller !== undefined && caller.running !== attempt
     const { ofCalls } = earlierContracts(run.compiled, past.of(place)!)
     for (const call of run.calls.values()) {
-      const mustGo = caller?.mustGo === true || (!run.isClosed && isDiscarded(run, call))
+      const mustGo = caller?.mustGo === true || isInOpenScope(run) || (!run.isClosed && isDiscarded(run, call))
       callers.set(placeInside(run.opening, call.spec), {
         running: call.isRunning && !isListed ? call.tries : 0,
         mustGo
@@ -144,6 +144,9 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   live.note({ type: "childClosed", node: call.spec.index, effects, hasLeftBehind: false })
   restoreUndos(live, call)
 }
+
+/** Whether the handler of this run had not finished its atomic scope, or had not finished undoing it (Z3). */
+const isInOpenScope = ({ opening, verdict }: Run): boolean => opening.isAtomic === true && verdict !== "kept"
 
 /** Whether the effects of this call must be undone if its run stops now. That includes an orphan whose undo has begun. */
 const isDiscarded = ({ core }: Run, { history, isRunning, spec }: CallFacts): boolean =>

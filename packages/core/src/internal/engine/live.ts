@@ -43,6 +43,7 @@ import { type Telemetry, warn } from "../telemetry/spans.ts"
 import type { Answering } from "./answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
 import { Board } from "./board.ts"
+import { outsideAtomic } from "./enclosing.ts"
 import type { Storage } from "./storage.ts"
 
 /** The stored contracts that differ from the current ones. */
@@ -239,7 +240,8 @@ export class RunContext {
     this.onSettled = placement?.onSettled
     this.top = parent?.top ?? place
     // an undo or a probe is no part of the calling attempt, which may have ended
-    const services = caller === undefined ? flatFor(nodes.length, fiber.context) : Context.omit(Current)(fiber.context)
+    const own = outsideAtomic(fiber.context)
+    const services = caller === undefined ? flatFor(nodes.length, own) : Context.omit(Current)(own)
     // handlers need the plain clock, because the clock of a stored program logs every sleep
     this.services =
       engine.storage === undefined

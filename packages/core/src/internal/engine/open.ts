@@ -34,6 +34,7 @@ import { approvalOf } from "../run/questions.ts"
 import { Run } from "../run/run.ts"
 import { Telemetry } from "../telemetry/spans.ts"
 import { Answering } from "./answering.ts"
+import { assign, atomicOf, beginInScope, checkUndoable } from "./atomic.ts"
 import { enter } from "./attempts.ts"
 import { refuse, unknownAmong } from "./board.ts"
 import { checkListed, compositeOf, linkForReport, withInheritedLimits } from "./composite.ts"
@@ -125,6 +126,8 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const limits = limitsOf(withInheritedLimits(options, composite), faults)
   const program = compile(plan, faults, prefix)
   if (program !== undefined && composite !== undefined) checkListed(program, composite, faults)
+  const scope = atomicOf(fiber)
+  if (program !== undefined) checkUndoable(program, scope, caller, faults)
   const permits = ownPermits(options, program, caller !== undefined, faults)
   if (program === undefined || faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   const startsNothing = caller !== undefined && startsNothingIn(caller)
@@ -156,6 +159,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   // recovery reserves what a stored run still needs
   if (stored !== undefined) live.member?.close()
   if (shortages.length > 0) return Exit.fail(new PlanError({ faults: shortages }))
+  assign(live, scope)
   if (placement === undefined) enter(live)
   return Exit.succeed(live)
 }
@@ -194,7 +198,7 @@ const openingOf = (
   { id, keys, place, questionIds }: Identity,
   program: Compiled,
   context: RunContext,
-  { caller, engine, placement }: Request
+  { caller, engine, fiber, placement }: Request
 ): Opening => {
   const { approveFirst, epoch, isLimited: isShared, limits, ownAccount, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
@@ -213,10 +217,8 @@ const openingOf = (
     ...(approveFirst && { approveFirst })
   }
   const isStep = compositeOf(caller) && program.callAt(0)?.node.options.isStep
-  const inSession =
-    placement === undefined
-      ? { ...own, ...(isStep && { isStep }) }
-      : { ...own, ...defined({ session: placement.session, pause: placement.pause }) }
+  const isAtomic = caller && atomicOf(fiber) && (true as const)
+  const inSession = { ...own, ...defined({ session: placement?.session, pause: placement?.pause, isStep, isAtomic }) }
   const isInBudget = engine.storage !== undefined && caller?.live.context.account !== undefined
   const opening = isInBudget ? { ...inSession, reserved: essentialCosts(program) } : inSession
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
@@ -446,7 +448,7 @@ const begin = (live: LiveRun): void => {
   if (caller === undefined && asked !== undefined)
     live.answering = new Answering(context, asked, () => engine.hasChanged(live))
   linkForReport(live)
-  engine.begin(live)
+  beginInScope(live)
 }
 
 // ---- the questions of the owner

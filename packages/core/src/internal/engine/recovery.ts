@@ -24,6 +24,7 @@ import { actedOf, type CallFacts } from "../run/facts.ts"
 import { approvalOf } from "../run/questions.ts"
 import type { Run } from "../run/run.ts"
 import { approve, decideApproval, keepToShown, restoreApproval } from "./approvals.ts"
+import { isInScope } from "./atomic.ts"
 import { earlierContracts, judgedBy, noteContracts, unsafeEffect, wasWithheld } from "./contracts.ts"
 import { askAgain, compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks } from "./gate.ts"
@@ -198,6 +199,8 @@ const notes = new Set<string>([
   "strayed",
   "drained",
   "received",
+  "kept",
+  "discarded",
   "approvalsAdded",
   "contractsChanged",
   "notBegun"
@@ -250,12 +253,12 @@ const revive = (live: LiveRun): void => {
   for (const call of run.withLeftovers) undoLeftovers(live, call)
 }
 
-/** A closed run still needs undos: for calls that were left behind, and for a caller that may be discarded. */
+/** A closed run still needs undos: for calls that were left behind, and for a caller or a scope that may be discarded. */
 const restoreClosed = (live: LiveRun): void => {
   live.wasClosed = true
   for (const call of live.run.calls.values()) {
     withdrawDropped(live, call)
-    if (call.history.leftBehind || live.caller !== undefined) restoreUndos(live, call)
+    if (call.history.leftBehind || live.caller !== undefined || isInScope(live)) restoreUndos(live, call)
   }
 }
 

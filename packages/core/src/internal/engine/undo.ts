@@ -262,8 +262,8 @@ export const undoLate = (live: LiveRun, calls: ReadonlyArray<CallFacts>): void =
   for (const call of calls) undoWhenEnded(live, call, byCall[call.spec.id] ?? [])
 }
 
-const isDiscardedIn = ({ core }: Run, { spec }: CallFacts): boolean =>
-  Decision.scopesOf(core, spec.index).some((scope) => Decision.isDiscarded(core, scope))
+const isDiscardedIn = ({ core, verdict }: Run, { spec }: CallFacts): boolean =>
+  typeof verdict === "object" || Decision.scopesOf(core, spec.index).some((scope) => Decision.isDiscarded(core, scope))
 
 /** Returns a call's effects for the run's caller to adopt. Marks them if `undoLate` may still undo them. */
 export const forCaller = (run: Run, call: CallFacts): ReadonlyArray<KnownEffect> =>

@@ -327,6 +327,8 @@ export interface Opening extends Identity {
   readonly session?: { readonly id: string; readonly epoch: number; readonly request?: number }
   /** Only for a step inside a tool made of tools, whose report leaves the step out. */
   readonly isStep?: true
+  /** Only for a child run that its handler began inside an atomic scope. */
+  readonly isAtomic?: true
   /** Only for a finite pause: its length in milliseconds. */
   readonly pause?: number
   readonly concurrency: number

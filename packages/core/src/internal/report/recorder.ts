@@ -20,7 +20,7 @@ import { defined, messageOf, text } from "../data/json.ts"
 import type { Limits } from "../plan/limits.ts"
 import { type CallSpec, contractsOf, keyOf } from "../plan/node.ts"
 import { type AttemptEnd, isInduced } from "../run/ending.ts"
-import type { EffectFact, Note, Over } from "../run/event.ts"
+import type { Discarded, EffectFact, Note, Over } from "../run/event.ts"
 import type { CallFacts, Trace } from "../run/facts.ts"
 import type { Run } from "../run/run.ts"
 import { nodeReport } from "./summary.ts"
@@ -183,6 +183,10 @@ export class Recorder implements Trace, Builder {
 
   abandoned({ reason }: StopReason): void {
     this.write({ type: "fanout.abandoned", reason })
+  }
+
+  discarded({ reason, scope, undo }: Discarded): void {
+    this.write({ type: "fanout.discarded", scope, reason, undo })
   }
 
   closed(drained: boolean, report: () => Report): void {

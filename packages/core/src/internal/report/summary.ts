@@ -26,7 +26,7 @@ import type { Conclusion } from "../run/ending.ts"
 import type { KnownEffect } from "../run/effects.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { jsonOf, type Run, valueOf } from "../run/run.ts"
-import { asSettled, type View, viewsInside } from "./inner.ts"
+import { asLatest, asSettled, type View, viewsInside } from "./inner.ts"
 
 /** The parts of a report that do not follow from the state of the run. */
 export interface Closing {
@@ -79,6 +79,14 @@ const declaredCall = (call: CallReport): object => {
     },
     afterStop: json.asDeclared(afterStop, error)
   }
+}
+
+/** Brings the effects in a report up to date, if an atomic scope has undone its run since. */
+export const afterDiscard = (run: Run, report: Report): Report => {
+  if (typeof run.verdict !== "object") return report
+  const latest = { ...report, calls: run.calls.values().map((call) => reportOfView(asLatest(run, call))) }
+  values.set(latest, values.get(report)!)
+  return latest
 }
 
 const statusOf = (reason: Reason<unknown> | undefined): Report["status"] =>

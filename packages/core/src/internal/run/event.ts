@@ -196,11 +196,24 @@ export type CallNote =
   /** The session was handed over before the handler of this attempt began. */
   | { readonly type: "notBegun"; readonly node: number }
 
+/** An atomic scope around the run has failed. `depth` counts the scopes from the outermost one, which is 1. */
+export interface Discarded {
+  readonly type: "discarded"
+  readonly scope: string
+  readonly depth: number
+  readonly reason: string
+  /** The time limit of the scope's undos, in milliseconds. */
+  readonly undo: number
+}
+
 export type RunNote =
   /** Everything that the run and its child runs left behind has ended. */
   | { readonly type: "drained" }
   /** The value was taken from the handle, so its effects must remain even if the owner is interrupted. */
   | { readonly type: "received" }
+  /** The outermost atomic scope around the run has succeeded, so no replay may undo the run. */
+  | { readonly type: "kept" }
+  | Discarded
   /** After a restart, these calls have not started, and now need an approval. */
   | { readonly type: "approvalsAdded"; readonly prompts: ReadonlyArray<readonly [node: number, prompt: string]> }
   /** The contracts changed across a restart. These replace the stored ones. `isShared`: the calls now need permits. */

@@ -13,7 +13,7 @@ import { defined, sanitizeError, thrown } from "../data/json.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
 import { Adopted, hasActed, type KnownEffect } from "./effects.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
-import type { CallNote, CommitFailure, EffectFact, Event, Instant, Over, Reply } from "./event.ts"
+import type { CallNote, CommitFailure, Discarded, EffectFact, Event, Instant, Over, Reply } from "./event.ts"
 import { ordinalOf, withdrawn, withReply } from "./questions.ts"
 
 /** Why a call was stopped. */
@@ -548,6 +548,7 @@ export interface Trace {
   readonly started: (call: CallFacts, reserved: Amounts | undefined) => void
   readonly over: (event: Over, call: CallFacts, attempt: number) => void
   readonly abandoned: (reason: StopReason) => void
+  readonly discarded: (note: Discarded) => void
   readonly decided: (node: number) => void
   readonly stopRequested: (call: CallFacts) => void
   readonly effect: (call: CallFacts, effect: EffectFact) => void

@@ -24,7 +24,7 @@ import type { CallSpec, Compiled, CompiledNode, Edit, Opening } from "../plan/no
 import { ApproveFirst } from "./approveFirst.ts"
 import { outermostDeadlines } from "./deadlines.ts"
 import { stopReason } from "./ending.ts"
-import type { Event, Instant, Note, Over } from "./event.ts"
+import type { Discarded, Event, Instant, Note, Over } from "./event.ts"
 import { Agreements, type CallFacts, Calls, Commands, type Due, type Trace } from "./facts.ts"
 import { Lines } from "./lines.ts"
 
@@ -59,6 +59,8 @@ export class Run {
   isDrained = true
   /** Whether the value was taken from the handle before the run closed. */
   isReceived = false
+  /** The end of the atomic scope around the run, if the run had changed something by then. */
+  verdict: "kept" | Discarded | undefined
   /** Whether each attempt must ask the session for a permit and budget. Becomes true if a deployment adds a `resource`. */
   isShared: boolean
   /** The contracts that each deployment has brought, by name. */
@@ -160,6 +162,11 @@ export class Run {
   note(note: Note, now: Instant): ReadonlyArray<CallFacts> {
     this.now = now
     if (note.type === "drained") this.isDrained = true
+    if (note.type === "kept") this.verdict = note.type
+    if (note.type === "discarded") {
+      this.verdict = note
+      this.trace?.discarded(note)
+    }
     if (note.type === "received") this.isReceived = true
     if (note.type === "approvalsAdded") for (const [node, prompt] of note.prompts) this.addApproval(node, prompt)
     if (note.type === "contractsChanged") {

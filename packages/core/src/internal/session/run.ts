@@ -18,6 +18,7 @@ import type { FanoutError } from "../../FanoutError.ts"
 import { type Log, LogError, memory, type Opened } from "../../Log.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
 import * as Tool from "../../Tool.ts"
+import { atomicOf } from "../engine/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
 import { callerOf, type Engine, IsInRun, type LiveRun, type Placement } from "../engine/live.ts"
 import { execute, placeOfSession, prepare, programOf, tracerOf } from "../engine/open.ts"
@@ -34,7 +35,14 @@ import type { ProgramOptions } from "./types.ts"
 
 /** Runs a program to its end, or until only unanswered questions remain. */
 export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> =>
-  insideParent(runStored(withPauses(program), options))
+  Effect.withFiber((fiber) =>
+    atomicOf(fiber) === undefined
+      ? insideParent(runStored(withPauses(program), options))
+      : Effect.die(new Error(insideAtomic))
+  )
+
+const insideAtomic =
+  "Session.run: an atomic scope cannot undo a program that has a log of its own: put the atomic scope inside the program"
 
 const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> => {
   const { drain: time = "2 seconds", id, ifRunning = "takeOver", log = memory(), onInterrupt = "stop" } = options

@@ -24,6 +24,7 @@ import type { LeftBehind } from "../../Quarantine.ts"
 import type { Report, StopReason } from "../../Report.ts"
 import * as Refused from "../../SessionError.ts"
 import { Account } from "../admission/account.ts"
+import { atomicOf } from "../engine/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
 import { Hub } from "../engine/board.ts"
 import type { Engine, LiveRun, Placement, SessionContext } from "../engine/live.ts"
@@ -166,6 +167,8 @@ export class State {
       const program = programOf(fiber)
       // a handler that has ended does not run again, and neither do its parts
       if (places === undefined || program === undefined) return part
+      // an atomic scope can undo only the runs that a replay begins again
+      if (atomicOf(fiber) !== undefined) return part
       this.mustBeReplayed(fiber)
       const around: Around = {
         own: `${this.place}.`,

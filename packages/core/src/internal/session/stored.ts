@@ -41,7 +41,7 @@ import {
 import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening, placeInside } from "../plan/node.ts"
 import { addChildRun, listsChildRuns } from "../report/inner.ts"
 import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
-import { reasonOf, reportOf } from "../report/summary.ts"
+import { afterDiscard, reasonOf, reportOf } from "../report/summary.ts"
 import { Unstored } from "../report/unstored.ts"
 import type { Event, Note } from "../run/event.ts"
 import { asSeen, type CallFacts } from "../run/facts.ts"
@@ -76,10 +76,10 @@ interface Replayed {
 
 /** The fan-outs of the program in the order in which they began, without child runs and pauses. */
 export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredRun> =>
-  replayAll("", ticks, unread).flatMap(({ plan, report, run: { opening }, startedAt, state }) =>
-    opening.top !== opening.place || isPause(opening)
+  replayAll("", ticks, unread).flatMap(({ plan, report, run, startedAt, state }) =>
+    run.opening.top !== run.opening.place || isPause(run.opening)
       ? []
-      : [{ state, startedAt, plan, report: Report.toJson(report!) }]
+      : [{ state, startedAt, plan, report: Report.toJson(afterDiscard(run, report!)) }]
   )
 
 /**

@@ -5,6 +5,7 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { isObjectKeyword, isTagged } from "effect/Predicate"
+import { AtomicError } from "../../AtomicError.ts"
 import { isCallError } from "../../CallError.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import { deciderOf, type Report } from "../../Report.ts"
@@ -24,7 +25,11 @@ const declaredIn = ({ reason, report }: FanoutError<unknown>): unknown => {
 }
 
 const unwrapped = (reason: Cause.Reason<unknown>): ReadonlyArray<Cause.Reason<unknown>> => {
-  if (!Cause.isFailReason(reason) || !isFanoutError(reason.error)) return [reason]
+  if (!Cause.isFailReason(reason)) return [reason]
+  // a caller that catches the effect's own error must be able to rely on the undo
+  if (reason.error instanceof AtomicError && reason.error.remaining.length === 0)
+    return Cause.annotate(Cause.fail(reason.error.reason), Cause.reasonAnnotations(reason)).reasons.flatMap(unwrapped)
+  if (!isFanoutError(reason.error)) return [reason]
   const { report } = reason.error
   const error = declaredIn(reason.error)
   if (error === undefined) return [reason]
@@ -39,5 +44,6 @@ export const unwrap = <A, R>(self: Effect.Effect<A, unknown, R>): Effect.Effect<
 
 export const reportOf = (u: unknown): Report | undefined => {
   if (Cause.isCause(u)) return Context.getOrUndefined(Cause.annotations(u), Unwrapped) ?? reportOf(Cause.squash(u))
+  if (u instanceof AtomicError) return reportOf(u.reason)
   return isObjectKeyword(u) ? (reports.get(u) ?? (isFanoutError(u) ? u.report : undefined)) : undefined
 }

@@ -2,6 +2,7 @@
  * Laws about starts, stops and ends: their order, and how soon one must follow the other.
  */
 import { endsCall, stopFromAbove } from "./above.ts"
+import { isAfterDiscard } from "./atomic.ts"
 import { atGate } from "./fates.ts"
 import { law } from "./law.ts"
 import {
@@ -230,7 +231,7 @@ const list = (attempts: ReadonlyArray<number>): string =>
 export const closesLast = law(
   "L1",
   "The close comes last",
-  "`fanout.opened` is the first event of a run and `fanout.closed` the last. Only late answers, effects that reach the gate too late, undos of calls that were left behind, and withdrawals of suspended questions may follow.",
+  "`fanout.opened` is the first event of a run and `fanout.closed` the last. Only late answers, effects that reach the gate too late, undos of atomic scopes and of calls that were left behind, and withdrawals of suspended questions may follow.",
   (run, complain) => {
     const { closed, opened } = run.index
     if (run.events[0] !== opened) complain("the first event is not fanout.opened", [run.events[0], opened])
@@ -250,7 +251,8 @@ export const closesLast = law(
 
 /** True for events that may follow the close of a run, or the end of a call. */
 const mayBeLate = (run: Run, event: Event): boolean => {
-  if (event.type === "response.late") return true
+  if (event.type === "response.late" || event.type === "fanout.discarded") return true
+  if (event.type.startsWith("effect.compensat") && isAfterDiscard(run, event)) return true
   // if a child run did not continue, its caller withdraws the question
   if (event.type === "question.withdrawn")
     return run.whole.events.some(

@@ -227,7 +227,10 @@ const checkDenied = (call: CallTrace, complain: Complain): void => {
   if (settled?.outcome !== "Denied") return
   const isRefused = call.attempts.some(({ refused }) => refused.some(({ reason }) => reason === "denied"))
   const isDenied = call.events.some((event) => event.type === "question.answered" && event.reply !== "answer")
-  if (!isRefused && !isDenied) complain(`${call.id} is Denied, but nobody denied anything`, [settled])
+  const isPassedOn =
+    call.contract?.composite === true &&
+    call.inside.some((event) => event.type === "call.settled" && event.outcome === "Denied")
+  if (!isRefused && !isDenied && !isPassedOn) complain(`${call.id} is Denied, but nobody denied anything`, [settled])
 }
 
 /** Waiting for a person must not count towards a timeout. */

@@ -82,6 +82,8 @@ export interface Index {
   readonly closed: Of<"fanout.closed"> | undefined
   /** Present if the owner left without receiving the result. */
   readonly abandoned: Of<"fanout.abandoned"> | undefined
+  /** Present if an atomic scope around the run has failed, after the run had changed something. */
+  readonly discarded: Of<"fanout.discarded"> | undefined
   readonly resumes: ReadonlyArray<Of<"fanout.resumed">>
   /** Each close that was followed by a resume. */
   readonly suspensions: ReadonlyArray<{
@@ -293,6 +295,7 @@ export const makeIndex = (
     opened,
     closed,
     abandoned: first("fanout.abandoned"),
+    discarded: first("fanout.discarded"),
     resumes,
     suspensions,
     report,

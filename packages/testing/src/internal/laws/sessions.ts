@@ -1,6 +1,7 @@
 /**
  * Laws about sessions: fan-outs run one after the other, and each has ended before the next starts.
  */
+import { isAfterDiscard } from "./atomic.ts"
 import { atGate } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import { acts, type AttemptTrace, type CallTrace, type Event, marks, type Of, type Run } from "./run.ts"
@@ -143,14 +144,15 @@ const startsOf = ({ index: { calls } }: Run): ReadonlyArray<Of<"attempt.started"
   calls.flatMap(({ attempts }) => attempts.flatMap(({ started }) => started))
 
 /** Everything that can change the world: starts of attempts, effects at the gate, and undos. */
-const beginningsOf = ({ index: { calls } }: Run): ReadonlyArray<readonly [CallTrace, Event]> =>
-  calls.flatMap((call) => {
+const beginningsOf = (run: Run): ReadonlyArray<readonly [CallTrace, Event]> =>
+  run.index.calls.flatMap((call) => {
     const passed = call.effects.flatMap(({ passages }) =>
       passages
         .filter(({ fates: [fate] }) => !(fate?.type === "effect.refused" && atGate(fate)))
         .map(({ intended }) => intended)
     )
-    const undos = call.events.filter(({ type }) => type === "effect.compensating")
+    // an atomic scope spans several cohorts, and undoes them after the last
+    const undos = call.events.filter((event) => event.type === "effect.compensating" && !isAfterDiscard(run, event))
     const started = call.attempts.flatMap(({ started }) => started)
     return [...started, ...passed, ...undos].map((event) => [call, event] as const)
   })

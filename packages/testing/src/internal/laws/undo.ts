@@ -2,6 +2,7 @@
  * Laws about undo: which effects are undone, in which order, and how that is reported.
  */
 import * as Arr from "effect/Array"
+import { isAfterDiscard } from "./atomic.ts"
 import { type EffectTrace, stateAfter, tracesOf } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import {
@@ -65,7 +66,7 @@ export const remainingOf = ({ id, whole }: Run, effect: EffectTrace): EffectTrac
 export const undone = law(
   "Z16",
   "Undone last first, once",
-  "An effect is undone only in a discarded part of the plan in which nothing runs any more: once, the last effect first, and within `undo`. If the children of a `firstSuccess` run one after the other, the next one waits for that.",
+  "An effect is undone only in a discarded atomic scope, or in a discarded part of the plan in which nothing runs any more: once, the last effect first, and within `undo`. If the children of a `firstSuccess` run one after the other, the next one waits for that.",
   (run, complain) => {
     const effects = effectsOf(run)
     for (const { call, effect } of undoneEffectsOf(run)) {
@@ -115,7 +116,8 @@ const checkLost = (
   const begun = compensating[0] ?? compensated[0]!
   if (isRecovered(run, call, key, compensating.at(-1) ?? begun)) return
   const lost = scopesOf(run, call.node).filter(({ lostBy }) => lostBy !== undefined && isBefore(run, lostBy, begun))
-  if (lost.length === 0)
+  const isOfScope = isAfterDiscard(run, begun)
+  if (lost.length === 0 && !isOfScope)
     return complain(`${key} was undone, but no part of the plan around it was discarded`, [...call.settled, begun])
   if (wasLeftBehind(call)) {
     const still = call.attempts.filter(
@@ -129,6 +131,8 @@ const checkLost = (
       complain(`${key} was undone while its attempt still ran`, [...leftBehind, begun])
     return
   }
+  // Z18 checks the undo of an atomic scope
+  if (isOfScope) return
   const ready = lost.filter(({ readyBy }) => readyBy !== undefined && isBefore(run, readyBy, begun))
   if (ready.length === 0) {
     const running = callsBelow(lost[0]!.node)

@@ -1,0 +1,152 @@
+/**
+ * An `AtomicScope` owns the list of the runs that the code inside one `Fanout.atomic` has begun. Those runs are ordinary
+ * runs of their handler or program, and the scope takes no place. So a replay runs the code again, and its stored runs
+ * join the scope again.
+ *
+ * - **Z1 One verdict.** The log stores on its runs, in one tick, that a scope was kept or discarded. A replay never
+ *   undoes a kept run, and starts nothing new in a discarded scope.
+ * - **Z2 Only the outermost scope keeps.** The runs of a nested scope that succeeds stay in the scopes around it.
+ * - **Z3 The caller undoes what its handler cannot.** Until a scope in a handler is kept, the call lists its effects as
+ *   leftovers. If the handler never continues, the call undoes them before it settles.
+ */
+import type * as Fiber from "effect/Fiber"
+import * as Contract from "../../Contract.ts"
+import { encodePart } from "../log/encode.ts"
+import type { Faults } from "../plan/limits.ts"
+import type { Compiled } from "../plan/node.ts"
+import { hasActed } from "../run/effects.ts"
+import type { EffectFact, Note } from "../run/event.ts"
+import { isOwnCode } from "./composite.ts"
+import { type Caller, callerOf, type LiveRun } from "./live.ts"
+import { CurrentAtomic } from "./enclosing.ts"
+import { isPause } from "./program.ts"
+import { forCaller, preventRetries } from "./undo.ts"
+
+export class AtomicScope {
+  /** The attempt whose handler runs the scope. */
+  readonly caller: Caller | undefined
+  readonly parent: AtomicScope | undefined
+  /** Counted from 1, within one handler or program. */
+  readonly depth: number
+  /** Includes the runs of nested scopes, in the order in which they began. */
+  readonly runs: Array<LiveRun> = []
+  /** `discarded` from the start of its undo, or as soon as a replay learns that an earlier process discarded it. */
+  state: "open" | "succeeded" | "discarded" = "open"
+
+  constructor(fiber: Fiber.Fiber<unknown, unknown>) {
+    this.caller = callerOf(fiber)
+    this.parent = atomicOf(fiber)
+    this.depth = (this.parent?.depth ?? 0) + 1
+  }
+
+  /** This scope and those around it, innermost first. */
+  get chain(): ReadonlyArray<AtomicScope> {
+    return [this, ...(this.parent?.chain ?? [])]
+  }
+}
+
+/** The innermost scope that may still undo what this fiber begins. A fiber may outlive a scope that has succeeded. */
+export const atomicOf = (fiber: Fiber.Fiber<unknown, unknown>): AtomicScope | undefined => {
+  let scope = fiber.getRef(CurrentAtomic) as AtomicScope | undefined
+  // a layer may have captured the scope of other code
+  if (scope?.caller?.own !== callerOf(fiber)?.own) return undefined
+  while (scope?.state === "succeeded") scope = scope.parent
+  return scope
+}
+
+const scopes = new WeakMap<LiveRun, AtomicScope>()
+
+export const isInScope = (live: LiveRun): boolean => scopes.has(live)
+
+/** Whether a scope may have to undo the runs of this caller, because the caller is a step or an inline Effect in one. */
+const isOwnCodeInScope = (caller: Caller | undefined): boolean =>
+  caller !== undefined && isOwnCode(caller) && (scopes.has(caller.live) || isOwnCodeInScope(caller.live.caller))
+
+/** Refuses the calls that a scope could not undo. */
+export const checkUndoable = (
+  { typical }: Compiled,
+  scope: AtomicScope | undefined,
+  caller: Caller | undefined,
+  faults: Faults
+): void => {
+  if (scope === undefined && !isOwnCodeInScope(caller)) return
+  for (const { contract, pointer, tool } of typical) {
+    if (Contract.canUndo(contract)) continue
+    const message = `${JSON.stringify(tool.name)} cannot be undone, but it runs inside an atomic scope: call it after the scope, or give its contract a compensate`
+    faults.add(`${pointer}/call`, "UndoForbidden", message)
+  }
+}
+
+/** Puts a prepared run into a scope. It joins only if it begins. */
+export const assign = (live: LiveRun, scope: AtomicScope | undefined): void => {
+  if (scope !== undefined && !isPause(live.run.opening)) scopes.set(live, scope)
+}
+
+/** Begins a run, as a member of its scope if it has one. */
+export const beginInScope = (live: LiveRun): void => {
+  const { caller, engine, run } = live
+  const chain = scopes.get(live)?.chain.filter(({ state }) => state !== "succeeded") ?? []
+  // a handler that was left behind may still undo its scope, and with it the changes of a retry under the same keys
+  if (chain.at(-1)?.runs.length === 0) preventRetries(live, caller?.own.fiber)
+  for (const scope of chain) scope.runs.push(live)
+  if (chain.some(({ state }) => state === "discarded") && engine.storage?.past.of(run.opening.place) === undefined)
+    live.requestStop({ source: "parent", reason: "its atomic scope has been undone" })
+  engine.begin(live)
+  if (typeof run.verdict !== "object") return
+  const scope = chain.at(-run.verdict.depth)
+  if (scope !== undefined) scope.state = "discarded"
+  else engine.storage!.diverged(run.id, "it was undone with its atomic scope, and now runs outside that scope")
+}
+
+/** Marks the effects that a run reports to its caller as leftovers, unless its scope was kept (Z3). */
+export const asLeftovers = (live: LiveRun, effects: ReadonlyArray<EffectFact>): ReadonlyArray<EffectFact> => {
+  const isAtStake = scopes.has(live) && live.run.verdict !== "kept"
+  return effects.map((effect) => {
+    if (live.undos.has(effect.order)) return isAtStake ? { ...effect, isLeftover: true } : effect
+    // somebody else has claimed the undo, so the caller would wait for it forever
+    const { isLeftover: _, ...claimed } = effect
+    return effect.isLeftover === true ? claimed : effect
+  })
+}
+
+/** Whether this run has changed something that remains, or may yet. */
+export const mayHaveChanges = ({ isOver, run }: LiveRun): boolean =>
+  !isOver || run.calls.values().some(({ effects, history }) => history.leftBehind || effects.some(hasActed))
+
+/** Ends a scope whose effect has succeeded (Z2). */
+export const keep = (scope: AtomicScope): void => {
+  scope.state = "succeeded"
+  if (scope.parent !== undefined) return
+  const runs = scope.runs.filter((live) => live.run.verdict === undefined && mayHaveChanges(live))
+  noteTogether([...runs.map((live) => [live, { type: "kept" }] as const), ...runs.flatMap(newsForCaller)])
+}
+
+/** The note that tells a run's caller the present state of the effects that it has adopted. */
+export const newsForCaller = ({ caller, engine, isOver, run }: LiveRun): ReadonlyArray<readonly [LiveRun, Note]> => {
+  if (caller === undefined || !isOver || caller.live.isOver) return []
+  if (caller.live.callOf(caller.own).settledAt !== undefined) return []
+  const { place } = run.opening
+  const origin = engine.storage?.past.of(place) === undefined ? {} : { origin: place }
+  const effects = run.calls
+    .values()
+    .flatMap((call) => forCaller(run, call))
+    .flatMap(({ isLeftover: _, ...effect }) => (effect.state === "absent" ? [] : [{ ...origin, ...effect }]))
+  if (effects.length === 0) return []
+  return [[caller.live, { type: "childClosed", node: caller.own.spec.index, effects, hasLeftBehind: false }]]
+}
+
+/** Applies notes to several runs, and stores them in one tick, so that no crash separates them (invariant I9). */
+export const noteTogether = (notes: ReadonlyArray<readonly [LiveRun, Note]>): void => {
+  const engine = notes[0]?.[0].engine
+  if (engine === undefined) return
+  const now = engine.instant()
+  for (const [live, note] of notes) {
+    const settled = live.run.note(note, now)
+    for (const call of settled) live.context.onSettled?.(live.run, call)
+    if (settled.length > 0) live.engine.hasChanged(live)
+  }
+  engine.storage?.append(
+    notes.map(([{ run }, note]) => encodePart(run, [note], [])),
+    now
+  )
+}

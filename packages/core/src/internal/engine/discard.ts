@@ -1,0 +1,216 @@
+/**
+ * Undoes the runs of an atomic scope whose effect has failed or was interrupted. Each step is a note of the run that
+ * made the effect, so a replay continues with the effects that remain.
+ *
+ * The rules of `undo.ts` hold here too: reverse order, claimed once, and no stop reaches an undo. Beside them:
+ *
+ * - **Z4 Discarded first.** No undo begins before the verdict is stored. Otherwise a replay could rely on an effect
+ *   that is gone.
+ * - **Z5 An ending process leaves the undo.** A suspension, a handover and a halt interrupt the code, but do not end its
+ *   scope. The next owner replays the code, and undoes the scope if it fails again.
+ */
+import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
+import { describeCause, messageOf } from "../data/json.ts"
+import type { KnownEffect } from "../run/effects.ts"
+import type { CallFacts } from "../run/facts.ts"
+import { type AtomicScope, mayHaveChanges, newsForCaller, noteTogether } from "./atomic.ts"
+import { suspension } from "./attempt.ts"
+import type { Caller, Engine, LiveRun } from "./live.ts"
+import { bounded } from "./timers.ts"
+import { preventRetries, undoLate } from "./undo.ts"
+
+interface Item {
+  readonly live: LiveRun
+  readonly call: CallFacts
+  readonly effect: KnownEffect
+}
+
+/** Undoes a scope within `millis`. Interrupts itself if it leaves the undo to somebody else. Call it uninterruptibly. */
+export const discard = (scope: AtomicScope, reason: string, millis: number | undefined): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    scope.state = "discarded"
+    const [first] = scope.runs
+    if (first === undefined) return Effect.void
+    const { storage } = first.engine
+    const id = `${first.run.opening.place}~atomic${scope.depth}`
+    const undone = undoAll(scope, id, reason, millis)
+    if (storage === undefined) return undone
+    // the undo takes time and its replay does not, so its end takes a turn (R5)
+    return storage
+      .turnsOf(scope.caller)
+      .waitAt(id, () => storage.whileBusy(undone), { isFinal: (exit) => exit._tag === "Success" })
+  })
+
+const undoAll = Effect.fnUntraced(function* (scope: AtomicScope, id: string, reason: string, millis?: number) {
+  const { caller, depth } = scope
+  const { engine } = scope.runs[0]!
+  const atStake = () => scope.runs.filter((live) => live.run.verdict !== "kept" && mayHaveChanges(live))
+  if (atStake().length === 0) return
+  const isOnItsOwn = isDetached(caller)
+  const mustLeave = () => !isOnItsOwn && isEnding(scope, engine)
+  if (mustLeave() || isBehindItsLog(caller)) return yield* leave(scope, engine)
+  const open = atStake().filter(({ isOver }) => !isOver)
+  for (const live of open) live.abandon({ source: "parent", reason: "its atomic scope is being undone" })
+  for (const live of open) yield* closed(live)
+  const runs = atStake()
+  if (runs.length === 0) return
+  const undo = millis ?? runs.reduce((most, { context }) => Math.max(most, context.limits.undo), 0)
+  const verdict = { type: "discarded", scope: id, depth, reason, undo } as const
+  noteTogether(runs.flatMap((live) => (live.run.verdict === undefined ? [[live, verdict] as const] : [])))
+  const limit = new Limit(engine, caller, undo)
+  yield* limit.await(Effect.runForkWith(runs[0]!.context.services)(runs[0]!.recorder.kept))
+  let isLeft = engine.storage?.isHalted === true
+  for (const item of isLeft ? [] : itemsOf(runs)) {
+    isLeft = mustLeave()
+    if (isLeft) break
+    yield* undoOne(item, limit)
+  }
+  limit.end()
+  if (isLeft) return yield* leave(scope, engine)
+  noteTogether(runs.flatMap(newsForCaller))
+  yield* journaled(runs)
+})
+
+// ---- who undoes
+
+/** Whether no later owner continues this handler, because it or a caller above it was left behind or has ended (U4). */
+const isDetached = (caller: Caller | undefined): boolean => {
+  if (caller === undefined) return false
+  const { live, own } = caller
+  const staysOpen = own.signal.reason === suspension || live.asleep.has(own.spec.index)
+  return (own.isOver && !staysOpen) || isDetached(live.caller)
+}
+
+/** Whether the code of this scope ends here, and runs again in the next owner of the session (Z5). */
+const isEnding = ({ caller }: AtomicScope, { storage }: Engine): boolean =>
+  storage !== undefined && (caller?.live.isPutOff(caller.own) === true || storage.isEnding)
+
+/** A handler that is stopped during its replay knows only its first runs, so its call undoes them all in order (Z3). */
+const isBehindItsLog = (caller: Caller | undefined): boolean =>
+  caller?.live.stoppingIn(caller.own) !== undefined &&
+  !caller.own.isOver &&
+  caller.live.engine.storage?.turnsOf(caller).hasCaughtUp === false
+
+/** Holds a program until it has ended here. Otherwise it could finish while the loser of a race still has its changes. */
+const leave = ({ caller }: AtomicScope, { storage }: Engine): Effect.Effect<never> =>
+  caller === undefined
+    ? Effect.callback((resume) => storage!.postpone(() => resume(Effect.interrupt)))
+    : Effect.interrupt
+
+const closed = (live: LiveRun): Effect.Effect<void> =>
+  Effect.callback((resume) => {
+    const look = () => (live.isOver ? resume(Effect.void) : void live.afterTick.push(look))
+    look()
+  })
+
+// ---- the undos
+
+/** Lists the effects to undo now, last first. A call that still runs is undone when it ends, as in `Plan.atomic`. */
+const itemsOf = (runs: ReadonlyArray<LiveRun>): ReadonlyArray<Item> => {
+  const items = runs.flatMap((live) => {
+    const late = [...live.run.leftBehind].filter((call) => mayStillAct(live, call))
+    if (late.length > 0) undoLate(live, late)
+    const calls = live.run.calls.values().filter((call) => !late.includes(call))
+    return calls.flatMap((call) => call.effects.map((effect) => ({ live, call, effect })))
+  })
+  return items
+    .filter(({ effect: { state } }) => state === "committed" || state === "unknown")
+    .sort(({ effect: a }, { effect: b }) => (b.orderBefore ?? b.order) - (a.orderBefore ?? a.order))
+}
+
+const mayStillAct = (live: LiveRun, { effects, history, spec }: CallFacts): boolean =>
+  history.unended.size > 0 ||
+  live.leftInside(spec.index).length > 0 ||
+  (live.engine.storage?.overtaken.earlier(effects).length ?? 0) > 0
+
+const undoOne = Effect.fnUntraced(function* ({ call, effect, live }: Item, limit: Limit) {
+  const { attempts: attempt, spec } = call
+  const { order } = effect
+  const undo = live.undos.get(order)
+  if (undo === undefined) return
+  live.undos.delete(order)
+  let error = limit.error
+  if (error === undefined) {
+    live.note({ type: "compensating", node: spec.index, order })
+    const value = effect.hasValue ? Option.some(effect.value) : Option.none()
+    const fiber = Effect.runForkWith(live.context.services)(Effect.scoped(Effect.suspend(() => undo(value))))
+    const exit = yield* limit.await(fiber)
+    if (exit === undefined) error = limit.error
+    else if (exit._tag === "Failure") error = messageOf(Cause.squash(exit.cause)) ?? describeCause(exit.cause)
+    if (fiber.pollUnsafe() === undefined) {
+      live.keepInQuarantine(spec, { attempt, undo: true, mayAct: true }, fiber)
+      preventRetries(live, fiber)
+    }
+  }
+  const of = { type: "effect", node: spec.index, attempt, order } as const
+  if (error !== undefined) live.warn(spec, `could not be undone: ${error}`)
+  live.note(error === undefined ? { ...of, state: "compensated" } : { ...of, state: "compensationFailed", error })
+})
+
+/** Waits until the journal has the undos, but at most for `drain`, as the end of a run does. */
+const journaled = (runs: ReadonlyArray<LiveRun>): Effect.Effect<void> => {
+  const { context, engine, recorder } = runs[0]!
+  return recorder.kept === Effect.void
+    ? Effect.void
+    : Effect.ignore(Effect.provideService(bounded(recorder.kept, context.limits.drain), Clock.Clock, engine.clock))
+}
+
+/** The time limit of all undos of a scope together. In a handler, it ends before the bound of the attempt (I12). */
+class Limit {
+  isOver = false
+  /** Why the remaining effects are not undone, once the time is up. */
+  error: string | undefined
+  private onElapsed: (() => void) | undefined
+  private readonly engine: Engine
+  private readonly forget: (() => void) | undefined
+
+  constructor(engine: Engine, caller: Caller | undefined, millis: number) {
+    this.engine = engine
+    // the timers of the engine end with its last run
+    engine.opened()
+    this.shorten(millis, "")
+    if (caller === undefined || caller.own.isOver) return
+    const hurry = () => {
+      const rest = caller.own.boundAt - engine.running()
+      this.shorten(Math.max(0, rest - Math.min(250, rest / 4)), ", because its caller had to stop")
+    }
+    hurry()
+    this.forget = caller.own.signal.onStop(hurry)
+  }
+
+  private shorten(millis: number, why: string): void {
+    this.engine.limit(this, this.engine.running() + millis, () => {
+      if (this.isOver) return
+      this.error ??= `not undone within ${Math.round(millis)} ms${why}`
+      this.onElapsed?.()
+    })
+  }
+
+  /** Waits for a fiber. When the time is up, interrupts it and returns `undefined` without waiting for its end. */
+  await<A, E>(fiber: Fiber.Fiber<A, E>): Effect.Effect<Exit.Exit<A, E> | undefined> {
+    return Effect.callback((resume) => {
+      const forget = fiber.addObserver((exit) => {
+        this.onElapsed = undefined
+        resume(Effect.succeed(exit))
+      })
+      if (fiber.pollUnsafe() !== undefined) return
+      this.onElapsed = () => {
+        this.onElapsed = undefined
+        forget()
+        fiber.interruptUnsafe()
+        resume(Effect.succeed(undefined))
+      }
+    })
+  }
+
+  end(): void {
+    this.isOver = true
+    this.forget?.()
+    this.engine.closed()
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * Runs the effect of a `Fanout.atomic`, keeps or discards its scope, and reports what became of the changes.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import type { Scope } from "effect/Scope"
+import { AtomicError, type Change } from "../../AtomicError.ts"
+import { defined, describeError } from "../data/json.ts"
+import { AtomicScope, keep } from "../engine/atomic.ts"
+import { suspension } from "../engine/attempt.ts"
+import { discard } from "../engine/discard.ts"
+import { CurrentAtomic } from "../engine/enclosing.ts"
+import { asLatest, type View, viewsInside } from "../report/inner.ts"
+import { enclosed } from "./receive.ts"
+
+export const atomic = <A, E, R>(
+  effect: Effect.Effect<A, E, R>,
+  millis: number | undefined
+): Effect.Effect<A, AtomicError<unknown>, Exclude<R, Scope>> =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.withFiber((fiber) => {
+      const scope = new AtomicScope(fiber)
+      const inside = enclosed(Effect.provideService(effect, CurrentAtomic, scope))
+      return Effect.flatMap(Effect.exit(restore(inside)), (exit) => {
+        if (exit._tag === "Failure") {
+          const discarded = discard(scope, reasonOf(exit.cause), millis)
+          return Effect.flatMap(discarded, () => Effect.failCause(withChanges(exit.cause, scope)))
+        }
+        if (isSuspended(scope)) return Effect.interrupt
+        if (scope.state === "open") return kept(scope, exit)
+        // the interruption that discarded the scope the first time may be just about to come again
+        return Effect.andThen(discard(scope, "it was undone before", millis), restore(alreadyUndone))
+      })
+    })
+  )
+
+/** In the synchronous step in which the effect ended, so that no scope is kept after it has lost a race. */
+const kept = <A>(scope: AtomicScope, { value }: Exit.Success<A, unknown>): Effect.Effect<A> => {
+  keep(scope)
+  return Effect.succeed(value)
+}
+
+/** Code may catch the interruption of a suspension and succeed, although its runs continue only on replay. */
+const isSuspended = ({ caller, runs }: AtomicScope): boolean => {
+  const storage = runs[0]?.engine.storage
+  return storage !== undefined && (storage.hasEnded || caller?.signal.reason === suspension)
+}
+
+const alreadyUndone = Effect.andThen(Effect.yieldNow, () =>
+  Effect.die(
+    new Error(
+      "the program cannot continue, because its atomic scope was undone in an earlier run and now succeeds: run it as a new session"
+    )
+  )
+)
+
+const reasonOf = (cause: Cause.Cause<unknown>): string => {
+  if (Cause.hasInterruptsOnly(cause)) return "it was interrupted"
+  const error = ownError(Cause.squash(cause))
+  return `it failed: ${typeof error === "string" ? error : describeError(error)}`
+}
+
+/** The changes of a nested scope are among those of this one, so its error needs no second wrapper. */
+const ownError = (error: unknown): unknown => (error instanceof AtomicError ? error.reason : error)
+
+const withChanges = (cause: Cause.Cause<unknown>, { runs }: AtomicScope): Cause.Cause<AtomicError<unknown>> =>
+  Cause.map(cause, (error) => {
+    const changes = runs
+      .flatMap(({ run }) => run.calls.values().flatMap((call) => changesOf(asLatest(run, call))))
+      .sort((a, b) => b.order - a.order)
+      .map(({ change }) => change)
+    const isUndone = ({ leftBehind, state }: Change) => state === "compensated" && !leftBehind
+    return new AtomicError({
+      reason: ownError(error),
+      undone: changes.filter(isUndone),
+      remaining: changes.filter((change) => !isUndone(change))
+    })
+  })
+
+/** Names the tool that made each change, also inside a tool made of tools. */
+const changesOf = (view: View): ReadonlyArray<{ readonly order: number; readonly change: Change }> => {
+  const { call, effects, run } = view
+  const { history, spec } = call
+  if (spec.contract.composite === true) {
+    // a retry repeats the calls of the attempt before it, under the same keys
+    const byKey = new Map(
+      viewsInside(view)
+        .flatMap(changesOf)
+        .map((one) => [one.change.key, one])
+    )
+    return [...byKey.values()]
+  }
+  const of = { runId: run.id, call: spec.id, tool: spec.tool.name, leftBehind: history.unended.size > 0 }
+  return effects.flatMap(({ error, key, order, state }) =>
+    state === "absent"
+      ? []
+      : [{ order, change: { ...of, key, state: state === "running" ? "unknown" : state, ...defined({ error }) } }]
+  )
+}

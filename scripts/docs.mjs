@@ -43,9 +43,15 @@ const helpOf = (...command) => {
 }
 writeFileSync(`${scratch}/flags.md`, `---\ntitle: Flags\ncategory: The command\n---\n\n${helpOf().join("\n")}`)
 
+// TypeDoc describes a symbol in the first package that exports it, and links to it from the others
+const manifests = new Set([
+  "packages/core/package.json",
+  "packages/promise/package.json",
+  ...globSync("packages/*/package.json")
+])
 /** The name of each published package, by its entry point. */
 const entries = new Map(
-  globSync("packages/*/package.json").flatMap((file) => {
+  [...manifests].flatMap((file) => {
     const { name, private: isPrivate } = JSON.parse(readFileSync(file, "utf8"))
     const entry = ["index", "main"].map((base) => resolve(dirname(file), `src/${base}.ts`)).find(existsSync)
     return isPrivate || entry === undefined ? [] : [[entry, name]]

@@ -11,7 +11,7 @@ export const purposes = {
   },
   "@toolscope/core": {
     "Define tools": "Tool Toolset Contract Commit Attempt",
-    "Plan and run": "Plan PlanDocument Fanout Budget",
+    "Plan and run": "Plan PlanDocument Fanout Budget TextFile",
     "Replan, and survive restarts": "Session Log",
     "Ask people": "Question Questions",
     "Read results": "Report Outcome Journal Quarantine Telemetry Format",
@@ -28,7 +28,7 @@ export const purposes = {
     "Define tools":
       "tool contract Tool ToolOptions Contract ContractData ExecuteContext CommitOptions Done FailureMeaning FanoutInside InsideOptions ModelOutput Progress",
     "Plan and run":
-      "run call all advisory quorum firstSuccess settled atomic deadline Plan Advisory CallOptions RunOptions FanoutOptions Budget Amounts Duration DurationUnit",
+      "run runCall unwrap reportOf call all advisory quorum firstSuccess settled atomic deadline Plan Advisory CallOptions RunOptions FanoutOptions Budget Amounts Duration DurationUnit",
     "Replan within a session":
       "openSession Session SessionOptions SessionFanoutOptions ReplanOptions WaitOptions SettledCall Usage",
     "Run a durable program": "runSession openLog answer deny Log StoredSession SessionContext RunSessionOptions",
@@ -36,7 +36,8 @@ export const purposes = {
     "Read results":
       "Report SucceededReport FailedReport RefusedReport SuspendedReport CallReport CallFailure Outcome EffectReport NodeReport RunEvent StopReason LeftBehind Shortage Fault",
     "Write an adapter for a model": "Judgement Excerpt ExactJson",
-    Errors: "SessionError SessionRefusal LogError LogRefusal SuspendedError QuestionError QuestionRefusal DeniedError",
+    Errors:
+      "RunError SessionError SessionRefusal LogError LogRefusal SuspendedError QuestionError QuestionRefusal DeniedError",
     "Schemas and inferred types":
       "AnySchema JsonSchema StandardSchema StandardIssue StandardResult Json InputOf OutputOf Children Member ValueOf Values SomeValues OutcomesOf ChildOutcomes"
   },

@@ -27,7 +27,7 @@ export type {
    */
   Check,
   /**
-   * The names of the checks. `docs/contract-tests.md` explains each.
+   * The names of the checks. `docs/guide/contract-tests.md` explains each.
    *
    * @since 0.1.0
    */

@@ -267,7 +267,7 @@ export const tools: { readonly [Name in catalogue.Keeper]: ZooTool<Name> } = {
 export interface Animal extends catalogue.Animal {}
 
 /**
- * All animals. `docs/zoo.md` describes each.
+ * All animals. `docs/reference/zoo.md` describes each.
  *
  * @since 0.1.0
  */

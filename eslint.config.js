@@ -4,7 +4,15 @@ import toolscope from "./packages/lint/src/index.ts"
 // What `Effect.gen` and typed errors make meaningless is off; floating and misused promises stay on, everywhere.
 export default tseslint.config(
   // the adapters of the eval are written against packages that are not installed here
-  { ignores: ["**/dist/**", "**/node_modules/**", "**/.cache/**", "packages/eval/peers/**"] },
+  {
+    ignores: [
+      "**/dist/**",
+      "**/node_modules/**",
+      "**/.cache/**",
+      "packages/eval/peers/**",
+      "packages/compat/released/**"
+    ]
+  },
   {
     files: ["**/*.ts"],
     extends: [tseslint.configs.strictTypeChecked],

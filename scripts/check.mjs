@@ -1,4 +1,4 @@
-// Checks types, manifests, lint rules, format and layers without running any code. Runs all checks before it fails.
+// Checks types, manifests, compatibility, lint rules, format and layers. Runs all checks before it fails.
 import { spawnSync } from "node:child_process"
 import "./check-node.mjs"
 
@@ -6,6 +6,7 @@ const bin = (name) => `node_modules/.bin/${name}`
 const steps = [
   ["types", "node", ["node_modules/ts7/bin/tsc", "-b"]],
   ["manifests", "node", ["scripts/manifests.mjs", "--check"]],
+  ["compatibility", "node", ["packages/compat/src/check.ts"]],
   ["lint", bin("eslint"), [".", "--max-warnings", "0"]],
   ["format", bin("prettier"), ["--check", "--log-level", "warn", "."]],
   [

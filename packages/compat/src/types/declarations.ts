@@ -1,0 +1,50 @@
+/**
+ * Records the public types of a package in one file: its declarations without comments, as ambient modules named
+ * `released:@toolscope/core/Plan`. The first line lists the paths that users can import.
+ */
+import { globSync, readFileSync } from "node:fs"
+import { dirname, join, relative, resolve, sep } from "node:path"
+import ts from "typescript"
+import type { Package } from "../checkout.ts"
+
+export const released = (specifier: string): string => `released:${specifier}`
+
+const header = "// entries: "
+
+export const entriesIn = (record: string): ReadonlyArray<string> =>
+  record.slice(header.length, record.indexOf("\n")).split(" ")
+
+const specifierOf = ({ name, path }: Package, file: string): string =>
+  `${name}/${relative(join(path, "dist"), file).replaceAll(sep, "/")}`.replace(/(\/index)?\.d\.ts$/, "")
+
+const entryFiles = ({ exports, path }: Package): ReadonlyArray<string> => [
+  ...new Set(
+    Object.values(exports)
+      .flatMap((target) => (typeof target === "object" && target !== null ? globSync(join(path, target.types)) : []))
+      .toSorted()
+  )
+]
+
+const printer = ts.createPrinter({ removeComments: true, newLine: ts.NewLineKind.LineFeed })
+
+export const declarationsOf = (own: Package): string => {
+  const entries = entryFiles(own)
+  // grows while we iterate, by the internal files that public types refer to
+  const files = new Set(entries)
+  const rename = (specifier: string, from: string): string => {
+    if (specifier.startsWith("@toolscope/")) return released(specifier)
+    if (!specifier.startsWith(".")) return specifier
+    const file = resolve(dirname(from), specifier.replace(/\.[jt]s$/, ".d.ts"))
+    files.add(file)
+    return released(specifierOf(own, file))
+  }
+  const modules: Array<string> = []
+  for (const file of files) {
+    const body = printer
+      .printFile(ts.createSourceFile(file, readFileSync(file, "utf8"), ts.ScriptTarget.Latest))
+      .replaceAll(/(?<=\bfrom "|\bimport\("|^import ")[^"]+/gm, (specifier) => rename(specifier, file))
+      .replaceAll(/^(export )?declare /gm, "$1")
+    modules.push(`declare module "${released(specifierOf(own, file))}" {\n${body}}\n`)
+  }
+  return `${header}${entries.map((file) => specifierOf(own, file)).join(" ")}\n${modules.join("")}`
+}

@@ -1,0 +1,106 @@
+/**
+ * Everything that a release has stored opens in this version, whole, and repeats no effect.
+ */
+import { assert, beforeEach, describe, it } from "@effect/vitest"
+import { Runner } from "@toolscope/cluster"
+import { type Log, type Report, Session } from "@toolscope/core"
+import { PostgresLog, SqliteLog } from "@toolscope/durable"
+import * as Promised from "@toolscope/promise"
+import { Format } from "@toolscope/trace"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import { execFileSync } from "node:child_process"
+import { cpSync, mkdtempSync, readFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { expect } from "vitest"
+import { toolscope } from "../../../cli/test/command.ts"
+import { startPostgres } from "../../../durable/test/postgres.ts"
+import { recordedVersions, recordOf } from "../../src/checkout.ts"
+import { chat, encryption, Invoice, invoice, order, trip } from "../stored/programs.ts"
+import { ledger } from "../stored/tools.ts"
+
+const tools = join(import.meta.dirname, "../stored/tools.ts")
+
+const continuesBoth = (log: Log.Log) =>
+  Effect.gen(function* () {
+    assert.strictEqual(yield* Session.run(trip, { id: "trip", log }), "Plaza 204: paid 100, paid 900")
+    const [approval] = yield* Session.questions(log, "chat")
+    yield* Session.answer(log, "chat", approval!.id, true)
+    const end = yield* Session.run(chat, { id: "chat", log })
+    assert.propertyVal(end, "text", '2 messages, [["Grand","Plaza"],"paid 500","sent"]')
+    assert.deepStrictEqual(ledger, ["pay 900", "mail", "turn 3"])
+  })
+
+describe.each(recordedVersions())("what %s stored", (version) => {
+  let at: (file: string) => string
+  const read = (file: string) => readFileSync(at(file), "utf8")
+  beforeEach(() => {
+    const copy = mkdtempSync(join(tmpdir(), "toolscope-stored-"))
+    cpSync(join(recordOf(version), "stored"), copy, { recursive: true })
+    at = (file) => join(copy, file)
+    ledger.length = 0
+  })
+
+  it.live("continues a program and a chat from SQLite", () =>
+    Effect.flatMap(SqliteLog.make(at("log.db")), continuesBoth)
+  )
+
+  it.live("continues them from an encrypted log", () =>
+    Effect.flatMap(SqliteLog.make(at("encrypted.db"), { encryption }), continuesBoth)
+  )
+
+  it.live("continues them from PostgreSQL", () =>
+    Effect.gen(function* () {
+      const url = (yield* Effect.acquireDisposable(Effect.promise(startPostgres))).newDatabase()
+      execFileSync("psql", ["-v", "ON_ERROR_STOP=1", "-f", at("postgres.sql"), url])
+      yield* Effect.flatMap(PostgresLog.make(url), continuesBoth)
+    })
+  )
+
+  it("continues a program of the promise API", async () => {
+    await using log = await Promised.openLog(at("log.db"))
+    const { questions } = (await order(log).catch((error: unknown) => error)) as Promised.SuspendedError
+    await Promised.answer(log, "order", questions[0]!.id, true)
+    assert.deepStrictEqual(await order(log), ["teapot", "charged", "shipped"])
+    assert.deepStrictEqual(ledger, ["ship"])
+  })
+
+  it.live("runs the request that a runner of the cluster left unfinished", () =>
+    Effect.gen(function* () {
+      while (ledger.length === 0) yield* Effect.sleep("20 millis")
+      assert.strictEqual(yield* Invoice.run("invoice", 10), "paid 10, paid 20")
+      assert.deepStrictEqual(ledger, ["pay 20"])
+    }).pipe(Effect.provide(Layer.provideMerge(invoice(Effect.void), Runner.sqlite(at("cluster.db")))))
+  )
+
+  it("prints the same report for the finished plan, and the same outcomes for a new run of it", async () => {
+    const run = async (...more: ReadonlyArray<string>) => {
+      const { code, stderr, stdout } = await toolscope([
+        "run",
+        at("plan.json"),
+        "--tools",
+        tools,
+        "--json",
+        "-q",
+        ...more
+      ])
+      assert.strictEqual(code, 0, stderr)
+      return JSON.parse(stdout) as Report.Json
+    }
+    const report = JSON.parse(read("report.json")) as Report.Json
+    expect(await run("--session", "plan", "--log", at("log.db"))).toMatchObject(report)
+    const outcomes = ({ calls }: Report.Json) =>
+      calls.map(({ effects, id, outcome }) => [id, outcome, effects.map(({ state }) => state)])
+    assert.deepStrictEqual(outcomes(await run()), outcomes(report))
+  })
+
+  it("reads the report and the journal, and draws the journal", async () => {
+    Schema.decodeUnknownSync(Format.Report)(JSON.parse(read("report.json")))
+    for (const line of read("journal.jsonl").trim().split("\n"))
+      Schema.decodeUnknownSync(Format.Event)(JSON.parse(line))
+    const { stderr, stdout } = await toolscope(["trace", at("journal.jsonl"), "--svg", "-"])
+    for (const call of ["/fee", "/hotels/c", "/undone/a"]) assert.include(stdout, call, stderr)
+  })
+})

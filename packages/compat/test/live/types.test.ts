@@ -1,0 +1,59 @@
+/**
+ * The guard of the public types, tried on edited copies of the real declarations. `npm run check` runs it unedited.
+ */
+import { assert, it } from "@effect/vitest"
+import { recordOf } from "../../src/checkout.ts"
+import { typeBreaks } from "../../src/types/breaks.ts"
+
+type Edit = readonly [file: string, from: string | RegExp, to: string]
+
+const breaksAfter = (edits: ReadonlyArray<Edit>): ReadonlyArray<string> => {
+  const unused = new Set(edits)
+  const breaks = typeBreaks(recordOf("0.1.0"), (file, text) =>
+    edits
+      .filter(([name]) => file.endsWith(`/packages/${name.replace("/", "/dist/")}.d.ts`))
+      .reduce((before, edit) => {
+        const after = before.replace(edit[1], edit[2])
+        if (after !== before) unused.delete(edit)
+        return after
+      }, text)
+  )
+  assert.deepStrictEqual([...unused], [], "these edits no longer fit the declarations")
+  return breaks
+}
+
+it("names each removal and each narrowing", () => {
+  const cases: ReadonlyArray<readonly [Edit, string]> = [
+    [["core/Plan", "export declare const quorum", "export declare const majority"], "quorum is no longer exported"],
+    [["durable/SqlLog", "readonly updatedAt: number;", ""], "durable/SqlLog: StoredSession.updatedAt is gone"],
+    [["durable/SqliteLog", "readonly maxBytes?: number;", ""], ".maxBytes is gone"],
+    [["cluster/Server", "readonly host?: string;", "readonly host: string;"], ".host is no longer optional"],
+    [["cluster/Runner", "readonly listen?:", "readonly zone: string; readonly listen?:"], ".zone is new and required"],
+    [["durable/PostgresLog", "url: string | Redacted.Redacted", "url: Redacted.Redacted"], "make(url) was string |"],
+    [["promise/internal/runTypes", '"takeOver" | "wait"', '"takeOver"'], ".ifRunning was"],
+    [["promise/internal/log", "(file?: string)", "(file: string)"], "openLog has a new required parameter"],
+    [["promise/internal/tool", "readonly attempt: number;", "readonly attempt?: number;"], ".attempt was number"],
+    [["core/Log", "| Full |", "|"], "no longer includes Full"],
+    [
+      ["core/Log", "export interface Log {", "export interface Log { readonly close: () => void;"],
+      ".close is new and required"
+    ],
+    [["cluster/Runner", "Layer.Layer<Runner, RunnerError>", "Layer.Layer<Runner, RunnerError, Date>"], "now needs Date"]
+  ]
+  const breaks = breaksAfter(cases.map(([edit]) => edit))
+  const missed = cases.map(([, text]) => text).filter((text) => !breaks.some((each) => each.includes(text)))
+  assert.deepStrictEqual(missed, [], breaks.join("\n"))
+})
+
+it("accepts additions", () => {
+  const breaks = breaksAfter([
+    ["core/Plan", /$/, "\nexport declare const race: () => void;"],
+    ["durable/SqlLog", "readonly updatedAt: number;", "$& readonly ticks: number;"],
+    ["core/Outcome", /$/, "\nexport interface More {}"],
+    ["core/Tool", "readonly description: string;", "$& readonly title: string;"],
+    ["core/Log", "| Full |", '| Full | { readonly _tag: "Late"; readonly message: string } |'],
+    ["cluster/Server", "readonly port: number;", "readonly port?: number | string; readonly zone?: string;"],
+    ["promise/internal/log", "(file?: string)", "(file?: string | URL, options?: object)"]
+  ])
+  assert.deepStrictEqual(breaks, [])
+})

@@ -14,6 +14,7 @@ export { exactIntegers } from "./internal/digits.ts"
 export { ToolCallError } from "./internal/error.ts"
 export { toolscope } from "./internal/toolscope.ts"
 export type {
+  ApprovalResponse,
   Call,
   CallSettings,
   Claim,

@@ -32,6 +32,7 @@ export type {
 export * as ExactJson from "@toolscope/core/ExactJson"
 export * as Excerpt from "@toolscope/core/Excerpt"
 export * as Judgement from "@toolscope/core/Judgement"
+export { checkAnswer, millisOf } from "./internal/checks.ts"
 export { contract } from "./internal/contract.ts"
 export type { Contract, Done } from "./internal/contract.ts"
 export type { FanoutInside, FanoutOptions, InsideOptions } from "./internal/fanoutTypes.ts"

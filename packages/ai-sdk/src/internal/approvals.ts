@@ -2,13 +2,16 @@
  * Approvals, which the AI SDK keeps in the messages. Messages may be sent twice, so we claim an approval before its call starts.
  */
 import type { Contract } from "@toolscope/promise"
-import type { ModelMessage } from "ai"
+import type { ModelMessage, ToolApprovalRequest } from "ai"
 import type { Result } from "./arrival.ts"
+import type { ApprovalResponse } from "./types.ts"
 
 export interface Approval {
   readonly id: string
   /** A later call has the same id as the one that was approved: some providers number calls anew in each request. */
   readonly isOutdated: boolean
+  readonly request: ToolApprovalRequest
+  readonly response: ApprovalResponse
 }
 
 /** The approvals in the last message whose calls have no result there, by the ids of the calls, in the order of the model. */
@@ -16,22 +19,23 @@ export const approvalsIn = (messages: ReadonlyArray<ModelMessage>): ReadonlyMap<
   const approved = new Map<string, Approval>()
   const last = messages.at(-1)
   if (last?.role !== "tool") return approved
-  const calls = new Map<string, string>()
+  const calls = new Map<string, ToolApprovalRequest>()
   const outdated = new Set<string>()
   for (const { content, role } of messages) {
     if (role !== "assistant" || typeof content === "string") continue
     for (const part of content) {
-      if (part.type === "tool-approval-request") calls.set(part.approvalId, part.toolCallId)
+      if (part.type === "tool-approval-request") calls.set(part.approvalId, part)
       if (part.type === "tool-call")
-        for (const [approval, call] of calls) if (call === part.toolCallId) outdated.add(approval)
+        for (const [approval, { toolCallId }] of calls) if (toolCallId === part.toolCallId) outdated.add(approval)
     }
   }
   const done = new Set(last.content.flatMap((part) => (part.type === "tool-result" ? [part.toolCallId] : [])))
   for (const part of last.content) {
     if (part.type !== "tool-approval-response" || !part.approved) continue
-    const call = calls.get(part.approvalId)
-    if (call !== undefined && !done.has(call) && !approved.has(call))
-      approved.set(call, { id: part.approvalId, isOutdated: outdated.has(part.approvalId) })
+    const { approvalId: id } = part
+    const request = calls.get(id)
+    if (request !== undefined && !done.has(request.toolCallId) && !approved.has(request.toolCallId))
+      approved.set(request.toolCallId, { id, isOutdated: outdated.has(id), request, response: part })
   }
   const ranks = new Map([...calls.keys()].map((id, rank) => [id, rank]))
   return new Map([...approved].sort(([, a], [, b]) => ranks.get(a.id)! - ranks.get(b.id)!))

@@ -1,8 +1,8 @@
 /**
  * A call that waits for its result, from the moment in which the AI SDK runs its `execute`.
  */
-import { type CallReport, type ExecuteContext, Judgement, type Outcome, type Question } from "@toolscope/promise"
-import type { ToolExecutionOptions } from "ai"
+import { type CallReport, type ExecuteContext, type Json, Judgement, type Outcome, type Question } from "@toolscope/promise"
+import type { FlexibleSchema, ToolExecutionOptions } from "ai"
 import { ToolCallError } from "./error.ts"
 import type { Reading } from "./reading.ts"
 import { caveatOf, wordingOf } from "./wording.ts"
@@ -15,6 +15,8 @@ export type Result =
 export interface Requested {
   readonly tool: string
   readonly input: unknown
+  /** Checks an edit of the input. */
+  readonly inputSchema?: FlexibleSchema | undefined
   readonly options: ToolExecutionOptions<any>
   readonly execute: (input: any, options: ToolExecutionOptions<any>) => unknown
   /** Gets the values that a streaming tool yields before its last one. */
@@ -24,7 +26,10 @@ export interface Requested {
 export class Arrival {
   readonly id: string
   readonly tool: string
-  readonly input: unknown
+  input: unknown
+  readonly inputSchema: FlexibleSchema | undefined
+  /** The parameters with which a person approved the call, if they replace the model's. */
+  editedParams: Json | undefined
   readonly options: ToolExecutionOptions<any>
   readonly execute: Requested["execute"]
   readonly onPreliminary: (value: unknown) => void
@@ -44,6 +49,7 @@ export class Arrival {
     this.id = requested.options.toolCallId
     this.tool = requested.tool
     this.input = requested.input
+    this.inputSchema = requested.inputSchema
     this.options = requested.options
     this.execute = requested.execute
     this.onPreliminary = requested.onPreliminary ?? (() => {})
@@ -51,6 +57,12 @@ export class Arrival {
     this.result = new Promise((resolve) => {
       this.resolve = resolve
     })
+  }
+
+  /** `input` is what the tool's schema has made of `params`. */
+  edit(input: unknown, params: Json): void {
+    this.input = input
+    this.editedParams = params
   }
 
   /** Only the first result counts. */
@@ -61,8 +73,10 @@ export class Arrival {
   }
 
   /** `questions` are those of its fan-out. */
-  settle(report: CallReport, questions: ReadonlyArray<Question>): void {
+  settle(planned: CallReport, questions: ReadonlyArray<Question>): void {
     if (this.given !== undefined) return
+    const { editedParams } = this
+    const report = editedParams === undefined ? planned : { ...planned, editedParams }
     const judgement = Judgement.of(report)
     if (judgement.stands) {
       const caveat = caveatOf(report, judgement)

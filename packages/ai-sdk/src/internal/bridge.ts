@@ -187,7 +187,7 @@ const checkedBy = async (output: FlexibleSchema, value: unknown): Promise<Standa
 }
 
 /** Zod's errors have their issues. For other libraries the AI SDK puts them into the cause. */
-const issuesOf = (error: Error): ReadonlyArray<StandardIssue> => {
+export const issuesOf = (error: Error): ReadonlyArray<StandardIssue> => {
   for (const issues of [(error as { readonly issues?: unknown }).issues, error.cause]) {
     if (Array.isArray(issues) && issues.length > 0 && issues.every(isIssue)) return issues
   }

@@ -1,6 +1,7 @@
 /**
  * Checks the options of `toolscope`, and lists everything that is wrong.
  */
+import { type Duration, millisOf } from "@toolscope/promise"
 import type { ToolSet } from "ai"
 import type { Options } from "./types.ts"
 
@@ -15,6 +16,9 @@ const known = [
   "timeout",
   "despite",
   "claim",
+  "allowEdits",
+  "approvalExpires",
+  "approveFirst",
   "gather",
   "signal",
   "resultLimits",
@@ -27,7 +31,7 @@ const known = [
   "onEvent",
   "onQuestion"
 ]
-const knownSettings = ["timeout", "totalTimeout", "retry", "cost", "streams"]
+const knownSettings = ["timeout", "totalTimeout", "retry", "cost", "approvalExpires", "streams"]
 const presets: ReadonlyArray<unknown> = ["readOnly", "idempotent", "irreversible"]
 
 export const check = <TOOLS extends ToolSet>(tools: TOOLS, options: Options<TOOLS>): void => {
@@ -48,12 +52,16 @@ export const check = <TOOLS extends ToolSet>(tools: TOOLS, options: Options<TOOL
     }
   }
   for (const [name, settings] of Object.entries(options.settings ?? {})) {
-    if (isObject(settings)) wrong.push(...strange(`setting of ${name}`, settings, knownSettings))
+    if (isObject(settings)) wrong.push(...strange(`setting of ${name}`, settings, knownSettings), ...wrongExpiry(`settings.${name}.`, settings))
     else wrong.push(`settings.${name} must be an object`)
   }
   for (const name of ["plan", "onReport", "despite", "claim"] as const) {
     if (options[name] !== undefined && typeof options[name] !== "function") wrong.push(`${name} must be a function`)
   }
+  wrong.push(...wrongExpiry("", options))
+  if (!["undefined", "boolean", "function"].includes(typeof options.allowEdits))
+    wrong.push("allowEdits must be true, false or a function")
+  if (!["undefined", "boolean"].includes(typeof options.approveFirst)) wrong.push("approveFirst must be true or false")
   const { gather } = options
   if (gather !== undefined && !(typeof gather === "number" && gather >= 0 && gather <= 60_000)) {
     wrong.push(`gather must be a number of milliseconds from 0 to 60,000, got ${JSON.stringify(gather)}`)
@@ -62,6 +70,11 @@ export const check = <TOOLS extends ToolSet>(tools: TOOLS, options: Options<TOOL
     wrong.push("signal must be an AbortSignal")
   if (wrong.length > 0) throw new TypeError(`toolscope(): ${wrong.join("; ")}`)
 }
+
+const wrongExpiry = (prefix: string, { approvalExpires }: { readonly approvalExpires?: unknown }): ReadonlyArray<string> =>
+  approvalExpires === undefined || millisOf(approvalExpires as Duration) !== undefined
+    ? []
+    : [`${prefix}approvalExpires must be a duration such as "10 minutes", got ${JSON.stringify(approvalExpires)}`]
 
 const isObject = (u: unknown): u is Record<string, unknown> => typeof u === "object" && u !== null && !Array.isArray(u)
 

@@ -5,11 +5,13 @@
 import { Excerpt, openSession, type Contract, type Tool } from "@toolscope/promise"
 import type { FlexibleSchema, ToolExecutionOptions, ToolSet } from "ai"
 import { asksByContract } from "./approvals.ts"
+import { ApproveFirst } from "./approveFirst.ts"
 import { Arrival, type Requested } from "./arrival.ts"
 import { contractOf, isStreaming, toTool, type Definition } from "./bridge.ts"
 import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
 import { Digits } from "./digits.ts"
+import { asking, limitOf, needsToolApproval } from "./expiry.ts"
 import { Gather } from "./gather.ts"
 import { jsonOf } from "./json.ts"
 import { Order } from "./order.ts"
@@ -17,7 +19,7 @@ import { Reading } from "./reading.ts"
 import { makeAround } from "./scope.ts"
 import { streamed } from "./stream.ts"
 import { Turns } from "./turns.ts"
-import type { Options, Settings, Toolscope } from "./types.ts"
+import type { Options, Toolscope } from "./types.ts"
 import { nobody } from "./wording.ts"
 
 const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent", "onQuestion"] as const
@@ -83,7 +85,9 @@ export const toolscope = async <TOOLS extends ToolSet>(
   })
   const turns = new Turns(session, bridged, byKey, options)
   const order = new Order(contracts, options.limits?.resources ?? {}, jsonOf)
+  const approveFirst = options.approveFirst === true ? new ApproveFirst(contracts) : undefined
   const gather = new Gather(options.gather ?? 100, (gathered) => {
+    approveFirst?.refuseEarly(gathered.messages, gathered.arrivals)
     order.refuseOvertaking(gathered.messages, gathered.arrivals)
     turns.run(gathered)
   })
@@ -94,6 +98,7 @@ export const toolscope = async <TOOLS extends ToolSet>(
     // the code of a code mode reads its results itself
     if (inside?.arrival.options.messages !== requested.options.messages) reading.expect(requested.options)
     const arrival = new Arrival(requested, inside, reading)
+    approveFirst?.arrive(arrival)
     if (refusal === undefined) gather.arrive(arrival)
     else {
       gather.withdraw(requested.options.messages, arrival.id)
@@ -106,7 +111,7 @@ export const toolscope = async <TOOLS extends ToolSet>(
       if (!isExecutable(definition)) return [name, definition]
       const digits = new Digits()
       const join = (definition: Executable) => ({
-        ...wrap(name, definition, options.settings?.[name] ?? {}, { gather, order, reading }, (requested) =>
+        ...wrap(name, definition, options, { approveFirst, gather, order, reading }, (requested) =>
           arrive(requested, digits.refusalOf(requested.input))
         ),
         ...(definition.inputSchema === undefined ? {} : { inputSchema: digits.watching(definition.inputSchema) })
@@ -148,7 +153,7 @@ export const toolscope = async <TOOLS extends ToolSet>(
         (await needs(tools[toolName], input, { toolCallId, messages, context }))
       if (!order.asks(messages as object, toolCallId, asks)) return undefined
       gather.withdraw(messages as object, toolCallId)
-      return "user-approval"
+      return asking(limitOf(options, toolName))
     },
     signal: aborted.signal,
     stopped: () => options.signal?.aborted === true,
@@ -170,17 +175,26 @@ interface Executable extends Definition {
 const isExecutable = (definition: unknown): definition is Executable =>
   typeof (definition as Partial<Executable> | null | undefined)?.execute === "function"
 
+/** The state that the tools of one conversation share. */
+interface Conversation {
+  readonly approveFirst: ApproveFirst | undefined
+  readonly gather: Gather
+  readonly order: Order
+  readonly reading: Reading
+}
+
 const wrap = (
   name: string,
   definition: Executable,
-  settings: Settings,
-  { gather, order, reading }: { readonly gather: Gather; readonly order: Order; readonly reading: Reading },
+  options: Options<any>,
+  { approveFirst, gather, order, reading }: Conversation,
   arrive: (requested: Requested) => Arrival
 ): object => ({
   ...definition,
   toModelOutput: (given: Parameters<Reading["outputOf"]>[1]) => reading.outputOf(definition as object, given),
   onInputAvailable: (given: { readonly messages: object; readonly toolCallId: string; readonly input: unknown }) => {
     gather.announce(given.messages, given.toolCallId)
+    approveFirst?.announce(given.messages, given.toolCallId)
     order.announce(given.messages, { toolCallId: given.toolCallId, toolName: name, input: given.input })
     return definition.onInputAvailable?.(given)
   },
@@ -189,12 +203,13 @@ const wrap = (
     : {
         needsApproval: async (input: unknown, given: { readonly messages: object; readonly toolCallId: string }) => {
           const asks = order.asks(given.messages, given.toolCallId, await needs(definition, input, given))
+          if (asks && limitOf(options, name) !== Infinity) throw new TypeError(`toolscope(): ${needsToolApproval}`)
           if (asks) gather.withdraw(given.messages, given.toolCallId)
           return asks
         }
       }),
-  execute: executeOf(settings.streams ?? isStreaming(definition.execute), (requested) =>
-    arrive({ ...requested, tool: name, execute: definition.execute.bind(definition) })
+  execute: executeOf(options.settings?.[name]?.streams ?? isStreaming(definition.execute), (requested) =>
+    arrive({ ...requested, tool: name, inputSchema: definition.inputSchema, execute: definition.execute.bind(definition) })
   )
 })
 

@@ -26,6 +26,8 @@ import {
 import type { ModelMessage } from "ai"
 import { type Approval, approvalsIn, claimHere, giveBack, hold, remember, remembered, takeHeld } from "./approvals.ts"
 import type { Arrival, Inside } from "./arrival.ts"
+import { applyEdit } from "./edits.ts"
+import { limitOf, whyExpired } from "./expiry.ts"
 import type { Gathered } from "./gather.ts"
 import { jsonOf } from "./json.ts"
 import { pathsOf } from "./paths.ts"
@@ -197,11 +199,20 @@ export class Turns {
           arrival.refuse("the approval is for an earlier call with the same id; this call needs an approval of its own")
           return []
         }
+        // before the claim, so that the person can correct the edit
+        const wrongEdit = await Promise.race([applyEdit(arrival, approval, this.options.allowEdits), stopped])
+        if (wrongEdit !== undefined && remembered(id) === undefined) {
+          arrival.refuse(wrongEdit === false ? "stopped by the caller" : wrongEdit)
+          return []
+        }
         try {
-          if (takeHeld(id) || (await Promise.race([claim(id), stopped]))) {
+          if (wrongEdit === undefined && (takeHeld(id) || (await Promise.race([claim(id), stopped])))) {
             mine.add(arrival)
             remember(id, arrival.result)
-            return [arrival]
+            // after the claim, because a call that has run must not be reported as expired
+            const expired = whyExpired(approval, limitOf(this.options, arrival.tool))
+            if (expired !== undefined) arrival.refuse(expired)
+            return expired === undefined ? [arrival] : []
           }
         } catch (cause) {
           // The model reads this message, and a database error may contain credentials.
@@ -356,7 +367,7 @@ export class Turns {
       number,
       ...(inside === undefined ? {} : { inside: inside.arrival.id }),
       calls: arrivals.map((arrival) => {
-        const { given, id, tool } = arrival
+        const { editedParams, given, id, tool } = arrival
         const path = paths.get(arrival)
         const report = path === undefined ? undefined : reports.get(path)
         const error = given?._tag === "Error" ? given.error : undefined
@@ -366,6 +377,7 @@ export class Turns {
           outcome: report?.outcome ?? error?.outcome ?? "Succeeded",
           ...(path === undefined ? {} : { path }),
           ...(report === undefined ? {} : { report }),
+          ...(editedParams === undefined ? {} : { editedParams }),
           ...(error === undefined ? {} : { error })
         }
       }),

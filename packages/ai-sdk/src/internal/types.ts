@@ -6,6 +6,7 @@ import type {
   Amounts,
   Contract,
   Duration,
+  Json,
   LeftBehind,
   Outcome,
   CallReport,
@@ -14,7 +15,7 @@ import type {
   SessionOptions,
   Usage
 } from "@toolscope/promise"
-import type { InferToolInput, InferToolOutput, Tool, ToolApprovalConfiguration, ToolSet } from "ai"
+import type { InferToolInput, InferToolOutput, Tool, ToolApprovalConfiguration, ToolApprovalResponse, ToolSet } from "ai"
 import type { ToolCallError } from "./error.ts"
 
 /**
@@ -46,6 +47,8 @@ export interface Settings {
   readonly retry?: number
   /** The most that one attempt may cost, in named units. Default: nothing. */
   readonly cost?: Amounts | ((input: any) => Amounts)
+  /** How long a person has to approve a call of this tool. If the option `approvalExpires` is set too, the shorter limit counts. */
+  readonly approvalExpires?: Duration
   /**
    * Set this to `true` if `execute` is a plain function that returns an async iterable, so that its preliminary values are passed on. An
    * `async function*` is recognised without it.
@@ -94,6 +97,8 @@ export interface TurnCall {
   readonly path?: string
   readonly outcome: Outcome<unknown>["_tag"]
   readonly report?: CallReport
+  /** The parameters with which a person approved the call, if they replace the model's. */
+  readonly editedParams?: Json
   /** The error that the model got instead of a value. */
   readonly error?: ToolCallError
 }
@@ -115,6 +120,14 @@ export interface Turn {
   /** Why no fan-out was started. */
   readonly refusal?: Error
 }
+
+/**
+ * The response to an approval, with an edit. `params` replace the whole input of the call. Write them as the model does, before the defaults and
+ * transforms of the `inputSchema`. Needs the option `allowEdits`.
+ *
+ * @since 0.2.0
+ */
+export type ApprovalResponse = ToolApprovalResponse & { readonly params?: unknown }
 
 /**
  * Claims an approval by its id. Return `false` if another process has used it already, for example according to your database.
@@ -153,6 +166,22 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
   readonly despite?: (leftBehind: ReadonlyArray<LeftBehind>, calls: ReadonlyArray<Call<TOOLS>>) => boolean
   /** Default: each approval can be used once in this process. */
   readonly claim?: Claim
+  /**
+   * Whether a person may approve a call with other `params`: see {@link ApprovalResponse}. The tool's `inputSchema` checks them, but your
+   * `toolApproval`, `refineToolInput` and the approval's signature cover only the model's input. So if you do not trust the messages, pass a
+   * function that checks the new input. Default `false`: an edited call does not start.
+   */
+  readonly allowEdits?: boolean | ((call: Pick<Call<TOOLS>, "id" | "tool" | "input">) => boolean | PromiseLike<boolean>)
+  /**
+   * How long a person has to approve a call. A later yes starts nothing. The time travels in the `reason` of the request, so pass
+   * {@link Toolscope.toolApproval} to the AI SDK. Default: no limit.
+   */
+  readonly approvalExpires?: Duration
+  /**
+   * Starts no call with side effects while another call of its turn waits for an approval. The model is told to make such a call again
+   * afterwards. Reads continue. A call that arrives later than `gather` counts as waiting. Default `false`.
+   */
+  readonly approveFirst?: boolean
   /**
    * How many milliseconds a turn waits for calls that the model has made but the AI SDK has not started yet, because they wait for an
    * approval or their `onToolExecutionStart` is slow. Default 100.

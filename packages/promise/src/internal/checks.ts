@@ -1,0 +1,32 @@
+/**
+ * Checks of the core, for adapters and forms that take input before a run sees it.
+ */
+import type { Duration, Question } from "@toolscope/core/Format"
+import * as PlanDocument from "@toolscope/core/PlanDocument"
+import * as CoreQuestion from "@toolscope/core/Question"
+
+/**
+ * Checks an answer to an approval without its tool. Returns what is wrong if the answer has a field that only looks like an edit, or if the
+ * question's JSON Schema refuses its `params`. Returns `undefined` otherwise, and for every other kind of question.
+ *
+ * @since 0.2.0
+ */
+export const checkAnswer = (question: Question, answer: unknown): string | undefined =>
+  CoreQuestion.checkAnswer(question, answer)?.message
+
+/**
+ * Returns the milliseconds of a duration, or `undefined` if it is invalid or negative.
+ *
+ * @example
+ * ```ts
+ * import { millisOf } from "@toolscope/promise"
+ *
+ * console.log(millisOf("2 seconds"), millisOf(-1)) // => 2000 undefined
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const millisOf = (duration: Duration): number | undefined => {
+  if (typeof duration === "number") return duration >= 0 ? duration : undefined
+  return typeof duration === "string" ? PlanDocument.millisOf(duration) : undefined
+}

@@ -32,7 +32,12 @@ const asked = async (generate: Generate, options: Options<any> = {}, turn = call
   const approval = parts.find((part) => part.type === "tool-approval-request")!
   const respond = async (more: object) => {
     const { model, shown } = modelOf()
-    const response: ApprovalResponse = { type: "tool-approval-response", approvalId: approval.approvalId, approved: true, ...more }
+    const response: ApprovalResponse = {
+      type: "tool-approval-response",
+      approvalId: approval.approvalId,
+      approved: true,
+      ...more
+    }
     await request(model, [{ role: "user", content: "go" }, ...first.messages, { role: "tool", content: [response] }])
     return new Map(shown.length === 0 ? [] : toldIn(shown[0]!))
   }

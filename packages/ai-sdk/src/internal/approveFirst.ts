@@ -36,7 +36,8 @@ export class ApproveFirst {
 
   private absentIn(messages: object): Set<string> {
     let absent = this.absent.get(messages)
-    if (absent === undefined) this.absent.set(messages, (absent = new Set(Array.isArray(messages) ? unanswered(messages) : [])))
+    if (absent === undefined)
+      this.absent.set(messages, (absent = new Set(Array.isArray(messages) ? unanswered(messages) : [])))
     return absent
   }
 }
@@ -44,7 +45,9 @@ export class ApproveFirst {
 /** The calls of the model's last answer whose approvals have no response yet. */
 const unanswered = (messages: ReadonlyArray<ModelMessage>): ReadonlyArray<string> => {
   const at = messages.findLastIndex(({ role }) => role !== "tool")
-  const parts = messages.slice(Math.max(0, at)).flatMap(({ content }) => (typeof content === "string" ? [] : [...content]))
+  const parts = messages
+    .slice(Math.max(0, at))
+    .flatMap(({ content }) => (typeof content === "string" ? [] : [...content]))
   const calls = new Map<string, string>()
   const done = new Set<string>()
   for (const part of parts) {

@@ -1,7 +1,14 @@
 /**
  * A call that waits for its result, from the moment in which the AI SDK runs its `execute`.
  */
-import { type CallReport, type ExecuteContext, type Json, Judgement, type Outcome, type Question } from "@toolscope/promise"
+import {
+  type CallReport,
+  type ExecuteContext,
+  type Json,
+  Judgement,
+  type Outcome,
+  type Question
+} from "@toolscope/promise"
 import type { FlexibleSchema, ToolExecutionOptions } from "ai"
 import { ToolCallError } from "./error.ts"
 import type { Reading } from "./reading.ts"

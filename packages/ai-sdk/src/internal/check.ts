@@ -52,7 +52,11 @@ export const check = <TOOLS extends ToolSet>(tools: TOOLS, options: Options<TOOL
     }
   }
   for (const [name, settings] of Object.entries(options.settings ?? {})) {
-    if (isObject(settings)) wrong.push(...strange(`setting of ${name}`, settings, knownSettings), ...wrongExpiry(`settings.${name}.`, settings))
+    if (isObject(settings))
+      wrong.push(
+        ...strange(`setting of ${name}`, settings, knownSettings),
+        ...wrongExpiry(`settings.${name}.`, settings)
+      )
     else wrong.push(`settings.${name} must be an object`)
   }
   for (const name of ["plan", "onReport", "despite", "claim"] as const) {
@@ -71,7 +75,10 @@ export const check = <TOOLS extends ToolSet>(tools: TOOLS, options: Options<TOOL
   if (wrong.length > 0) throw new TypeError(`toolscope(): ${wrong.join("; ")}`)
 }
 
-const wrongExpiry = (prefix: string, { approvalExpires }: { readonly approvalExpires?: unknown }): ReadonlyArray<string> =>
+const wrongExpiry = (
+  prefix: string,
+  { approvalExpires }: { readonly approvalExpires?: unknown }
+): ReadonlyArray<string> =>
   approvalExpires === undefined || millisOf(approvalExpires as Duration) !== undefined
     ? []
     : [`${prefix}approvalExpires must be a duration such as "10 minutes", got ${JSON.stringify(approvalExpires)}`]

@@ -22,13 +22,20 @@ export const applyEdit = async (
     const written = jsonOf(request.inputSchemaInput ?? arrival.input) as Json
     // a field counts as a parameter even if the model has left it out
     const declared = Object.keys((await schema.jsonSchema).properties ?? {}).map((name) => [name, null] as const)
-    const question = { id, kind: "approval", schema: {}, params: written, effectiveParams: Object.fromEntries(declared) }
+    const question = {
+      id,
+      kind: "approval",
+      schema: {},
+      params: written,
+      effectiveParams: Object.fromEntries(declared)
+    }
     const malformed = checkAnswer(question as Question, answer)
     if (malformed !== undefined) return malformed
     const params = jsonOf(answer.params ?? written) as Json
     if (JSON.stringify(params) === JSON.stringify(written)) return undefined
     const [rounded] = ExactJson.roundedIn(answer.params)
-    if (rounded !== undefined) return `the changes in its approval have an integer at ${rounded} that is too large to be exact`
+    if (rounded !== undefined)
+      return `the changes in its approval have an integer at ${rounded} that is too large to be exact`
     const checked = (await schema.validate?.(answer.params)) ?? { success: true, value: answer.params }
     if (!checked.success) {
       const issues = issuesOf(checked.error).map(({ message, path = [] }) => {

@@ -19,13 +19,17 @@ export const limitOf = ({ approvalExpires, settings }: Options<any>, tool: strin
 export const asking = (limit: number) =>
   limit === Infinity
     ? ("user-approval" as const)
-    : { type: "user-approval" as const, reason: prefix + new Date(Math.min(Date.now() + limit, endOfTime)).toISOString() }
+    : {
+        type: "user-approval" as const,
+        reason: prefix + new Date(Math.min(Date.now() + limit, endOfTime)).toISOString()
+      }
 
 export const needsToolApproval = "approvalExpires needs the option `toolApproval: ts.toolApproval` of the AI SDK"
 
 /** Why an approval is no longer valid, or `undefined` if it is. */
 export const whyExpired = ({ request: { reason = "" } }: Approval, limit: number): string | undefined => {
   const expiresAt = reason.startsWith(prefix) ? Date.parse(reason.slice(prefix.length)) : NaN
-  if (!Number.isNaN(expiresAt)) return expiresAt <= Date.now() ? "its approval came too late, and has expired" : undefined
+  if (!Number.isNaN(expiresAt))
+    return expiresAt <= Date.now() ? "its approval came too late, and has expired" : undefined
   return limit === Infinity ? undefined : `its approval does not say when it expires (${needsToolApproval})`
 }

@@ -209,7 +209,12 @@ const wrap = (
         }
       }),
   execute: executeOf(options.settings?.[name]?.streams ?? isStreaming(definition.execute), (requested) =>
-    arrive({ ...requested, tool: name, inputSchema: definition.inputSchema, execute: definition.execute.bind(definition) })
+    arrive({
+      ...requested,
+      tool: name,
+      inputSchema: definition.inputSchema,
+      execute: definition.execute.bind(definition)
+    })
   )
 })
 

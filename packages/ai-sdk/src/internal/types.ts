@@ -15,7 +15,14 @@ import type {
   SessionOptions,
   Usage
 } from "@toolscope/promise"
-import type { InferToolInput, InferToolOutput, Tool, ToolApprovalConfiguration, ToolApprovalResponse, ToolSet } from "ai"
+import type {
+  InferToolInput,
+  InferToolOutput,
+  Tool,
+  ToolApprovalConfiguration,
+  ToolApprovalResponse,
+  ToolSet
+} from "ai"
 import type { ToolCallError } from "./error.ts"
 
 /**

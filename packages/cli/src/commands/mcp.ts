@@ -19,6 +19,7 @@ import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { PassThrough, Writable } from "node:stream"
+import { approvalOptions } from "../internal/approvals.ts"
 import type { McpFlags } from "../internal/arguments.ts"
 import { exitCodes } from "../internal/exitCodes.ts"
 import type { Foreign } from "../internal/foreign.ts"
@@ -119,7 +120,7 @@ const serve = ({ ending, flags, input, output, scenes }: Serving): Effect.Effect
       tools: own,
       servers,
       schema: flags.schema,
-      ...(flags.approve === undefined ? {} : { approval: flags.approve })
+      ...approvalOptions(flags)
     }
     const open: Effect.Effect<Pick<Gateway, "stop">, GatewayError | Refusal, Scope.Scope> = flags.http === undefined
       ? Gateway.serve(new Gateway.StdioServerTransport(input, out), options)

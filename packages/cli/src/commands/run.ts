@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
+import { approvalOptions } from "../internal/approvals.ts"
 import type { RunFlags } from "../internal/arguments.ts"
 import type { Foreign } from "../internal/foreign.ts"
 import { checkJournal, type JournalFile } from "../internal/journalFile.ts"
@@ -73,9 +74,8 @@ const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, 
         contracts
       })
     }
-    const approval = flags.approve === undefined ? {} : { approval: flags.approve }
     const ended = yield* runToEnd(running, {
-      start: Fanout.start(plan, { ...settings, ...approval }),
+      start: Fanout.start(plan, { ...settings, ...approvalOptions(flags) }),
       stored,
       tools,
       journal: journal.value,

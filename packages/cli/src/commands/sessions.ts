@@ -19,7 +19,7 @@ import { findSessions, type Listed, nextPageLine } from "../internal/sessionList
 import type { AnswerFlags, DeleteFlags, ListFlags, SessionsFlags } from "../internal/sessionsArguments.ts"
 import { flag, sessionFlag, shellLine } from "../internal/shell.ts"
 import { isOver, isTaken, type Summary, summaryOf } from "../internal/summary.ts"
-import { questionLines } from "../internal/suspension.ts"
+import { approvalLines, questionLines } from "../internal/suspension.ts"
 import { oneLine, paintFor, printable, table } from "../internal/text.ts"
 import { timeOf } from "../internal/time.ts"
 import { userName } from "../internal/user.ts"
@@ -149,7 +149,7 @@ const nextSteps = (
   if (state !== "suspended") return []
   return unanswered.length === 0
     ? [`all questions have an answer: ${again}`]
-    : [...questionLines(unanswered), `answer with \`${answerLine(flags, id)}\``]
+    : [...questionLines(unanswered), ...approvalLines(unanswered), `answer with \`${answerLine(flags, id)}\``]
 }
 
 const answer = (

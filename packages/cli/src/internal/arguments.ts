@@ -12,6 +12,7 @@ import * as GlobalFlag from "effect/cli/GlobalFlag"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import { type ApprovalFlags, approvalFlags } from "./approvalArguments.ts"
 import { type AuditFlags, auditCommand } from "./auditArguments.ts"
 import { serveCommand, type ServeFlags } from "./serveArguments.ts"
 import { type SessionsFlags, sessionsCommand } from "./sessionsArguments.ts"
@@ -23,14 +24,13 @@ export interface Sources {
   readonly json: boolean
 }
 
-export interface RunFlags extends Sources {
+export interface RunFlags extends Sources, ApprovalFlags {
   readonly plan: string
   readonly journal: string | undefined
   /** The file for a picture of the run. */
   readonly trace: string | undefined
   /** Whether to show only the result. */
   readonly quiet: boolean
-  readonly approve: "always" | "never" | "byContract" | undefined
   /** The name of the person who answers. Default: the user of this process. */
   readonly by: string | undefined
   /** The file or database that stores the session. Default: the log of the user, if the session has to be stored. */
@@ -50,9 +50,8 @@ export interface ToolsFlags extends Sources {
   readonly force: boolean
 }
 
-export interface McpFlags extends Omit<Sources, "json"> {
+export interface McpFlags extends Omit<Sources, "json">, ApprovalFlags {
   readonly journal: string | undefined
-  readonly approve: "always" | "never" | "byContract" | undefined
   readonly schema: "inline" | "refs"
   /** `PORT` or `HOST:PORT`. */
   readonly http: string | undefined
@@ -102,13 +101,6 @@ const exits =
   "Exit code: 0 succeeded; 1 the plan failed; 2 refused, nothing was started; 3 suspended, because questions are open: the same " +
   "line with --log and --answer continues; 4 succeeded, but a call that was left behind may still change something; 70 internal error; 129, 130, 131 or 143 interrupted by a signal"
 
-const approve = Flag.Literals("approve", ["always", "never", "byContract"]).pipe(
-  Flag.withDescription(
-    "Which calls need a person's approval, in addition to what their tools say. byContract: calls that change something and cannot be undone"
-  ),
-  Flag.optional
-)
-
 const optional = (name: string, metavar: string, description: string) =>
   Flag.String(name).pipe(Flag.withDescription(description), Flag.withMetavar(metavar), Flag.optional)
 
@@ -150,7 +142,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
       ),
       answer: Flag.String("answer").pipe(
         Flag.withDescription(
-          "Answer a question of the session. ANSWER is JSON, or plain text if the tool wants text. Answer an approval with y or n. May be repeated"
+          "Answer a question of the session. ANSWER is JSON, or plain text if the tool wants text. Answer an approval with y or n, or with y and the parameters to change, as JSON. May be repeated"
         ),
         Flag.withMetavar("ID=ANSWER"),
         Flag.atLeast(0)
@@ -166,7 +158,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
         "Run the plan on this `toolscope serve`, with the tools of the server. TOOLSCOPE_TOKEN is the token"
       ),
       by: optional("by", "NAME", "Who answers. Default: the user who runs the command"),
-      approve,
+      ...approvalFlags,
       journal: optional(
         "journal",
         "FILE",
@@ -179,12 +171,11 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
         Flag.withDefault(false)
       )
     },
-    ({ approve, by, journal, log, mcp, remote, session, trace, ...rest }) =>
+    ({ by, journal, log, mcp, remote, session, trace, ...rest }) =>
       find({
         command: "run",
         flags: {
           ...rest,
-          approve: Option.getOrUndefined(approve),
           by: Option.getOrUndefined(by),
           journal: Option.getOrUndefined(journal),
           log: Option.getOrUndefined(log),
@@ -232,7 +223,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
         Flag.withMetavar("FILE"),
         Flag.optional
       ),
-      approve,
+      ...approvalFlags,
       schema: Flag.Literals("schema", ["inline", "refs"]).pipe(
         Flag.withDescription(
           "The schema of the tool fanout. inline: without references, because some hosts cannot follow them. refs: complete, with references"
@@ -247,14 +238,13 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
         Flag.optional
       )
     },
-    ({ approve, http, journal, mcp, ...rest }) =>
+    ({ http, journal, mcp, ...rest }) =>
       find({
         command: "mcp",
         flags: {
           ...rest,
           mcp: Option.getOrUndefined(mcp),
           journal: Option.getOrUndefined(journal),
-          approve: Option.getOrUndefined(approve),
           http: Option.getOrUndefined(http)
         }
       })

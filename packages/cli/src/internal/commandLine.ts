@@ -1,6 +1,7 @@
 /**
  * Lines that a user can paste into a shell.
  */
+import { approvalWords } from "./approvals.ts"
 import type { RunFlags } from "./arguments.ts"
 import { nameOf } from "./logs.ts"
 import { flag, shellLine } from "./shell.ts"
@@ -15,7 +16,9 @@ export const runLine = (
   shellLine([
     ...["toolscope", "run", /^-./s.test(flags.plan) ? `./${flags.plan}` : flags.plan],
     ...flags.tools.flatMap((path) => flag("--tools", path)),
-    ...(["mcp", "remote", "approve", "journal"] as const).flatMap((name) => flag(`--${name}`, flags[name])),
+    ...(["mcp", "remote"] as const).flatMap((name) => flag(`--${name}`, flags[name])),
+    ...approvalWords(flags),
+    ...flag("--journal", flags.journal),
     ...flag("--log", log && nameOf(log)),
     ...flag("--session", session),
     ...(more.length === 0 ? [] : flag(...more))

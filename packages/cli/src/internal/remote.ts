@@ -13,6 +13,7 @@ import type * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { readAnswers } from "./answers.ts"
+import { approvalRequest } from "./approvals.ts"
 import { Asking } from "./asking.ts"
 import type { RunFlags } from "./arguments.ts"
 import { runLine } from "./commandLine.ts"
@@ -117,14 +118,13 @@ export const runRemote = (
         Effect.runFork(Effect.forkIn(stop, scope))
       }
 
-      const approve = flags.approve === undefined ? {} : { approve: flags.approve }
       let hasStarted = false
       /** After a reconnect, a server with other tools or tokens may refuse a running plan. We must not report that nothing started. */
       const refusedLate = (why: string): End => {
         const message = `the plan has started, but the server now refuses it (${why}). Correct that, then run the command again with ${sessionFlag(id)}`
         return { error: { _tag: "Disconnected", message } }
       }
-      const followed = Client.run(id, { document, ...approve }).pipe(
+      const followed = Client.run(id, { document, ...approvalRequest(flags) }).pipe(
         Stream.tap(({ event }) =>
           Effect.sync(() => {
             if (event === undefined) return

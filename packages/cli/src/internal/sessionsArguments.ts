@@ -117,7 +117,7 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
       id,
       answer: Argument.String("answer").pipe(
         Argument.withDescription(
-          "QUESTION=ANSWER, as JSON, or as text where the question wants text; y or n for an approval"
+          "QUESTION=ANSWER, as JSON, or as text where the question wants text; y or n for an approval, or y and the parameters to change, as JSON"
         ),
         Argument.variadic()
       ),

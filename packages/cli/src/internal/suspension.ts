@@ -3,7 +3,7 @@
  * they may be secret.
  */
 import type { Question } from "@toolscope/core"
-import { describeAnswer } from "@toolscope/node/Questions"
+import { describeAnswer, describeParams } from "@toolscope/node/Questions"
 import { clip, oneLine, table } from "./text.ts"
 
 export interface Suspension {
@@ -51,3 +51,13 @@ export const questionLines = (questions: ReadonlyArray<Question.Question>): Read
     ...(questions.length > maxLines ? [`  and ${questions.length - maxLines} more`] : [])
   ]
 }
+
+/** What each approval covers. Only `sessions show` prints this, because the output of a run often ends up in a log. */
+export const approvalLines = (questions: ReadonlyArray<Question.Question>): ReadonlyArray<string> =>
+  questions.slice(0, maxLines).flatMap((question) => {
+    const { expiresAt, id, kind } = question
+    const until = expiresAt === undefined ? "" : `, until ${new Date(expiresAt).toISOString()}`
+    return kind === "approval"
+      ? [`  ${oneLine(id)}${until}`, ...describeParams(question).map((text) => `    ${text}`)]
+      : []
+  })

@@ -196,6 +196,19 @@ describe("a plan on a server", () => {
     assert.strictEqual((await runOn(server.url, plan, line)).code, 3)
   })
 
+  it("holds writes for an approval that expires, and takes an edit", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort(), "refunds.ts")
+    const plan = { plan: { all: [child("m", "mail"), child("r", "refund", { to: "ada", euros: 800 })] } }
+    const line = ["--session", "s", "--approve-first", "--approval-expires", "1h", "--json"]
+    const { calls, questions } = reportOf(await runOn(server.url, plan, line))
+    const { askedAt, effectiveParams, expiresAt, id } = questions[0]!
+    assert.deepStrictEqual([calls[0]?.attempts, expiresAt! - askedAt], [0, 3_600_000])
+    assert.deepStrictEqual(effectiveParams, { to: "ada", euros: 800, notify: true })
+    const { value } = reportOf(await runOn(server.url, plan, [...line, "--answer", `${id}=y {"euros":80}`]))
+    assert.deepStrictEqual(value, { m: "sent", r: { to: "ada", euros: 80, notify: true } })
+  })
+
   it("asks for an approval on the terminal of its client, and continues with the answer", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())

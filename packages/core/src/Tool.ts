@@ -276,6 +276,11 @@ const build = (
     ...core
   })
 
+/** No value has this type. The compiler prints it when a handler fails with an undeclared error, where it would print `never`. */
+interface DeclaredInFailure {
+  readonly "declare this error in the option `failure`, or catch it in the handler": never
+}
+
 /**
  * Makes a tool. Pass a `handler`, or provide it later with the layer that `toLayer` makes.
  *
@@ -325,6 +330,22 @@ export const make: {
     name: Name,
     options: Options<P, S, F> & UndoOptions<Value<P>, RCompensate, RProbe>
   ): Definition<Name, Input<P>, Value<P>, Value<S>, F["Type"], UndoServices<RCompensate, RProbe>>
+  // TypeScript 7 explains only why the last overload does not fit. This one repeats the first, and blames the handler
+  <
+    const Name extends string,
+    R,
+    P extends AnySchema = typeof Nothing,
+    A = unknown,
+    F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never,
+    RCompensate = never,
+    RProbe = never
+  >(
+    name: Name,
+    options: Options<P, Schema.ConstraintCodec<A, any>, F> &
+      UndoOptions<Value<P>, RCompensate, RProbe> & {
+        readonly handler: (params: Value<P>) => Effect.Effect<NoInfer<A>, F["Type"] | DeclaredInFailure, R>
+      }
+  ): Tool<Name, Input<P>, A, F["Type"], R | UndoServices<RCompensate, RProbe>>
 } = (
   name: string,
   options: Options<any, any, any> & { readonly handler?: (params: any) => Effect.Effect<any, any, any> }
@@ -466,6 +487,13 @@ export interface CompositeOptions<
  * @since 0.2.0
  */
 export const composite: {
+  <const Name extends string, P extends AnySchema = typeof Nothing, S extends AnySchema = typeof Schema.Unknown>(
+    name: Name,
+    options: CompositeOptions<P, S, typeof Schema.Never> & {
+      readonly execute: (params: Value<P>, context: PromiseContext) => PromiseLike<unknown>
+    }
+  ): Tool<Name, Input<P>, Value<S>, never, never>
+  // last, so that TypeScript 7 explains the mistakes of a handler
   <
     const Name extends string,
     R,
@@ -478,12 +506,6 @@ export const composite: {
       readonly handler: (params: Value<P>) => Effect.Effect<A, HandlerError<F["Type"]>, R>
     }
   ): Tool<Name, Input<P>, A, F["Type"], R>
-  <const Name extends string, P extends AnySchema = typeof Nothing, S extends AnySchema = typeof Schema.Unknown>(
-    name: Name,
-    options: CompositeOptions<P, S, typeof Schema.Never> & {
-      readonly execute: (params: Value<P>, context: PromiseContext) => PromiseLike<unknown>
-    }
-  ): Tool<Name, Input<P>, Value<S>, never, never>
 } = (
   name: string,
   options: CompositeOptions<any, any, any> & {

@@ -48,13 +48,13 @@ export const run = (command: string, args: ReadonlyArray<string>, cwd: string) =
     )
   )
 
-const succeed = async (command: string, args: ReadonlyArray<string>, cwd: string): Promise<string> => {
+export const succeed = async (command: string, args: ReadonlyArray<string>, cwd: string): Promise<string> => {
   const { all, isOk, out } = await run(command, args, cwd)
   if (!isOk) throw new Error(all)
   return out
 }
 
-const write = (folder: string, files: Iterable<readonly [name: string, text: string]>): void => {
+export const write = (folder: string, files: Iterable<readonly [name: string, text: string]>): void => {
   mkdirSync(folder, { recursive: true })
   for (const [name, text] of files) writeFileSync(join(folder, name), text)
 }

@@ -20,7 +20,7 @@ const pack = (packages, into) => {
   return new Map(packed.map(({ filename, name }) => [name, path.join(into, filename)]))
 }
 
-execFileSync(process.execPath, ["scripts/build.mjs", ...published.map((each) => each.folder)], { stdio: "inherit" })
+execFileSync(process.execPath, ["scripts/build.mjs", "--published"], { stdio: "inherit" })
 const tarballs = pack(
   published.filter((each) => !isOnEffect3(each)),
   folder

@@ -23,11 +23,20 @@ const wrongResult = /Type '(string|"3")' is not assignable to type 'number/
 const mistakes: Record<string, readonly [code: string, cause: RegExp]> = {
   result: [withEffect(`handler: () => Effect.succeed("3")`), wrongResult],
   resultOfGenerator: [withEffect(`handler: (_) => Effect.gen(function* () { return "3" })`), wrongResult],
-  undeclared: [withEffect(`handler: () => Effect.fail(new NotFound())`), /declare this error in the option `failure`.*'NotFound'/],
-  otherError: [withEffect(`failure: Busy, handler: () => Effect.fail(new NotFound())`), /'NotFound' is not assignable to type '.*Busy/],
+  undeclared: [
+    withEffect(`handler: () => Effect.fail(new NotFound())`),
+    /declare this error in the option `failure`.*'NotFound'/
+  ],
+  otherError: [
+    withEffect(`failure: Busy, handler: () => Effect.fail(new NotFound())`),
+    /'NotFound' is not assignable to type '.*Busy/
+  ],
   misspelt: [withEffect(`timout: 1`), /'timout' does not exist/],
   promiseResult: [withPromises(`result: z.number(), execute: async (_) => "3"`), wrongResult],
-  promiseParameter: [withPromises(`parameters: z.object({ n: z.number() }), execute: ({ m }) => m`), /Property 'm' does not exist/]
+  promiseParameter: [
+    withPromises(`parameters: z.object({ n: z.number() }), execute: ({ m }) => m`),
+    /Property 'm' does not exist/
+  ]
 }
 
 describe.each(["typescript", "ts7"])("under %s", (compiler) => {

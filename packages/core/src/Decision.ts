@@ -442,32 +442,53 @@ const recordUndone = (state: State, scope: number, result: "success" | "failure"
  */
 export const isIdle = (state: State, root: number): boolean => {
   if (state.asking === 0 || (root === 0 && state.live > 0)) return false
+  return activityOf(state, root, () => false) === "waits"
+}
+
+/**
+ * Whether the plan is undecided, and nothing remains but unanswered questions and the running calls that `isResting` accepts.
+ *
+ * @since 0.2.0
+ */
+export const isQuiet = (state: State, isResting: (call: number) => boolean): boolean =>
+  !isDecided(state, 0) && activityOf(state, 0, isResting) !== "busy"
+
+/**
+ * Whether a call has asked a person, and has not continued yet.
+ *
+ * @since 0.2.0
+ */
+export const isAsking = (state: State): boolean => state.asking > 0
+
+const activityOf = (state: State, root: number, isResting: (call: number) => boolean): "busy" | "waits" | "none" => {
   const { nodes } = state.program
   let waits = false
   for (let i = root; i < endOf(state, root); i++) {
-    if (state.undoingBelow[i]! > 0) return false
+    if (state.undoingBelow[i]! > 0) return "busy"
     switch (state.phase[i]) {
       case phaseWaiting:
         waits = true
         break
       case phaseQueued:
       case phaseReturning:
-        if (state.held[i] === 0 || !state.program.holds!.waitsForPeople(i)) return false
+        if (state.held[i] === 0 || !state.program.holds!.waitsForPeople(i)) return "busy"
         waits = true
         break
       case phaseRunning:
+        if (!isResting(i)) return "busy"
+        break
       case phaseStopping:
       case phaseBackoff:
       case phaseLeaving:
-        return false
+        return "busy"
     }
     if (state.status[i] !== active) continue
-    if (state.graces[i] === 1) return false
+    if (state.graces[i] === 1) return "busy"
     const { children, policy, stagger } = nodes[i]!
     if (policy === "firstSuccess" && stagger === "timed" && state.status[children[children.length - 1]!] === inactive)
-      return false
+      return "busy"
   }
-  return waits
+  return waits ? "waits" : "none"
 }
 
 const isPaused = (state: State, deadline: number): boolean => state.other[deadline] === 1

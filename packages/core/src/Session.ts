@@ -7,6 +7,7 @@
  * @since 0.1.0
  */
 import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
@@ -16,6 +17,7 @@ import { rulesIn, type Status } from "./internal/log/encode.ts"
 import { send as sendMessage } from "./internal/log/mailbox.ts"
 import { run as runProgram, step as runStep } from "./internal/session/run.ts"
 import { open } from "./internal/session/open.ts"
+import { busy as whileBusy, pause as runPause } from "./internal/session/pause.ts"
 import { beginsIn, journalIn, runsIn, statusIn } from "./internal/session/stored.ts"
 import type { Options, ProgramOptions, Session, StoredRun } from "./internal/session/types.ts"
 import type { Event } from "./Journal.ts"
@@ -147,6 +149,59 @@ export const step = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
   options: { readonly success: Schema.ConstraintCodec<A, any>; readonly failure?: Schema.ConstraintCodec<E, any> }
 ): Effect.Effect<A, E, R> => runStep(name, effect, options)
+
+/**
+ * Waits inside a handler without keeping its session from being suspended. Returns `true` if the time has elapsed, and
+ * `false` if `until` ended the pause early. You can also interrupt a pause, as a race does with its loser.
+ *
+ * Under {@link run}, the log stores the pause: a replay skips a finished one, and continues an open one with the time
+ * that it had left. Time without a process does not count. A pause alone suspends nothing, and neither does it use up
+ * the handler's `timeout`. In a commit, or in a tool that commits at start, a pause does delay the suspension, because
+ * that code cannot run again. Outside a handler, this is `Effect.sleep`. Dies if `duration` is not a duration.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ * import * as Schema from "effect/Schema"
+ *
+ * const room = Question.ask({ prompt: "Which room?", schema: Schema.Number })
+ * const orAnyRoom = Effect.raceFirst(room, Effect.as(Session.pause("1 day"), 101))
+ * const trip = Session.run(Fanout.run(Plan.effect(orAnyRoom, Contract.readOnly)), { id: "trip", log: Log.memory() })
+ * console.log((await Effect.runPromise(Effect.flip(trip)))._tag) // => Suspended
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const pause = <R = never>(
+  duration: Duration.Input,
+  options: { readonly until?: Effect.Effect<unknown, never, R> } = {}
+): Effect.Effect<boolean, never, R> => runPause(duration, options.until)
+
+/**
+ * Keeps the session from being suspended while `effect` runs. Toolscope cannot see a handler's own asynchronous work,
+ * so a handler with an open question looks idle. Wrap the work that may still lead to a call, such as a round trip to
+ * a worker.
+ *
+ * Unlike {@link step}, this stores nothing, and a replay runs `effect` again. In a handler, one use delays a suspension
+ * for at most the `timeout` of the call.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ * import * as Schema from "effect/Schema"
+ *
+ * const room = Question.ask({ prompt: "Which room?", schema: Schema.Number })
+ * const weather = Fanout.run(Plan.effect(Effect.sync(() => console.log("sunny")), Contract.readOnly))
+ * const both = Effect.all([room, Effect.andThen(Session.busy(Effect.sleep(20)), weather)], { concurrency: 2 })
+ * const trip = Session.run(Fanout.run(Plan.effect(both, Contract.readOnly)), { id: "trip", log: Log.memory() })
+ * await Effect.runPromiseExit(trip) // => sunny
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const busy = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => whileBusy(effect)
 
 /**
  * Answers a question through the log, whether the session is suspended or running in any process. Fails if the question

@@ -150,8 +150,16 @@ describe("calls on one resource", () => {
   it.effect("follow an approver's edit to another resource, and go before its later calls that still wait", () =>
     Effect.gen(function* () {
       const { steps, write } = disk()
-      const [asks, onB] = [{ approval: 0, millis: 0 }, { path: "b", millis: 0 }]
-      const plan = Plan.all([write("moved", asks), write("a", { millis: 0 }), write("b1", { ...asks, ...onB }), write("b2", onB)])
+      const [asks, onB] = [
+        { approval: 0, millis: 0 },
+        { path: "b", millis: 0 }
+      ]
+      const plan = Plan.all([
+        write("moved", asks),
+        write("a", { millis: 0 }),
+        write("b1", { ...asks, ...onB }),
+        write("b2", onB)
+      ])
       const paused = yield* suspend(plan)
       const [moved, b1] = paused.questions.map(({ id }) => id)
       const params = { name: "moved", failures: 0, ...onB }

@@ -16,6 +16,7 @@ import { pick } from "./fanout.ts"
 import type { FanoutInside } from "./fanoutTypes.ts"
 import { commitIn, fanoutInside } from "./inside.ts"
 import { readSchema } from "./jsonSchema.ts"
+import { busyIn, pauseIn } from "./pausing.ts"
 import type { Approval, Ask, AskForResult } from "./question.ts"
 import type { CheckedAgainst } from "./resultType.ts"
 import type { AnySchema, InputOf, OutputOf, StandardSchema } from "./schema.ts"
@@ -86,6 +87,17 @@ export interface ExecuteContext {
   readonly ask: Ask
   /** Asks a person. Unlike `ask`, it returns a refusal as a value. */
   readonly askResult: AskForResult
+  /**
+   * Waits without keeping the run from being suspended, and without using up the attempt's `timeout`. Resolves with `true` when the time has
+   * elapsed, and with `false` as soon as `signal` aborts. A stored run that continues skips a finished pause, and waits for the time that an
+   * open one had left. Rejects with the reason of the stop if the attempt is stopped or suspended.
+   */
+  readonly pause: (duration: Duration, options?: { readonly signal?: AbortSignal }) => Promise<boolean>
+  /**
+   * Keeps the run from being suspended while `work` runs, for at most the attempt's `timeout`. Use it for asynchronous work beside an open
+   * question, if that work may still lead to a call. Stores nothing.
+   */
+  readonly busy: <A>(work: () => A | PromiseLike<A>) => Promise<A>
 }
 
 /**
@@ -273,6 +285,8 @@ export const tool: {
         commit: commitIn(context, around),
         fanout: fanoutInside(context),
         ...askingOf(context),
+        pause: pauseIn(context),
+        busy: busyIn(context),
         idempotencyKey,
         progress,
         runId,

@@ -152,6 +152,8 @@ export class Attempt {
   said: Map<string, number> | undefined
   /** The order of its implicit effect, once assigned. */
   order: number | undefined
+  /** How many sections of the handler delay a suspension. */
+  busy = 0
   /** Called when an effect has passed the gate, or a child run has closed. */
   onLess: (() => void) | undefined
 

@@ -29,6 +29,7 @@ import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { unsafeEffect, unsafeInside } from "./contracts.ts"
 import { charge, endsOf, hasImplicitEffect, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks, commit, notRepeated } from "./gate.ts"
+import { isPausing, isRestingPause } from "./idle.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { ask } from "./questions.ts"
 import { newTimeSlice } from "./storage.ts"
@@ -263,7 +264,7 @@ const staysOpen = (live: LiveRun, attempt: Attempt): boolean =>
   (attempt.signal.reason === suspension && live.callOf(attempt).stop === undefined) ||
   (live.engine.storage?.isHandingOver === true && (live.asleep.has(attempt.spec.index) || !live.isAlone(attempt)))
 
-/** Ends the handlers that wait for people, or `all` handlers. They run again when the run resumes. */
+/** Ends the handlers that wait for people or pause, or `all` handlers. They run again when the run resumes. */
 export const suspend = (live: LiveRun, all = false): void => {
   // this run will never begin, because the calling handler is ending
   if (live.phase === "new") return
@@ -274,7 +275,7 @@ export const suspend = (live: LiveRun, all = false): void => {
   for (const attempt of live.attempts) {
     // an attempt that was left behind during a handover may still have child runs to suspend
     if (attempt === undefined || (attempt.isOver && !(all && live.asleep.has(attempt.spec.index)))) continue
-    const waits = isWaiting(live, attempt.spec.index)
+    const waits = isWaiting(live, attempt.spec.index) || isRestingPause(live) || isPausing(live, attempt)
     if (!all && !waits) continue
     bound(live, attempt)
     for (const child of [...live.childrenOf(attempt)]) suspend(child, all)
@@ -292,6 +293,7 @@ export const isBusy = (live: LiveRun): boolean =>
   live.undoings.size > 0 ||
   live.attempts.some((attempt, index) => {
     if (attempt?.isOver !== false || (attempt.guards > 0 && !attempt.hasReached) || isWaiting(live, index)) return false
+    if (isRestingPause(live)) return false
     const children = [...live.childrenOf(attempt)]
     return attempt.passing > 0 || children.length === 0 || children.some(isBusy)
   })

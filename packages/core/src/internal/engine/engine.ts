@@ -29,6 +29,7 @@ import { valueOf } from "../run/run.ts"
 import { asLeftovers } from "./atomic.ts"
 import * as attempts from "./attempts.ts"
 import { refuse, withdrawAll } from "./ends.ts"
+import { isAtRest, isIdle, isRestingPause, waitsForPeople } from "./idle.ts"
 import { doneInSuspended } from "./inside.ts"
 import { type Caller, type Closed, type Engine, type LiveRun, placeOfAttempt } from "./live.ts"
 import { approve } from "./approvals.ts"
@@ -285,14 +286,21 @@ export class TheEngine implements Engine {
         if (!hasNews && live.undoings.size === 0 && live.attempts.every((attempt) => attempt?.isOver !== false))
           close(live, true)
       } else if (live.caller === undefined && this.storage === undefined && live.isWaitedFor) continue
-      else if (isIdle(live) && !this.news.has(live)) {
-        if (live.caller !== undefined) waiting.childIsIdle(live)
-        else if (this.storage !== undefined) this.storage.idle()
-        else if (!live.hasReader) attempts.suspend(live)
-      }
+      else if (!this.news.has(live)) this.restIfIdle(live)
     }
     changed.forEach(runAfterTick)
     return this.news.size + this.changed.size > 0
+  }
+
+  private restIfIdle(live: LiveRun): void {
+    if (live.caller !== undefined) {
+      if (isIdle(live)) waiting.childRests(live, "idle")
+      else if (isRestingPause(live)) waiting.childRests(live, "paused")
+    } else if (isAtRest(live)) {
+      if (this.storage !== undefined) this.storage.idle()
+      // a promise that has just received a result reacts only after this tick
+      else this.later(() => suspendIfAtRest(live))
+    }
   }
 }
 
@@ -337,22 +345,12 @@ const runAfterTick = ({ afterTick }: LiveRun): void => {
   if (afterTick.length > 0) for (const task of afterTick.splice(0)) task()
 }
 
+const suspendIfAtRest = (live: LiveRun): void => {
+  if (live.phase !== "open" || live.isWaitedFor || live.hasReader || attempts.hasNews(live)) return
+  if (isAtRest(live) && waitsForPeople(live)) attempts.suspend(live)
+}
+
 const liveOf = (member: Member): LiveRun => member.owner as LiveRun
-
-/** Do only unanswered questions remain? */
-export const isIdle = (live: LiveRun): boolean =>
-  Decision.isIdle(live.run.core, 0) &&
-  live.run.withLeftovers.length === 0 &&
-  live.orphans.size === 0 &&
-  !isPassing(live)
-
-/** Whether an effect that is not overdue is passing the gate in this run or a descendant. */
-const isPassing = (live: LiveRun): boolean =>
-  live.attempts.some((attempt) => {
-    if (attempt?.isOver !== false) return false
-    const holds = attempt.passing > 0 && live.engine.running() < attempt.gate!.holdsUntil
-    return holds || [...live.childrenOf(attempt)].some(isPassing)
-  })
 
 // ---- the end of a run
 

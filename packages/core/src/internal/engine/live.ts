@@ -325,8 +325,8 @@ export class LiveRun {
   readonly retries = new Map<number, Retries>()
 
   state: RunState = { _tag: "new" }
-  /** `idle`: only unanswered questions remain. `held`: events wait until the caller has its permits again. */
-  inCaller: "busy" | "idle" | "held" = "busy"
+  /** `idle`: only unanswered questions remain. `paused`: it is a pause. `held`: events wait for the caller's permits. */
+  inCaller: "busy" | "idle" | "paused" | "held" = "busy"
   inbox: Array<Event> = []
   /** Ends that followed from a stop which no tick has applied yet (V3). */
   deferred: Array<Event> = []

@@ -16,6 +16,7 @@ import { type Account, describeShortage } from "../admission/account.ts"
 import type { CallFacts, Due } from "../run/facts.ts"
 import { type Attempt, Timeouts } from "./attempt.ts"
 import type { Caller, LiveRun } from "./live.ts"
+import { isPause } from "./program.ts"
 
 /** Adds an open question, which may make the call wait. */
 export const opened = (live: LiveRun, node: number, id: string): void => {
@@ -48,12 +49,12 @@ export const hasChildren = (live: LiveRun, node: number, state?: LiveRun["inCall
 /** Is this call waiting for people, or for its permits after that? */
 export const isWaiting = (live: LiveRun, node: number): boolean => (live.waits.get(node)?.state ?? "no") !== "no"
 
-/** Makes the call wait if only questions and idle child runs remain. */
+/** Makes the call wait if only questions and idle child runs remain, beside any pauses. */
 const rest = (live: LiveRun, node: number): void => {
   const waits = live.waitsOf(node)
   if (waits.state !== "no" || waits.held.length > 0) return
   if (hasChildren(live, node, "busy") || hasChildren(live, node, "held")) return
-  if (waits.open.size === 0 && !hasChildren(live, node)) return
+  if (waits.open.size === 0 && !hasChildren(live, node, "idle")) return
   waits.state = "waiting"
   const attempt = runningAttempt(live, node)
   if (attempt !== undefined) {
@@ -149,11 +150,12 @@ const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
   })
 }
 
-/** Whether only permits hold up an attempt: its own, or those of the calls in its child runs. That is not its fault. */
+/** Whether only pauses and permits hold up an attempt: its own, or those of the calls in its child runs. That is not its fault. */
 const lacksPermits = (live: LiveRun, attempt: Attempt): boolean => {
   if (live.member?.isQueued(attempt.spec.index) === true) return true
   const calls = [...live.childrenOf(attempt)].flatMap((child) =>
     child.run.compiled.calls().flatMap(({ index }) => {
+      if (isPause(child.run.opening)) return [true]
       const running = isWaiting(child, index) ? undefined : runningAttempt(child, index)
       if (running !== undefined) return [lacksPermits(child, running)]
       return child.member?.isQueued(index) === true ? [true] : []
@@ -223,18 +225,18 @@ export const childHasBegun = (live: LiveRun, { spec: { index } }: Attempt): void
   else comeBack(live, index)
 }
 
-/** Marks a child run as idle, which may make its caller wait. */
-export const childIsIdle = (child: LiveRun): void => {
+/** Marks a child run as idle or paused, which may make its caller wait. */
+export const childRests = (child: LiveRun, state: "idle" | "paused"): void => {
   const { caller } = child
-  if (caller === undefined || caller.own.isOver || child.inCaller === "idle") return
-  child.inCaller = "idle"
+  if (caller === undefined || caller.own.isOver || child.inCaller === state) return
+  child.inCaller = state
   rest(caller.live, caller.own.spec.index)
 }
 
 /** Whether a child run may apply its events. A waiting caller must get its permits back first. */
 export const mayMove = (live: LiveRun, { live: parent, own }: Caller): boolean => {
   const { index } = own.spec
-  const wasIdle = live.inCaller === "idle"
+  const wasIdle = live.inCaller === "idle" || live.inCaller === "paused"
   if (own.isOver || live.stopping !== undefined || live.phase === "suspending") {
     live.inCaller = "busy"
     // only the child run is stopping, so its caller now waits for the drain instead of a reply

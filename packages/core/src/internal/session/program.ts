@@ -22,7 +22,8 @@ import { Admission } from "../admission/admission.ts"
 import { currentRules } from "../data/rules.ts"
 import { bounded } from "../engine/timers.ts"
 import { Board } from "../engine/board.ts"
-import { isIdle, TheEngine } from "../engine/engine.ts"
+import { TheEngine } from "../engine/engine.ts"
+import { isAtRest, waitsForPeople } from "../engine/idle.ts"
 import { hasNews, isBusy, suspend } from "../engine/attempts.ts"
 import {
   type Caller,
@@ -328,7 +329,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
       diverged: (place) =>
         this.diverged(place, "the handler skipped it, or reached it much later than in the first run"),
       patience: (before) => (caller === undefined ? sleep(this.engine, 30_000) : patienceOf(caller, before)),
-      isBusy: () => this.busy > 0
+      isBusy: () => this.busy + (caller?.own.busy ?? 0) > 0
     })
     this.turns.set(caller ?? this, turns)
     caller?.own.signal.onStop(() => {
@@ -543,8 +544,8 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     for (const live of this.open) {
       // a pause does not delay the suspension
       if (isPause(live.run.opening)) continue
-      if (live.phase !== "open" || !isIdle(live) || hasNews(live)) return false
-      waits = true
+      if (live.phase !== "open" || !isAtRest(live) || hasNews(live)) return false
+      waits ||= waitsForPeople(live)
     }
     return waits
   }

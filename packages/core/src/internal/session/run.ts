@@ -181,7 +181,7 @@ const withMail = (opened: Opened) => Effect.map(opened.mail, (mail) => [opened, 
 // ---- steps and pauses
 
 /** Runs this tool as a step: the only call of a run. Calls `stopped` if that run was stopped. */
-const runAlone = (
+export const runAlone = (
   tool: Tool.Any,
   stopped: (run: Run, error: FanoutError<unknown>) => Effect.Effect<unknown>,
   place?: Parameters<typeof prepare>[4]
@@ -321,9 +321,9 @@ const isFinal = (exit: Exit.Exit<unknown, unknown>): boolean => {
 }
 
 /** The age of the session at which a pause ends. Like a deadline, a stored pause continues with the time that it had left. */
-const endOf = ({ instant, storage }: Engine, place: string, millis: number): number => {
+export const endOf = ({ instant, storage }: Engine, place: string, millis: number): number => {
   const now = instant()
-  const stored = storage!.past.openingOf(place)?.opening.pause
+  const stored = storage?.past.openingOf(place)?.opening.pause
   if (stored === undefined) return now.age + millis
   const began = storage!.past.of(place)![0]!
   // A program that sleeps until a fixed time requests a shorter pause on replay. We cannot tell whether it read the

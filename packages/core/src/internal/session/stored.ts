@@ -6,7 +6,6 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Contract from "../../Contract.ts"
-import * as Decision from "../../Decision.ts"
 import { Suspended } from "../../FanoutError.ts"
 import * as Journal from "../../Journal.ts"
 import * as Plan from "../../Plan.ts"
@@ -49,6 +48,7 @@ import { Run } from "../run/run.ts"
 import { byName } from "../tool/composite.ts"
 import { questionsOf } from "./mail.ts"
 import { writeEvent } from "./shared.ts"
+import { restingAmong } from "./suspended.ts"
 import type { StoredRun } from "./types.ts"
 
 interface Replayed {
@@ -245,14 +245,10 @@ const replayAll = (
     }
   }
   const unfinished = unfinishedRuns()
-  const asking = new Set<string>()
-  for (const { run } of unfinished) {
-    const { opening } = run
-    const caller = callerIn(opening)
-    const isAsking = run.compiled.calls().some((call) => board.openOf(opening, call).length > 0)
-    if (isAsking && Decision.isIdle(run.core, 0) && (caller === undefined || asking.has(caller.place)))
-      asking.add(opening.place)
-  }
+  const asking = restingAmong(
+    unfinished.map(({ run }) => run),
+    board
+  )
   for (const { run } of unfinished)
     if (asking.has(run.opening.place) && run.calls.values().some(isCommitting))
       for (const place of past.placesOf(run.opening.top)) asking.delete(place)

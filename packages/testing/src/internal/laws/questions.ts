@@ -294,7 +294,8 @@ const checkClose = (run: Run, close: Close, began: Event, complain: Complain): v
     const left = open.find((question) => !isLeft(question))
     if (left !== undefined) complain(`the run closed while ${left.id} was open`, [...left.events, close])
   } else {
-    if (open.length === 0) complain("the run was suspended, but has no open question", [began, close])
+    if (open.length === 0 && !pausesBesideQuestion(run, close))
+      complain("the run was suspended, but has no open question", [began, close])
     for (const call of run.index.calls) checkSuspended(run, call, close, began, open, complain)
   }
   // a child run leaves the list of questions to its outermost caller
@@ -319,6 +320,11 @@ const checkClose = (run: Run, close: Close, began: Event, complain: Complain): v
   const strange = close.report.questions.find(({ id }) => !within.some((one) => one.id === id))
   if (strange !== undefined) complain(`the report lists ${strange.id}, which nobody asked`, [close])
 }
+
+/** A run whose handlers only pause is suspended with the run that asked. The journal does not show pauses. */
+const pausesBesideQuestion = (run: Run, close: Close): boolean =>
+  run.index.calls.some(({ attempts }) => attempts.some(({ isSuspended }) => isSuspended)) &&
+  [...questionsOf(run.whole).values()].flat().some((question) => stateAt(run, question, close) === "open")
 
 /** All questions of a run and its child runs. A question that was asked again appears once. */
 const withinRun = (run: Run): ReadonlyArray<QuestionTrace> => {

@@ -22,6 +22,7 @@ import {
 } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import type * as Duration from "effect/Duration"
+import type * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import type { End } from "./End.ts"
@@ -30,9 +31,11 @@ import type { AnyToolkit, AiTool, LanguageModel, Prompt, Toolkit } from "./inter
 import { messageOf } from "./internal/chat.ts"
 import { begin } from "./internal/loop.ts"
 import type { BrokenArguments } from "./internal/received.ts"
+import { type NoAnswer, subAgent } from "./internal/subAgent.ts"
 
 export type { Event } from "./Event.ts"
 export type { BrokenArguments } from "./internal/received.ts"
+export { NoAnswer } from "./internal/subAgent.ts"
 
 /**
  * A list of tools, an Effect that returns the present list, or a toolkit of `effect/ai` with its handlers.
@@ -186,6 +189,58 @@ export const run = <T extends Tools>(
   options: Options<T>
 ): Effect.Effect<End, RunError, Services<T> | LanguageModel.LanguageModel> =>
   Effect.scoped(begin(options as Options<any>, undefined)) as never
+
+/**
+ * The options of {@link asTool}: those of an agent, and those of the tool around it.
+ *
+ * @since 0.2.0
+ */
+export interface AsToolOptions<T extends ReadonlyArray<Tool.Any>, R> extends Omit<
+  Options<T>,
+  "prompt" | "chat" | "session"
+> {
+  /** Tells the calling model what the agent is for. */
+  readonly description?: string
+  /** The system message of the agent. */
+  readonly instructions?: string
+  /** The options of the session that each call opens, such as its budget. */
+  readonly session?: Session.Options
+  /** Default: the model of the caller. */
+  readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel, never, R>
+  /** How long the agent may stay silent. Default: no limit, because its model and its tools have their own. */
+  readonly timeout?: Duration.Input
+  /** Whether a person must agree before the agent starts. Its tools ask for their own approvals. Default `"never"`. */
+  readonly approval?: Tool.Approval<{ readonly task: string }>
+  readonly approvalExpires?: Duration.Input
+}
+
+/**
+ * Makes a sub-agent: a tool that takes a `task`, runs an agent with its own tools, and returns its answer.
+ *
+ * This is a `Tool.composite`, so its contract follows from `tools`, and it can be suspended, recovered and undone. If the agent ends without an answer,
+ * the call fails with {@link NoAnswer}, and the calling model reads what its calls did. Throws a `TypeError` if a tool is named `model`.
+ *
+ * @example
+ * ```ts
+ * import { Agent, ScriptedModel } from "@toolscope/agent"
+ * import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const Search = Tool.make("search", { contract: Contract.readOnly, handler: () => Effect.succeed("three papers") })
+ * const Research = Agent.asTool("research", { description: "Researches a topic", tools: [Search] })
+ *
+ * const model = ScriptedModel.layer([[{ call: "search" }], "I found three papers."])
+ * const answer = Fanout.run(Plan.call(Research, { task: "Find papers on batteries" }))
+ * console.log(await Effect.runPromise(Effect.provide(answer, model))) // => I found three papers.
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const asTool = <const Name extends string, T extends ReadonlyArray<Tool.Any>, R = LanguageModel.LanguageModel>(
+  name: Name,
+  options: AsToolOptions<T, R>
+): Tool.Tool<Name, { readonly task: string }, string, NoAnswer, Services<T> | R> =>
+  subAgent(name, options as AsToolOptions<any, any>) as never
 
 /**
  * @since 0.1.0

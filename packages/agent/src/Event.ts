@@ -2,7 +2,8 @@
  * The **events** of an agent, as `Agent.stream` emits them. Each turn begins with `TurnBegan`, then come the text and the
  * calls of the model, everything that happens to these calls, their results, and what the run has spent.
  *
- * Agents that run in tools emit the same events, under the path of their call.
+ * Agents that run in tools emit the same events, under the path of their call. The calls inside a tool made of tools appear under that path too, and
+ * so does every question of a child run.
  *
  * @since 0.1.0
  */
@@ -13,7 +14,7 @@ import type { End } from "./End.ts"
  * @since 0.1.0
  */
 export interface Common {
-  /** `"/"` for the agent itself. The events of an agent in a tool have the path of that call, such as `/call_1_1`. */
+  /** `"/"` for the agent itself. Events from inside a call have the path of that call, such as `/call_1_1`. */
   readonly path: string
   /** Counted from 1. */
   readonly turn: number
@@ -29,6 +30,8 @@ export interface OfCall {
   readonly id: string
   readonly call: string
   readonly tool: string
+  /** Only for a call inside a tool: the id of its child run, because two child runs may use the same path. */
+  readonly runId?: string
 }
 
 /**
@@ -59,6 +62,8 @@ export type Detail =
       readonly question: Pick<Question.Question, "id" | "kind" | "prompt" | "params" | "effectiveParams" | "expiresAt">
     })
   | { readonly _tag: "Settled"; readonly id: string; readonly call: Report.CallReport }
+  /** A call inside a tool made of tools has ended. Its caller may still undo it, so its report comes with the caller's, in `Settled`. */
+  | (OfCall & { readonly _tag: "InnerSettled"; readonly outcome: Report.CallReport["outcome"]["_tag"] })
   /** All calls of the turn have ended. The model reads these results next. */
   | {
       readonly _tag: "Results"

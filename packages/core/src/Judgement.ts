@@ -8,7 +8,8 @@
  */
 import type * as Format from "./Format.ts"
 import { faultText } from "./internal/data/faultText.ts"
-import { failureText, withoutFrames, withoutStackFields } from "./internal/data/failureText.ts"
+import { failureText, withoutFrames, withoutReport, withoutStackFields } from "./internal/data/failureText.ts"
+import { type Leaf, leavesOf, type Line, quoted, summaryOf } from "./internal/data/innerCalls.ts"
 
 /**
  * What became of the changes of a call. If several apply, the last one in this table counts.
@@ -86,17 +87,86 @@ export const of = (call: Format.CallReport, questions: ReadonlyArray<Format.Ques
 }
 
 /**
- * Removes the stack traces from a call, which name files and lines of your code. The text that a tool puts into its own error stays as it is.
+ * Says in at most 14 lines what the calls inside a call did. Returns no lines if the value of the call says enough: it stands, and nothing in it was
+ * stopped, edited or left in doubt.
+ *
+ * A tool made of tools lists all its calls. For another handler, we know only those of a fan-out whose error it let through. Text of tools and people
+ * stands in quotes, and values are left out.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Judgement, Plan, Report, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const Pay = Tool.make("pay", { contract: Contract.irreversible, handler: () => Effect.void })
+ * const Settle = Tool.composite("settle", {
+ *   tools: [Pay],
+ *   handler: () => Effect.andThen(Fanout.run(Plan.call(Pay)), Effect.die("oops"))
+ * })
+ * const error = await Effect.runPromise(Effect.flip(Fanout.run(Plan.call(Settle))))
+ * if (error._tag === "FanoutError") console.log(Judgement.linesInside(Report.toJson(error.report).calls[0]!))
+ * // => [ 'pay: succeeded; its change remains' ]
+ * ```
  *
  * @since 0.2.0
  */
-export const withoutStacks = <C extends Format.CallReport>(call: C): C => {
-  const { afterStop, cleanup, effects, error } = call
+export const linesInside = (
+  call: Format.CallReport,
+  questions: ReadonlyArray<Format.Question> = []
+): ReadonlyArray<string> => {
+  const leaves = leavesOf(call)
+  const isPlain = stands(call) && call.stoppedBy === undefined && ["none", "remain"].includes(changesOf(call))
+  if (isPlain && leaves.every(({ call }) => call.editedParams === undefined)) return []
+  return summaryOf(leaves.map((leaf) => lineOf(leaf, questions)))
+}
+
+const lineOf = ({ call, label }: Leaf, questions: ReadonlyArray<Format.Question>): Line => {
+  const own = call.outcome === "Denied" ? questions.filter(({ runId }) => runId === call.runId) : []
+  // its own plan may have used it before its caller undid it
+  const { changes, check, denial, editedParams, error, mayStillAct } = of({ ...call, used: false }, own)
+  const keys = ` (key ${check.slice(0, 3).join(", ")}${check.length > 3 ? ", …" : ""})`
+  const ending = {
+    Succeeded: "succeeded",
+    Failed: `failed${quoted(error)}`,
+    Cancelled: "stopped",
+    Unknown: `no result${quoted(error ?? call.stoppedBy?.reason)}`,
+    Skipped: "not started",
+    Denied: `denied${quoted(denial)}`,
+    Suspended: "waits for an answer"
+  }[call.outcome]
+  const rest: Array<string> = {
+    none: [],
+    undone: ["its change was undone"],
+    remain: ["its change remains"],
+    partlyUndone: ["some of its changes were undone, and others remain"],
+    undoFailed: [`its change could not be undone${keys}`],
+    inDoubt: [`it may have acted${check.length === 0 ? "" : keys}`]
+  }[changes]
+  if (mayStillAct) rest.push("it may still act")
+  if (editedParams !== undefined) rest.push(`a person changed its parameters to ${JSON.stringify(editedParams)}`)
+  const isRead = call.outcome === "Succeeded" && rest.length === 0
+  return {
+    label: label.replaceAll(/\s+/g, " "),
+    text: isRead ? undefined : [ending, ...rest].join("; "),
+    isGrave: mayStillAct || (changes !== "none" && changes !== "undone")
+  }
+}
+
+/**
+ * Removes from a call what a model must not read: stack traces, which name files and lines of your code, and the values of the calls inside it. The
+ * text that a tool puts into its own error stays as it is.
+ *
+ * @since 0.2.0
+ */
+export const forModel = <C extends Format.CallReport>(call: C): C => {
+  const { afterStop, calls, cleanup, effects, error } = call
+  const shown = (failure: Format.Failure) => withoutStackFields(withoutReport(failure))
   return {
     ...call,
-    ...(error === undefined ? {} : { error: withoutStackFields(error) }),
-    ...(afterStop === undefined ? {} : { afterStop: withoutStackFields(afterStop) }),
+    ...(error === undefined ? {} : { error: shown(error) }),
+    ...(afterStop === undefined ? {} : { afterStop: shown(afterStop) }),
     ...(cleanup === undefined ? {} : { cleanup: withoutFrames(cleanup) }),
+    ...(calls === undefined ? {} : { calls: calls.map(({ value: _, ...inner }) => forModel(inner)) }),
     effects: effects.map((effect) =>
       effect.error === undefined ? effect : { ...effect, error: withoutFrames(effect.error) }
     )
@@ -151,7 +221,10 @@ const lastAttemptDidNothing = ({ contract: { commit, failure }, error, outcome }
 }
 
 /** The question that ended the call is the one that was not answered, or else an approval that was answered with no. */
-const denialOf = ({ id }: Format.CallReport, questions: ReadonlyArray<Format.Question>): string | undefined => {
+const denialOf = ({ calls, id }: Format.CallReport, questions: ReadonlyArray<Format.Question>): string | undefined => {
+  const inner = calls?.findLast(({ outcome }) => outcome === "Denied")
+  if (inner !== undefined)
+    return denialOf(inner, inner.calls ? questions : questions.filter(({ runId }) => runId === inner.runId))
   const own = questions.filter(({ call }) => call === id)
   const refused = own.findLast(({ state }) => state !== "answered") ?? own.find(({ kind }) => kind === "approval")
   if (refused === undefined) return undefined

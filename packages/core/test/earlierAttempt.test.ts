@@ -62,7 +62,7 @@ describe("the error of a judgement", () => {
     )
 })
 
-it.live("Judgement.withoutStacks removes the files and lines of a defect and of a failed cleanup", () =>
+it.live("Judgement.forModel removes the files and lines of a defect and of a failed cleanup", () =>
   Effect.gen(function* () {
     const { message, stack } = new TypeError("oops")
     const cleanup = Effect.addFinalizer(() => Effect.die(new Error("stuck")))
@@ -70,7 +70,7 @@ it.live("Judgement.withoutStacks removes the files and lines of a defect and of 
       Plan.effect(Effect.andThen(cleanup, Effect.die({ message, stack })), contract) as never
     )
     assert.include(JSON.stringify(call), "earlierAttempt.test.ts")
-    const shown = JSON.stringify(Judgement.withoutStacks(call))
+    const shown = JSON.stringify(Judgement.forModel(call))
     assert.notInclude(shown, "earlierAttempt.test.ts")
     assert.match(shown, /oops.*stuck/)
   })

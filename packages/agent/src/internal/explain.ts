@@ -10,6 +10,8 @@ export interface Explanation {
   readonly message: string
   /** The fields of the error that the message does not have. */
   readonly error?: Schema.Json
+  /** What the calls inside it did, one line each. */
+  readonly calls?: ReadonlyArray<string>
   /** The keys of effects that may have happened. */
   readonly idempotencyKeys?: ReadonlyArray<string>
   /** The answer of a call that was partly undone. It may name the changes that remain. */
@@ -60,12 +62,14 @@ export const explain = (
   const judgement = Judgement.of(call)
   const { changes, check: keys, remaining } = judgement
   const message = [messageOf(call, judgement, outcome, readable), ...editOf(call, judgement)].join(" ")
-  const error = restOf(Judgement.withoutStacks(call).error?.details, message)
+  const error = restOf(Judgement.forModel(call).error?.details, message)
+  const calls = Judgement.linesInside(call)
   const undone = changes === "undone" ? "Undone" : changes === "partlyUndone" ? "PartlyUndone" : "Unknown"
   return {
     outcome: call.outcome === "Succeeded" ? undone : call.outcome,
     message,
     ...(error === undefined ? {} : { error }),
+    ...(calls.length === 0 ? {} : { calls }),
     ...(keys.length === 0 ? {} : { idempotencyKeys: keys }),
     ...(call.value === undefined || remaining.length === 0 ? {} : { value: call.value })
   }
@@ -84,6 +88,8 @@ export const caveatOf = (call: CallJson, readable: (text: string) => string): st
   if (changes === "undoFailed")
     caveats.push(`Undoing some of its changes failed, so they may still be in effect ${keys}. ${check}`)
   if (changes === "partlyUndone") caveats.push("Some of its changes were undone, but not all.")
+  const inside = Judgement.linesInside(call)
+  if (inside.length > 0) caveats.push(["Its calls:", ...inside].join("\n- "))
   return caveats.length === 0 ? undefined : caveats.join(" ")
 }
 

@@ -58,6 +58,15 @@ const showingLife = <A, E, R>(turn: number, answer: Effect.Effect<A, E, R>): Eff
     return Effect.scoped(Effect.andThen(Effect.forkScoped(beat), answer)) as Effect.Effect<A, E, R>
   })
 
+export const modelDefinition = {
+  description: "Calls the language model",
+  // Distinct parameters keep the session from mistaking repeated failures of the model for a loop.
+  parameters: Schema.Struct({ turn: Schema.Int, epoch: Schema.Int }),
+  success: Ai.Answer,
+  failure: Ai.AiError.AiError,
+  contract: Contract.make({ effect: "none", openWorld: true })
+}
+
 /** Is this plan a call of the model? */
 export const isModelCall = (plan: Schema.Json): boolean =>
   typeof plan === "object" && plan !== null && "call" in plan && plan.call === "model"
@@ -79,12 +88,7 @@ export const callModel = (
       })
     )
     const Model = Tool.make("model", {
-      description: "Calls the language model",
-      // Distinct parameters keep the session from mistaking repeated failures of the model for a loop.
-      parameters: Schema.Struct({ turn: Schema.Int, epoch: Schema.Int }),
-      success: Ai.Answer,
-      failure: Ai.AiError.AiError,
-      contract: Contract.make({ effect: "none", openWorld: true }),
+      ...modelDefinition,
       cost: options.ceiling,
       timeout: options.timeout,
       // Text that has been emitted cannot be taken back.

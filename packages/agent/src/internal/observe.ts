@@ -8,6 +8,7 @@ import * as Struct from "effect/Struct"
 import type { Detail, OfCall } from "../Event.ts"
 import * as Ai from "./ai.ts"
 import { inOrder, receiving } from "./events.ts"
+import { ChildRuns } from "./innerCalls.ts"
 import type { Run, State } from "./run.ts"
 import type { Places, Turn } from "./turn.ts"
 
@@ -34,6 +35,15 @@ export const observe = <E>(
   const emit = (detail: Detail, key?: string): void => {
     events.send({ path: "/", turn: state.turns, ...detail }, key)
   }
+  const children = new ChildRuns(tools)
+  /** Emits an event about a call inside a call of the turn, under the path of that call. */
+  const emitInner = (runId: string, call: string, tool: string, detailAt: (place: OfCall) => Detail | undefined) => {
+    const outer = children.find(runId, call)?.outer
+    const id = outer === undefined ? undefined : ids.get(outer)
+    const detail = id === undefined ? undefined : detailAt({ id, call, tool, runId })
+    // a plan of the application may be a single call, which has no path
+    if (detail !== undefined) events.send({ path: outer === "/" ? `/${id!}` : outer!, turn: state.turns, ...detail })
+  }
   const emitted = new Set<string>()
   const emitCall = (call: Report.CallReport): void => {
     const id = ids.get(call.id)
@@ -50,20 +60,29 @@ export const observe = <E>(
       const epoch = session.epoch() + 1
       let run: string | undefined
       const asked = new Set<string>()
-      const emitQuestion = ({ call, id: question, kind, prompt, ...rest }: Asked) => {
+      const emitQuestion = (runId: string, tool: string, { call, id: question, kind, prompt, ...rest }: Asked) => {
         asked.add(question)
-        const id = ids.get(call)
-        if (id === undefined) return
-        const place = { id, call, tool: tools.get(call)!.name }
         const shown = { id: question, kind, prompt, ...Struct.pick(rest, ["params", "effectiveParams", "expiresAt"]) }
-        emit({ _tag: "Asked", ...place, question: shown })
+        const id = ids.get(call)
+        if (runId !== run) emitInner(runId, call, tool, (place) => ({ _tag: "Asked", ...place, question: shown }))
+        else if (id !== undefined) emit({ _tag: "Asked", id, call, tool, question: shown })
       }
       const listener = (event: Journal.Event) => {
         if (event.session !== session.id || event.epoch !== epoch) return
-        // fan-outs inside the calls are opened later
-        run ??= event.type === "fanout.opened" || event.type === "fanout.resumed" ? event.run : undefined
-        if (event.run !== run || !("call" in event)) return
-        if (event.type === "question.asked") return emitQuestion({ ...event, id: event.question })
+        if (event.type === "fanout.opened" || event.type === "fanout.resumed") {
+          // fan-outs inside the calls are opened later
+          run ??= event.run
+          children.add(event)
+        }
+        if (!("call" in event)) return
+        if (event.type === "question.asked") {
+          const tool = event.run === run ? tools.get(event.call)?.name : children.nameOf(event.run, event.call)
+          return tool === undefined ? undefined : emitQuestion(event.run, tool, { ...event, id: event.question })
+        }
+        if (event.run !== run) {
+          const tool = children.find(event.run, event.call)?.tool
+          return tool && emitInner(event.run, event.call, tool.name, (place) => innerDetailOf(event, place))
+        }
         const { call } = event
         const id = ids.get(call)
         if (id === undefined) return
@@ -82,7 +101,7 @@ export const observe = <E>(
       yield* Effect.forkScoped(
         Stream.runForEach(questions, (question) =>
           Effect.sync(() => {
-            if (question.runId === run && !asked.has(question.id)) emitQuestion(question)
+            if (!asked.has(question.id)) emitQuestion(question.runId, question.tool, question)
           })
         ),
         { startImmediately: true }
@@ -122,6 +141,11 @@ const detailOf = (event: Journal.Event, place: OfCall): Detail | undefined => {
       return undefined
   }
 }
+
+const innerDetailOf = (event: Journal.Event, place: OfCall): Detail | undefined =>
+  event.type === "call.settled"
+    ? { _tag: "InnerSettled", ...place, outcome: event.outcome as Report.CallReport["outcome"]["_tag"] }
+    : detailOf(event, place)
 
 const isFanoutError = (u: unknown): u is FanoutError.FanoutError<unknown> =>
   typeof u === "object" && u !== null && "_tag" in u && u._tag === "FanoutError"

@@ -12,18 +12,20 @@ const maxBugs = 10
 /** One line for each place at which a handler of this run threw. */
 export const bugLines = (report: Report.Report): ReadonlyArray<string> => {
   const byPlace = new Map<string, string>()
-  const reports = new Set([report])
-  for (const { calls } of reports)
-    for (const { afterStop, id, outcome, tool } of calls)
+  const lists = new Set([report.calls])
+  for (const calls of lists)
+    for (const { afterStop, calls: inner, id, outcome, tool } of calls) {
+      if (inner !== undefined) lists.add(inner)
       for (const error of ["error" in outcome ? outcome.error : undefined, afterStop]) {
         const thrown = CallError.isCallError(error) ? error.cause : error
-        if (isFanoutError(thrown)) reports.add(thrown.report)
+        if (isFanoutError(thrown)) lists.add(thrown.report.calls)
         if (!CallError.isCallError(error) || !(thrown instanceof Error) || !isBug(error.reason, thrown)) continue
         const place = placeOf(thrown)
         if (place === undefined || byPlace.has(place)) continue
         const what = clip(`${thrown.name}: ${thrown.message}`, 200)
         byPlace.set(place, oneLine(`toolscope: ${id} (${tool}) threw at ${place}: ${what}`))
       }
+    }
   return [...byPlace.values()].slice(0, maxBugs)
 }
 

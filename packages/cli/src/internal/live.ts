@@ -12,7 +12,10 @@ type Color = Parameters<Paint>[0]
 
 interface Line {
   readonly head: string
+  readonly depth: number
   readonly isCall: boolean
+  /** The lines of its child runs, if the tree shows them. */
+  readonly inner: Array<Line> | undefined
   sign: string
   color: Color
   text: string
@@ -64,9 +67,16 @@ export const open = (paint: Paint, isAsking: () => boolean): Display => {
   }
 }
 
+type Opened = Extract<Journal.Event, { readonly type: "fanout.opened" }>
+
 export class Live {
-  private readonly lines = new Map<string, Line>()
-  private run: string | undefined
+  /** The lines of each run that the tree shows, by the paths of its calls and the pointers of its policies. */
+  private readonly runs = new Map<string, ReadonlyMap<string, Line>>()
+  /** The call whose handler opened a session, such as that of a sub-agent. */
+  private readonly callers = new Map<string, Opened["inside"]>()
+  /** The innermost call that made each change, by its key. */
+  private readonly makers = new Map<string, Line>()
+  private readonly top: Array<Line> = []
   private readonly paint: Paint
 
   constructor(paint: Paint) {
@@ -74,36 +84,61 @@ export class Live {
   }
 
   note(event: Journal.Event): void {
-    if (event.type === "fanout.opened" && this.run === undefined) {
-      this.run = event.run
-      for (const { call, depth, nodes, path, words } of Outline.read(event.plan, event.contracts)) {
-        const name = path.slice(path.lastIndexOf("/") + 1)
-        const head = `${"  ".repeat(Math.min(depth, 8))}${oneLine([name, ...words].filter((word) => word !== "").join(" "))}`
-        this.lines.set(call === undefined ? (nodes[0]?.node ?? "") : path, {
-          head,
-          isCall: call !== undefined,
-          sign: call === undefined ? " " : "·",
-          color: "dim",
-          text: "",
-          remark: "",
-          since: undefined,
-          endedAt: undefined
-        })
-      }
-    }
-    if (event.run !== this.run) return
+    if (event.type === "session.opened") this.callers.set(event.session, event.inside)
+    if (event.type === "fanout.opened") this.open(event)
+    const lines = this.runs.get(event.run)
     if (event.type === "policy.decided") {
       const [sign, color] = decisions[event.decision as Decision]
-      Object.assign(this.lines.get(event.node) ?? {}, { sign, color })
+      Object.assign(lines?.get(event.node) ?? {}, { sign, color })
     }
     if (!("call" in event)) return
-    const line = this.lines.get(event.call)
-    if (line !== undefined) change(line, event)
+    const line = lines?.get(event.call)
+    if (line === undefined) return
+    change(line, event)
+    if (!("key" in event)) return
+    if ((line.inner?.length ?? 0) === 0) {
+      if (event.type === "effect.committed" || event.type === "effect.unknown") this.makers.set(event.key, line)
+    } else if (event.type.startsWith("effect.compensat")) {
+      // a tool made of tools undoes the changes of its calls, so their lines show that too
+      const maker = this.makers.get(event.key)
+      if (maker !== undefined) change(maker, event)
+    }
+  }
+
+  /** Adds the first run, and below a tool made of tools each of its child runs. */
+  private open({ contracts, inside, plan, run, session }: Opened): void {
+    const around = inside ?? this.callers.get(session)
+    const caller = around && this.runs.get(around.run)?.get(around.call)
+    if (this.runs.has(run) || (this.runs.size > 0 && caller?.inner === undefined)) return
+    const lines = new Map<string, Line>()
+    for (const { call, depth: own, nodes, path, words } of Outline.read(plan, contracts, inside?.call)) {
+      const depth = own + (caller === undefined ? 0 : caller.depth + 1)
+      // the root of a child run has no name of its own, and a position in a list says little
+      const id = caller !== undefined && own === 0 ? "" : path.slice(path.lastIndexOf("/") + 1)
+      const name = caller !== undefined && call !== undefined && /^\d*$/.test(id) ? call.tool || id : id
+      // a step of a tool made of tools may run fan-outs too
+      const hasInner = call !== undefined && (caller !== undefined || call.contract.composite === true)
+      const line: Line = {
+        head: `${"  ".repeat(Math.min(depth, 8))}${oneLine([name, ...words].filter((word) => word !== "").join(" "))}`,
+        depth,
+        isCall: call !== undefined,
+        inner: hasInner ? [] : undefined,
+        sign: call === undefined ? " " : "·",
+        color: "dim",
+        text: "",
+        remark: "",
+        since: undefined,
+        endedAt: undefined
+      }
+      lines.set(call === undefined ? (nodes[0]?.node ?? "") : path, line)
+      ;(caller?.inner ?? this.top).push(line)
+    }
+    this.runs.set(run, lines)
   }
 
   /** At most so many lines. If not all fit, calls that still run come first. */
   readonly picture = (columns: number, rows: number): ReadonlyArray<string> => {
-    const all = [...this.lines.values()]
+    const all = flatten(this.top)
     const room = Math.max(1, rows)
     const shown =
       all.length <= room
@@ -123,6 +158,9 @@ export class Live {
     return [...texts, this.paint("dim", `  ${over} of ${calls.length} calls have ended`)]
   }
 }
+
+const flatten = (lines: ReadonlyArray<Line>): ReadonlyArray<Line> =>
+  lines.flatMap((line) => (line.inner === undefined ? line : [line, ...flatten(line.inner)]))
 
 type OfCall = Extract<Journal.Event, { readonly call: string }>
 

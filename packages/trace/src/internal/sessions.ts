@@ -33,6 +33,8 @@ export class Sessions {
   private readonly runs: Array<Run> = []
   /** The call whose handler opened a session. */
   private readonly callers = new Map<string, Inside>()
+  /** The call that made each change, by its key. */
+  private readonly makers = new Map<string, LaneBuilder>()
   private readonly dropped = new Map<string, number>()
   /** The last time of each session, and by how much its clock has been set back since it began. */
   private readonly clocks = new Map<string, { readonly last: number; readonly behind: number }>()
@@ -72,8 +74,21 @@ export class Sessions {
         run.stoppedAt ??= event.time
         break
     }
-    if ("call" in event) run.lanes.get(event.call)?.add(event)
+    if ("call" in event) this.addToLane(run.lanes.get(event.call), event)
     run.lastAt = Math.max(run.lastAt, event.time)
+  }
+
+  /** A tool made of tools undoes the changes of its calls, so their lanes show that too. */
+  private addToLane(lane: LaneBuilder | undefined, event: Extract<RunEvent, { readonly call: string }>): void {
+    if (lane === undefined) return
+    lane.add(event)
+    if (!("key" in event)) return
+    if (lane.item.call!.contract.composite !== true) {
+      if (event.type === "effect.committed" || event.type === "effect.unknown") this.makers.set(event.key, lane)
+    } else if (event.type.startsWith("effect.compensat")) {
+      const maker = this.makers.get(event.key)
+      if (!maker?.marks.some(({ key, kind }) => key === event.key && kind.startsWith("compensat"))) maker?.add(event)
+    }
   }
 
   /** Marks the time since this fan-out's last event as a gap. Also marks its open child runs, which may never resume. */

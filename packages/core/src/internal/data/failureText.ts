@@ -3,7 +3,8 @@
  */
 import type { Reason } from "../../CallError.ts"
 import type { EffectReport, Failure, Json } from "../../Format.ts"
-import { isRecord } from "./json.ts"
+import { fanoutErrorIn } from "./innerCalls.ts"
+import { isRecord, text } from "./json.ts"
 
 /** The messages of Toolscope's own errors already say what their tags say. */
 const ownTags: Record<Reason["_tag"], true> = {
@@ -49,6 +50,9 @@ export const messageOf = (failure: Failure, effects: ReadonlyArray<EffectReport>
   // the errors of HTTP tools end with their claim
   if (_tag === "HttpNotDone" || _tag === "HttpMaybeDone") return message.replace(/ \([^()]*\)$/, "")
   if (!isOwn(failure) || !isRecord(details)) return message
+  const inner = text(fanoutErrorIn(failure), "message")
+  // `Effect.orDie` is the usual way to let the failure of a child run through, and no bug
+  if (inner !== undefined) return `a plan inside it failed: ${inner}`
   const { key, why } = details
   if (_tag === "NotReached" && effects.length > 0 && typeof why === "string") return `not reached: ${why}`
   const done = effects.find((effect) => effect.key === key && effect.state === "committed")
@@ -62,6 +66,10 @@ export const withoutFrames = (text: string): string => text.replaceAll(/\n[ \t]+
 /** Some libraries make the `stack` of their errors enumerable, and the report of a child run has the stack of a failed cleanup. */
 export const withoutStackFields = (failure: Failure): Failure =>
   failure.details === undefined ? failure : { ...failure, details: clean(failure.details) }
+
+/** Drops the whole report of a child run from the details of an error. */
+export const withoutReport = (failure: Failure): Failure =>
+  fanoutErrorIn(failure) === undefined ? failure : { _tag: failure._tag, message: messageOf(failure, []) }
 
 const clean = (json: Json): Json => {
   if (Array.isArray(json)) return json.map(clean)

@@ -20,9 +20,9 @@ const text = (line: string): ContentBlock => ({ type: "text", text: line })
 
 /** The result of a single call. `raw`: the answer of its server, if there is one. */
 export const ofCall = (report: Report.Json, raw: CallToolResult | undefined): CallToolResult => {
-  const [call] = report.calls.map(Judgement.withoutStacks)
+  const [call] = report.calls
   if (call === undefined) return { content: [text(reportText(report))], isError: true }
-  const { value, ...details } = call
+  const { value, ...details } = Judgement.forModel(call)
   const said = `${call.tool}: ${callText(call, report)}`
   if (call.outcome === "Succeeded" && report.status === "succeeded") {
     const result = raw === undefined ? ofValue(value) : forOlderHosts(raw)
@@ -70,7 +70,7 @@ const maxTwice = 16_384
 /** The result of a plan. `raws`: the answers of the servers, by call. */
 export const ofPlan = (whole: Report.Json, raws: ReadonlyMap<string, CallToolResult> = new Map()): CallToolResult => {
   const blocks = [...raws.values()].flatMap(({ content }) => content)
-  const shown = withoutMedia({ ...whole, calls: whole.calls.map(Judgement.withoutStacks) }, blocks) as Report.Json
+  const shown = withoutMedia({ ...whole, calls: whole.calls.map(Judgement.forModel) }, blocks) as Report.Json
   const report = withExactValues(shown, raws.values())
   const content = report.calls.flatMap(({ id, outcome, used }) => {
     const media = (raws.get(id)?.content ?? []).filter((part) => isMedia(part))
@@ -78,11 +78,15 @@ export const ofPlan = (whole: Report.Json, raws: ReadonlyMap<string, CallToolRes
     const isShown = outcome === "Succeeded" && (used || !("value" in report))
     return isShown && media.length > 0 ? [text(`${id} returned:`), ...media] : []
   })
+  // the lines about a failed child run come from the details of its error
+  const told = report.calls.map((call, i) =>
+    call.error === undefined ? call : { ...call, error: whole.calls[i]!.error! }
+  )
   // each value once
   const calls = "value" in report ? report.calls.map(({ value: _, ...call }) => call) : report.calls
   const structuredContent = { ...report, calls }
   return {
-    content: [text(reportText(report)), ...content],
+    content: [text(reportText({ ...report, calls: told })), ...content],
     ...(JSON.stringify(structuredContent).length > maxTwice ? {} : { structuredContent }),
     ...(report.status === "succeeded" ? {} : { isError: true })
   }

@@ -16,8 +16,9 @@ const quote = (text: string): string =>
 /** Quotes a path or a name if it contains unusual characters, because it may be foreign, too. */
 const word = (text: string): string => (/^[\w./#:-]{1,200}$/.test(text) ? text : quote(text))
 
-/** Describes the outcome of a call in one line. */
-export const callText = (call: Call, { questions }: Pick<Report.Json, "questions">): string => {
+/** Describes the outcome of a call in one line, and the calls inside it below. */
+export const callText = (whole: Call, { questions }: Pick<Report.Json, "questions">): string => {
+  const call = Judgement.forModel(whole)
   const judgement = Judgement.of(call, questions)
   const { editedParams, mayStillAct } = judgement
   const parts = [outcomeText(call, judgement), ...effectTexts(call, judgement), ...undoTexts(call, judgement)]
@@ -28,7 +29,7 @@ export const callText = (call: Call, { questions }: Pick<Report.Json, "questions
     const how = call.attempts === 0 ? "approved" : "it ran with"
     parts.push(`a person changed the parameters, and ${how} ${JSON.stringify(editedParams)}`)
   }
-  return parts.join("; ")
+  return [parts.join("; "), ...Judgement.linesInside(whole, questions)].join("\n  - ")
 }
 
 /** A tagged error often has fields instead of a message. */
@@ -135,7 +136,8 @@ const verdict = (report: Report.Json): string => {
 const needsCheck = (call: Call): boolean => ["inDoubt", "undoFailed"].includes(Judgement.of(call).changes)
 
 /** Whether the model must read more than the value of a successful call. */
-export const needsWarning = (call: Call): boolean => needsCheck(call) || call.editedParams !== undefined
+export const needsWarning = (call: Call): boolean =>
+  needsCheck(call) || call.editedParams !== undefined || Judgement.linesInside(call).length > 0
 
 const valueText = (report: Report.Json): string => {
   if ("value" in report) return `value: ${JSON.stringify(report.value)}`

@@ -30,6 +30,7 @@ const layers = [
     "Contract",
     "Outcome",
     "Attempt",
+    "ExactJson",
     "Excerpt",
     "Judgement"
   ],

@@ -13,15 +13,17 @@ const Length = Tool.make("length", {
   handler: ({ text }) => Effect.succeed(`${text.length} characters`)
 })
 
-describe("the limit of 16 MiB", () => {
+describe("the limit of 16 MiB and a million values", () => {
   for (const [name, connect] of Object.entries(hosts))
     it.live(`holds over ${name}`, () =>
       Effect.gen(function* () {
         const send = yield* connect({ tools: [Length] })
-        const call = (size: number) => send("tools/call", `"name":"length","arguments":{"text":"${"x".repeat(size)}"}`)
+        const call = (size: number) => send("tools/call", `"name":"length","arguments":{"text":"${",".repeat(size)}"}`)
         const refusal = yield* call(2 ** 24)
         assert.include(refusal, "at most 16777216 bytes")
         assert.isBelow(refusal.length, 300)
+        const dense = `"name":"length","arguments":{"text":[${"{},".repeat(5e5)}0]}`
+        assert.include(yield* send("tools/call", dense), "at most 1000000 values")
         assert.include(yield* call(11e6), "11000000 characters")
       })
     )

@@ -70,7 +70,7 @@ const fit = (decode: Decode, given: unknown, formsOf: FormsOf): Fitted | undefin
     const checked = decode(json)
     if (Result.isSuccess(checked)) {
       const rounded = roundedBy(checked.success, places)
-      return { json, checked: rounded.length === 0 ? checked : Result.fail(rounded.map(issueOf)) }
+      return { json, checked: rounded.length === 0 ? checked : Result.fail(issuesOf(rounded)) }
     }
     const refusals = new Map(checked.failure.toReversed().map(({ message, pointer }) => [pointer, message]))
     const named = places.filter(({ pointer }) => refusals.has(pointer))
@@ -81,7 +81,7 @@ const fit = (decode: Decode, given: unknown, formsOf: FormsOf): Fitted | undefin
     if (open.length === 0 || round === maxRounds) {
       const own = new Set(named.map(({ pointer }) => pointer))
       const others = checked.failure.filter(({ pointer }) => !own.has(pointer))
-      return { json, checked: Result.fail([...refused.filter(isToBlame(named)).map(issueOf), ...others]) }
+      return { json, checked: Result.fail([...issuesOf(refused.filter(isToBlame(named))), ...others]) }
     }
     for (const place of open) place.tried++
   }
@@ -109,6 +109,9 @@ const roundedBy = (decoded: unknown, places: ReadonlyArray<Place>): ReadonlyArra
   const exact = new Set(places.map(({ integer }) => ExactJson.toNumber(integer)))
   return places.filter(({ integer }) => parts.has(Number(integer)) && !exact.has(Number(integer)))
 }
+
+/** A list of ids would repeat the same issue thousands of times. */
+const issuesOf = (places: ReadonlyArray<Place>) => places.slice(0, 20).map(issueOf)
 
 const issueOf = ({ integer, pointer, refusal }: Place) => {
   const digits = String(integer)

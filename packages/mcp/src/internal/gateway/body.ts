@@ -3,7 +3,7 @@
  */
 import { ProtocolErrorCode, readRequestBody } from "@modelcontextprotocol/server"
 import { parse } from "../wire.ts"
-import { maxMessageBytes, tooLarge } from "./messageSize.ts"
+import { maxMessageBytes, tooLarge, tooManyValues } from "./messageSize.ts"
 
 /** The option with which the SDK takes a message that has been read. Only a POST has one. */
 export interface Body {
@@ -15,7 +15,9 @@ export const readBody = async (request: Request): Promise<Body | Response> => {
   if (request.method !== "POST") return {}
   try {
     const body = await readRequestBody(request, maxMessageBytes)
-    return body.tooLarge ? refusal(413, tooLarge(maxMessageBytes)) : { parsedBody: parse(body.text) }
+    if (body.tooLarge) return refusal(413, tooLarge(maxMessageBytes))
+    const error = tooManyValues(body.text)
+    return error === undefined ? { parsedBody: parse(body.text) } : refusal(413, error)
   } catch (error) {
     const message = `Parse error: ${error instanceof Error ? error.message : String(error)}`
     return refusal(400, { code: ProtocolErrorCode.ParseError, message })

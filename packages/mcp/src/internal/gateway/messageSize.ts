@@ -1,13 +1,35 @@
 /**
- * The limit on a message from a host, and its refusal.
+ * The limits on a message from a host, and their refusals.
  */
 import { ProtocolErrorCode } from "@modelcontextprotocol/server"
 
 export const maxMessageBytes: number = 16 * 1024 * 1024
 
-export const tooLarge = (limit: number): { readonly code: number; readonly message: string } => ({
+/** A short value such as `{}` takes twenty times its size in memory, so the limit on bytes is not enough. */
+const maxValues = 1_000_000
+
+export interface Refusal {
+  readonly code: number
+  readonly message: string
+}
+
+/** Refuses a message with too many values, before it is parsed. Each value but the first follows a comma or a bracket. */
+export const tooManyValues = (text: string): Refusal | undefined => {
+  if (text.length <= maxValues) return undefined
+  let values = 0
+  let isInString = false
+  for (let i = 0; i < text.length; i++) {
+    const char = text[i]
+    if (char === "\\") i++
+    else if (char === '"') isInString = !isInString
+    else if (!isInString && (char === "," || char === "[" || char === "{")) values++
+  }
+  return values > maxValues ? tooLarge(maxValues, "values") : undefined
+}
+
+export const tooLarge = (limit: number, unit = "bytes"): Refusal => ({
   code: ProtocolErrorCode.InvalidRequest,
-  message: `the message is too large: the gateway accepts at most ${limit} bytes. Nothing was started: send less at a time`
+  message: `the message is too large: the gateway accepts at most ${limit} ${unit}. Nothing was started: send less at a time`
 })
 
 const scalar = String.raw`(?:"[^"\\]*"|-?\d+)`

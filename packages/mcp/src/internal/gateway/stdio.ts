@@ -7,13 +7,13 @@ import { StdioServerTransport as SdkTransport } from "@modelcontextprotocol/serv
 import { PassThrough, type Readable, type Writable } from "node:stream"
 import { Lines, type Long } from "../lines.ts"
 import { parse } from "../wire.ts"
-import { envelopeOf, maxMessageBytes, tooLarge } from "./messageSize.ts"
+import { envelopeOf, maxMessageBytes, type Refusal, tooLarge, tooManyValues } from "./messageSize.ts"
 
 /**
  * The transport over standard input and output, for a gateway that its host starts as a process.
  *
  * Unlike the official SDK's transport, which it extends, it keeps every digit of an integer, and stays open after a message that is too large.
- * Such a message gets a JSON-RPC error. `maxBufferSize` is the limit in bytes, by default 16 MiB.
+ * Such a message gets a JSON-RPC error. `maxBufferSize` is the limit in bytes, by default 16 MiB. A message may have a million values.
  *
  * @since 0.1.0
  */
@@ -58,6 +58,8 @@ export class StdioServerTransport extends SdkTransport {
   }
 
   readonly #onLine = (line: string): void => {
+    const refusal = tooManyValues(line)
+    if (refusal !== undefined) return this.#refuse(line.slice(0, 256), line.slice(-256), refusal, false)
     try {
       this.onmessage?.(parseJSONRPCMessage(parse(line)))
     } catch (error) {
@@ -71,7 +73,7 @@ export class StdioServerTransport extends SdkTransport {
   }
 
   /** If the message answers a question of ours, that question fails instead. `needsId`: a line without an id may be no message at all. */
-  #refuse(first: string, last: string, error: ReturnType<typeof tooLarge>, needsId: boolean): void {
+  #refuse(first: string, last: string, error: Refusal, needsId: boolean): void {
     const { id, isResponse } = envelopeOf(first, last)
     if (id === undefined && needsId) return
     const refusal: JSONRPCMessage = { jsonrpc: "2.0", ...(id === undefined ? {} : { id }), error }

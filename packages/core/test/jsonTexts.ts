@@ -22,7 +22,7 @@ const gaps = [
   "// it's \" /*\n",
   "//,}\r"
 ]
-const slips = [..."\"'\\/*,:[]{}#0.-e \n\t“"]
+const slips = "\"'\\/*,:[]{}#0.-e \n\t“".split("")
 
 export const jsonTexts = (seed: number) => {
   const random = prng(seed)

@@ -4,6 +4,7 @@
  */
 import type { Journal } from "@toolscope/core"
 import { Format } from "@toolscope/trace"
+import { isObject } from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { type Damage, readEvents } from "./journalReader.ts"
 
@@ -27,7 +28,7 @@ export const takeSession = async (path: string, wanted: string | undefined): Pro
   let [chosen, isEmpty] = [wanted, true]
   const damage = await readEvents(path, (event, line) => {
     isEmpty = false
-    const around = "inside" in event ? topOfRun.get(event.inside?.run) : undefined
+    const around = "inside" in event && isObject(event.inside) ? topOfRun.get(event.inside.run) : undefined
     if (around !== undefined) topOfSession.set(event.session, around)
     const top = topOfSession.get(event.session) ?? event.session
     if (event.type === "fanout.opened") {

@@ -58,7 +58,7 @@ it("`sessions list --limit` prints the line for the next page, with its filters"
   assert.notInclude(second.stdout, "more sessions")
 
   const json = async (...args: ReadonlyArray<string>) =>
-    JSON.parse((await inProcess(["sessions", "list", ...log, "--json", ...args])).stdout) as any
+    JSON.parse((await inProcess(["sessions", "list", ...log, "--json", ...args])).stdout)
   const last = await json("--after", (await json("--limit", "5")).next)
   assert.deepStrictEqual([last.sessions.map(({ id }: any) => id), last.next], [["s0"], undefined])
   for (const wrong of [

@@ -91,7 +91,7 @@ describe("the schema of a tool", () => {
       output: 1
     }
     const messages = [{ id: "m", role: "assistant", parts: [part] }]
-    assert.lengthOf(await validateUIMessages({ messages, tools: tools as never }), 1)
+    assert.lengthOf(await validateUIMessages({ messages, tools }), 1)
     assert.deepStrictEqual((tools.number.inputSchema as z.ZodType).parse({ id: 1 }), { id: 1 })
   })
 })

@@ -26,9 +26,9 @@ export const purposes = {
   },
   "@toolscope/promise": {
     "Define tools":
-      "tool contract Tool ToolOptions Contract ContractData ExecuteContext CommitOptions Done FailureMeaning FanoutInside InsideOptions ModelOutput Progress",
+      "tool composite contract Tool ToolOptions CompositeOptions CompositeContext Contract ContractData ExecuteContext CommitOptions Done FailureMeaning FanoutInside InsideOptions ModelOutput Progress",
     "Plan and run":
-      "run runCall unwrap reportOf call all advisory quorum firstSuccess settled atomic deadline Plan Advisory CallOptions RunOptions FanoutOptions Budget Amounts Duration DurationUnit",
+      "run runCall runAtomic Atomic AtomicOptions unwrap reportOf call all advisory quorum firstSuccess settled atomic deadline Plan Advisory CallOptions RunOptions FanoutOptions Budget Amounts Duration DurationUnit",
     "Replan within a session":
       "openSession Session SessionOptions SessionFanoutOptions ReplanOptions WaitOptions SettledCall Usage",
     "Run a durable program": "runSession openLog answer deny Log StoredSession SessionContext RunSessionOptions",
@@ -37,7 +37,7 @@ export const purposes = {
       "Report SucceededReport FailedReport RefusedReport SuspendedReport CallReport CallFailure Outcome EffectReport NodeReport RunEvent StopReason LeftBehind Shortage Fault",
     "Write an adapter for a model": "Judgement Excerpt ExactJson",
     Errors:
-      "RunError SessionError SessionRefusal LogError LogRefusal SuspendedError QuestionError QuestionRefusal DeniedError",
+      "RunError AtomicError Change SessionError SessionRefusal LogError LogRefusal SuspendedError QuestionError QuestionRefusal DeniedError",
     "Schemas and inferred types":
       "AnySchema JsonSchema StandardSchema StandardIssue StandardResult Json InputOf OutputOf Children Member ValueOf Values SomeValues OutcomesOf ChildOutcomes"
   },

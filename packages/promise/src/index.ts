@@ -4,6 +4,7 @@
  * - {@link tool} makes a tool from a function. Its schemas are Standard Schemas (zod, valibot, arktype, …) or JSON Schemas.
  * - {@link call}, {@link all}, {@link quorum}, {@link firstSuccess}, {@link advisory}, {@link settled}, {@link atomic} and {@link deadline} build plans.
  * - {@link run} runs a plan and returns a report with the outcome of every call.
+ * - {@link composite} makes a tool that calls other tools, and {@link runAtomic} undoes several runs together.
  * - {@link openLog} opens a log, which stores runs. A run that waits for people, or whose process has ended, continues from there.
  * - {@link runSession} stores a program of several runs in the same way.
  * - {@link openSession} opens a session, which runs the plans of one planner one at a time, within one budget.
@@ -13,6 +14,7 @@
 export type {
   Amounts,
   Budget,
+  Change,
   ContractData,
   Duration,
   DurationUnit,
@@ -33,6 +35,11 @@ export * as ExactJson from "@toolscope/core/ExactJson"
 export * as Excerpt from "@toolscope/core/Excerpt"
 export * as Judgement from "@toolscope/core/Judgement"
 export { checkAnswer, millisOf } from "./internal/checks.ts"
+export { runAtomic } from "./internal/atomic.ts"
+export { AtomicError } from "./internal/atomicTypes.ts"
+export type { Atomic, AtomicOptions } from "./internal/atomicTypes.ts"
+export { composite } from "./internal/composite.ts"
+export type { CompositeContext, CompositeOptions } from "./internal/composite.ts"
 export { contract } from "./internal/contract.ts"
 export type { Contract, Done } from "./internal/contract.ts"
 export type { FanoutInside, FanoutOptions, InsideOptions } from "./internal/fanoutTypes.ts"

@@ -4,6 +4,7 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
 import type { AsyncLocalStorage } from "node:async_hooks"
 
 /** Identifies the stored session that a fiber belongs to. */
@@ -30,11 +31,39 @@ export const current = (): Around | undefined => storage?.getStore()?.around
 export const within = async <A>(around: Around, call: () => A | PromiseLike<A>): Promise<A> => {
   const store: { around: Around | undefined } = { around }
   try {
-    return await (storage === undefined ? call() : storage.run(store, call))
+    return await (storage === undefined ? call() : storage.run(store, () => outsideScopes(call)))
   } finally {
     store.around = undefined
   }
 }
+
+/** An atomic scope whose function has begun. */
+export interface Enclosing {
+  /** The context of the tool or the identity of the stored session that runs the scope, if any does. */
+  readonly owner: object | undefined
+  readonly parent: Enclosing | undefined
+  readonly services: Context.Context<Scope.Scope>
+  /** Aborted once the scope has ended without success. */
+  readonly signal: AbortSignal
+  hasSucceeded: boolean
+}
+
+const scopes: AsyncLocalStorage<Enclosing | undefined> | undefined = hooks && new hooks.AsyncLocalStorage()
+
+export const canTrackScopes: boolean = scopes !== undefined
+
+/** A scope that has failed still counts: the other branches of a `Promise.all` continue, and must start nothing. */
+export const currentScope = (): Enclosing | undefined => {
+  let scope = scopes?.getStore()
+  while (scope?.hasSucceeded === true) scope = scope.parent
+  return scope
+}
+
+export const inScope = <A>(scope: Enclosing | undefined, call: () => A): A => scopes!.run(scope, call)
+
+/** The engine calls tools and callbacks in the context of whichever code woke it, which may be any scope. */
+export const outsideScopes = <A>(call: () => A): A =>
+  scopes?.getStore() === undefined ? call() : inScope(undefined, call)
 
 /** Gives `use` the `Around` for an undo, a probe or a question callback of the current fiber. */
 export const asCallback = <A, E>(use: (around: Around) => Effect.Effect<A, E>): Effect.Effect<A, E> =>

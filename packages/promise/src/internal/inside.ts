@@ -6,7 +6,9 @@ import type { PromiseCommitOptions, PromiseContext } from "@toolscope/core/Tool"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { checkDuration, checkFunction, checkOptions, checkText, wrong } from "./arguments.ts"
-import { type Around, current, within } from "./around.ts"
+import { type Around, current, currentScope, within } from "./around.ts"
+import { checkAtomic, scopeOf, servicesOfScope, valueOf } from "./atomic.ts"
+import type { Atomic } from "./atomicTypes.ts"
 import { checkFanout, knownOptions, start } from "./fanout.ts"
 import type { FanoutInside, InsideOptions } from "./fanoutTypes.ts"
 import { handled } from "./promises.ts"
@@ -27,6 +29,11 @@ export const commitIn =
   <A>(effect: (key: string) => A | PromiseLike<A>, { ...options }: PromiseCommitOptions<A> = {}): Promise<A> => {
     try {
       checkOutsideCommit("commit()", context)
+      if (currentScope() !== undefined)
+        throw wrong(
+          "commit()",
+          "cannot be called inside an atomic scope, which undoes only calls: make the effect a tool, or commit outside the scope"
+        )
       checkOptions("commit()", options, ["compensate", "probe", "timeout"])
       for (const name of ["compensate", "probe"] as const) checkFunction("commit()", name, options[name])
       // a timeout that is computed from a deadline may be negative on replay
@@ -48,13 +55,32 @@ export const commitIn =
     )
   }
 
+/** The services of the scope or the commit that makes a request, or else those of the handler. */
+const servicesFor = (where: string, context: PromiseContext): Context.Context<never> => {
+  const { commit } = current() ?? {}
+  return servicesOfScope(where, context) ?? (commit?.of === context ? commit : context).services
+}
+
+export const atomicInside =
+  (context: PromiseContext): Atomic =>
+  async (steps, options = {}): Promise<any> => {
+    const { signal } = context
+    checkAtomic("atomic()", steps, options)
+    const services = servicesFor("atomic()", context)
+    signal.throwIfAborted()
+    const exit = await Effect.runPromiseExitWith(services)(scopeOf(steps, options, context), { signal })
+    // as at the gate, a handler that has been told to stop gets the reason
+    if (exit._tag === "Failure") signal.throwIfAborted()
+    return valueOf(exit)
+  }
+
 export const fanoutInside =
   (context: PromiseContext): FanoutInside =>
   (plan: unknown, options: InsideOptions = {}): Promise<any> => {
     const { attempt, call, runId, signal } = context
-    const { commit } = current() ?? {}
-    const { services } = commit?.of === context ? commit : context
+    let services: Context.Context<never>
     try {
+      services = servicesFor("fanout()", context)
       check(options)
     } catch (error) {
       return Promise.reject(error)

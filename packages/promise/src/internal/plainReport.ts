@@ -22,12 +22,13 @@ export const plainReport = (report: CoreReport.Report, parts: ReadonlyArray<Part
 
 /** The report of a call, with the original error as the `cause` of its error. */
 export const plainCall = (call: CoreReport.CallReport): CallReport => {
-  const { afterStop, error, ...rest } = CoreReport.callToJson(call)
-  const { outcome } = call
+  const { afterStop, calls: _, error, ...rest } = CoreReport.callToJson(call)
+  const { calls, outcome } = call
   return {
     ...rest,
     ...(error === undefined || !("error" in outcome) ? {} : { error: withCause(error, outcome.error) }),
-    ...(afterStop === undefined ? {} : { afterStop: withCause(afterStop, call.afterStop) })
+    ...(afterStop === undefined ? {} : { afterStop: withCause(afterStop, call.afterStop) }),
+    ...(calls === undefined ? {} : { calls: calls.map((inner) => ({ ...plainCall(inner), runId: inner.runId })) })
   }
 }
 

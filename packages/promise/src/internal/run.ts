@@ -1,9 +1,11 @@
 /**
  * `run`: a plan from start to report.
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { checkOptions, checkText, isObject, mustBe } from "./arguments.ts"
 import { CurrentSession } from "./around.ts"
+import { servicesOfScope } from "./atomic.ts"
 import { checkFanout, coreTools, knownOptions, start } from "./fanout.ts"
 import { checkStored, coreLog, logError, sessionRunOf } from "./logOf.ts"
 import type { LogError } from "./logError.ts"
@@ -51,7 +53,7 @@ export const run: {
     session === undefined
       ? Effect.scoped(Effect.flatten(started))
       : stored(started, session, options.tools ?? toolsIn(plan))
-  return Effect.runPromise(provideOwner(report, options))
+  return Effect.runPromiseWith(servicesOfScope("run()") ?? Context.empty())(provideOwner(report, options))
 }
 
 /** A suspension interrupts the program that waits for the report. Then the report is complete. */

@@ -10,6 +10,7 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { checkDuration, checkOptions, mustBe, wrong } from "./arguments.ts"
 import { current, CurrentSession, within } from "./around.ts"
+import { checkAtomic, scopeOf, servicesOfScope } from "./atomic.ts"
 import { checkFanout, checkTools, coreTools, knownOptions, pick, start } from "./fanout.ts"
 import type { FanoutOptions } from "./fanoutTypes.ts"
 import { asJson } from "./json.ts"
@@ -62,6 +63,8 @@ export const runSession = async <A>(
   options: RunSessionOptions
 ): Promise<A> => {
   check(program, options)
+  // no scope belongs to a program that has not begun, so this refuses any scope
+  servicesOfScope("runSession()", {})
   const { onAbort = "stop", signal } = options
   let decided: OnAbort | undefined
   const decide = () => (decided ??= typeof onAbort === "function" ? onAbort(signal?.reason) : onAbort)
@@ -100,15 +103,32 @@ const runOnce = <A>(
   const { id, log, signal } = options
   const identity = {}
   const isHandingOver = () => signal?.aborted === true && onInterrupt() === "handOver"
-  const body = Effect.flatMap(Effect.context<Scope.Scope>(), (services) => {
+  const body = Effect.flatMap(Effect.context<Scope.Scope>(), (ofProgram) => {
     let isOver = false
     /** Nothing reaches a program that has ended, or that was left because its session does not continue here. */
     const unlessOver = <B>(promise: () => Promise<B>): Promise<B> =>
       isOver ? over : handled(promise().finally(() => (isOver || isHandingOver() ? over : undefined)))
+    /** Throws if a replay would skip the request. Returns the services of the atomic scope or the program that makes it. */
+    const servicesFor = (where: string) => {
+      checkCaller(where, identity)
+      return servicesOfScope(where, identity) ?? ofProgram
+    }
     const session: SessionContext = {
-      run: (plan: unknown, settings: FanoutOptions = {}): Promise<any> => {
+      atomic: (steps, settings = {}): Promise<any> => {
+        let services: typeof ofProgram
         try {
-          checkCaller("run()", identity)
+          services = servicesFor("atomic()")
+          checkAtomic("atomic()", steps, settings)
+        } catch (error) {
+          return Promise.reject(error)
+        }
+        const scope = Effect.forkScoped(scopeOf(steps, settings, identity), { startImmediately: true })
+        return unlessOver(() => Effect.runPromiseWith(services)(Effect.flatMap(scope, Fiber.join)))
+      },
+      run: (plan: unknown, settings: FanoutOptions = {}): Promise<any> => {
+        let services: typeof ofProgram
+        try {
+          services = servicesFor("run()")
           checkOptions("run()", settings, knownOptions)
           checkFanout("run()", settings)
         } catch (error) {
@@ -118,8 +138,9 @@ const runOnce = <A>(
         return unlessOver(() => Effect.runPromiseWith(services)(report))
       },
       step: <B>(name: string, call: () => B | PromiseLike<B>): Promise<B> => {
+        let services: typeof ofProgram
         try {
-          checkCaller("step()", identity)
+          services = servicesFor("step()")
           if (typeof name !== "string" || name === "") throw mustBe("step()", "name", "a non-empty string", name)
         } catch (error) {
           return Promise.reject(error)

@@ -2,6 +2,7 @@
  * The options of `run` and `runSession`.
  */
 import type { Duration, RunEvent } from "@toolscope/core/Format"
+import type { Atomic } from "./atomicTypes.ts"
 import type { FanoutOptions } from "./fanoutTypes.ts"
 import type { StoredSession } from "./logTypes.ts"
 import type { Plan } from "./plan.ts"
@@ -75,4 +76,11 @@ export interface SessionContext {
    * may differ from run to run, such as a model, the clock or random numbers.
    */
   readonly step: <A>(name: string, call: () => A | PromiseLike<A>) => Promise<A>
+  /**
+   * Runs a function whose runs succeed or are undone together, as `runAtomic` does. A suspension or a crash undoes nothing: the function runs
+   * again and finds its runs in the log, and an undo that was cut off continues.
+   *
+   * @since 0.2.0
+   */
+  readonly atomic: Atomic
 }

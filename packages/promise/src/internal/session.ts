@@ -2,6 +2,7 @@
  * `openSession`: the core's sessions, with promises and signals.
  */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -13,6 +14,7 @@ import * as Core from "@toolscope/core/Session"
 import type { InsideHandler, OutsideProgram, Reason, SessionError as CoreError } from "@toolscope/core/SessionError"
 import { answersOf, provideQuestions } from "./answering.ts"
 import { checkText, mustBe } from "./arguments.ts"
+import { servicesOfScope } from "./atomic.ts"
 import { journalOf, type Prepared, prepare, Tools, withTools } from "./fanout.ts"
 import { handled } from "./promises.ts"
 import { iterable, outcomesOf } from "./outcomes.ts"
@@ -202,8 +204,10 @@ class State {
     options: ReplanOptions,
     start: (prepared: Prepared, settings: Core.FanoutOptions) => Started
   ): Promise<Report> {
+    let services: Context.Context<never>
     try {
       checkLaunch(where, options)
+      services = servicesOfScope(where) ?? Context.empty()
     } catch (error) {
       return Promise.reject(error)
     }
@@ -241,7 +245,9 @@ class State {
             reject(aborted(signal))
             return
           }
-          const fiber = Effect.runFork(provideQuestions(Effect.provideService(run, Tools, tools), this.questions))
+          const fiber = Effect.runForkWith(services)(
+            provideQuestions(Effect.provideService(run, Tools, tools), this.questions)
+          )
           fiber.addObserver((exit) => {
             forget()
             stay()

@@ -7,14 +7,15 @@ import * as Core from "@toolscope/core/Tool"
 import { answerSchema, check } from "./answer.ts"
 import { approvalOf, checkApproval } from "./answering.ts"
 import { checkFunction, checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
-import { CurrentSession, within } from "./around.ts"
+import { CurrentSession, outsideScopes, within } from "./around.ts"
+import type { Atomic } from "./atomicTypes.ts"
 import { askingOf, refusalOf } from "./asking.ts"
 import type { Amounts, Duration, Progress } from "@toolscope/core/Format"
 import type { Contract, Done } from "./contract.ts"
 import { toCore } from "./contractOf.ts"
 import { pick } from "./fanout.ts"
 import type { FanoutInside } from "./fanoutTypes.ts"
-import { commitIn, fanoutInside } from "./inside.ts"
+import { atomicInside, commitIn, fanoutInside } from "./inside.ts"
 import { readSchema } from "./jsonSchema.ts"
 import { busyIn, pauseIn } from "./pausing.ts"
 import type { Approval, Ask, AskForResult } from "./question.ts"
@@ -75,6 +76,13 @@ export interface ExecuteContext {
    * ended.
    */
   readonly fanout: FanoutInside
+  /**
+   * Runs a function whose `fanout`s succeed or are undone together, as `runAtomic` does. If this attempt is stopped, the scope is undone
+   * within `drain`, and the promise rejects with the reason of the stop. A suspension of a stored session undoes nothing.
+   *
+   * @since 0.2.0
+   */
+  readonly atomic: Atomic
   /**
    * Asks a person and waits for the answer. Meanwhile the attempt holds no permit, and its timeout is paused. Further attempts, and a
    * stored run that continues, do not ask again what has been answered: questions are recognised by the order in which the handler asks them.
@@ -173,7 +181,7 @@ export type ModelOutput =
         }
     >
 
-const known = [
+export const knownToolOptions: ReadonlyArray<string> = [
   "name",
   "description",
   "parameters",
@@ -236,10 +244,36 @@ export const tool: {
     } & CheckedAgainst<Answer, S>
   ): Tool<Name, InputOf<P>, OutputOf<S>>
 } = (options: ToolOptions<string, any> & { readonly result?: unknown; readonly execute: unknown }): any => {
-  checkOptions("tool()", options, known)
-  const { approval, cost, description, execute, name, retry, timeout, toModelOutput, totalTimeout } = options
+  checkOptions("tool()", options, knownToolOptions)
+  const { name } = options
   if (typeof name !== "string" || name === "") throw mustBe("tool()", "name", "a non-empty string", name)
   const where = `tool(${JSON.stringify(name)})`
+  const settings = readTool(where, options)
+  if ((options as { readonly contract?: unknown }).contract === undefined) {
+    throw wrong(where, "contract is required: it says what the tool does to the world, for example contract.readOnly")
+  }
+  const undo = pick(options, ["compensate", "probe"])
+  for (const [key, callback] of Object.entries(undo)) {
+    checkFunction(where, key, callback)
+    if (options.contract.effect === "none")
+      throw wrong(where, `${key} needs a contract with side effects, such as { effect: "additive" }`)
+  }
+  const contract = toCore(isObject(options.contract) ? { ...options.contract, ...undo } : options.contract)
+  if (Result.isFailure(contract)) throw wrong(where, `contract is not valid: ${contract.failure}`)
+  return Core.fromPromise(name, { ...settings, contract: contract.success })
+}
+
+/** The options of a core tool, without its contract. */
+interface Settings extends Omit<Core.Options<any, any, never>, "contract" | "failure"> {
+  readonly execute: (params: unknown, context: Core.PromiseContext) => Promise<unknown>
+}
+
+/** Checks the options that `tool` and `composite` share, and turns them into those of the core. */
+export const readTool = (
+  where: string,
+  options: Omit<ToolOptions<string, any>, "contract"> & { readonly result?: unknown; readonly execute: unknown }
+): Settings => {
+  const { approval, cost, description, execute, retry, timeout, toModelOutput, totalTimeout } = options
   if (typeof execute !== "function") throw mustBe(where, "execute", "a function", execute)
   if (description !== undefined && typeof description !== "string") {
     throw mustBe(where, "description", "a string", description)
@@ -253,18 +287,7 @@ export const tool: {
   checkApproval(where, approval)
   const parameters = readSchema(where, "parameters", options.parameters)
   const result = readSchema(where, "result", options.result)
-  if ((options as { readonly contract?: unknown }).contract === undefined) {
-    throw wrong(where, "contract is required: it says what the tool does to the world, for example contract.readOnly")
-  }
-  const undo = pick(options, ["compensate", "probe"])
-  for (const [key, callback] of Object.entries(undo)) {
-    checkFunction(where, key, callback)
-    if (options.contract.effect === "none")
-      throw wrong(where, `${key} needs a contract with side effects, such as { effect: "additive" }`)
-  }
-  const contract = toCore(isObject(options.contract) ? { ...options.contract, ...undo } : options.contract)
-  if (Result.isFailure(contract)) throw wrong(where, `contract is not valid: ${contract.failure}`)
-  return Core.fromPromise(name, {
+  return {
     ...(description === undefined ? {} : { description }),
     ...(parameters === undefined ? {} : { parameters }),
     ...(timeout === undefined ? {} : { timeout }),
@@ -274,12 +297,12 @@ export const tool: {
     ...(toModelOutput === undefined ? {} : { toModelOutput }),
     ...(approval === undefined ? {} : { approval: approvalOf(approval) }),
     ...pick(options, ["approvalExpires"]),
-    contract: contract.success,
     success: answerSchema(result),
     execute: (params, context) => {
       const { attempt, call, idempotencyKey, progress, runId, services, signal, spend } = context
       const around = { kind: "tool", session: Context.get(services, CurrentSession) } as const
       const given: ExecuteContext = {
+        atomic: atomicInside(context),
         attempt,
         call,
         commit: commitIn(context, around),
@@ -294,9 +317,9 @@ export const tool: {
         spend
       }
       const run = (): unknown => execute(params, given)
-      return check(around.session === undefined ? run() : within(around, run), result).catch(rethrow)
+      return check(around.session === undefined ? outsideScopes(run) : within(around, run), result).catch(rethrow)
     }
-  })
+  }
 }
 
 /** Defined at module level, because a closure would keep the call's whole context in memory while the tool waits. */

@@ -55,7 +55,7 @@ const undoAll = Effect.fnUntraced(function* (scope: AtomicScope, id: string, rea
   const mustLeave = () => !isOnItsOwn && isEnding(scope, engine)
   if (mustLeave() || isBehindItsLog(caller)) return yield* leave(scope, engine)
   const open = atStake().filter(({ isOver }) => !isOver)
-  for (const live of open) live.abandon({ source: "parent", reason: "its atomic scope is being undone" })
+  for (const live of open) live.requestStop({ source: "parent", reason: "its atomic scope is being undone" })
   for (const live of open) yield* closed(live)
   const runs = atStake()
   if (runs.length === 0) return

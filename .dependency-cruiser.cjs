@@ -13,7 +13,7 @@ const mayImport = {
   testing: ["core"],
   "ai-sdk": ["promise"],
   effect3: ["promise"],
-  eval: ["core", "promise", "agent", "ai-sdk", "mcp"],
+  eval: ["core", "support", "promise", "agent", "ai-sdk", "mcp"],
   trace: ["core", "support"],
   cli: ["core", "support", "durable", "cluster", "node", "mcp", "eval", "lint", "trace"]
 }

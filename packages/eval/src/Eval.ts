@@ -6,7 +6,9 @@
  *
  * @since 0.1.0
  */
-import { type ChildProcess, spawn } from "node:child_process"
+import { killNow } from "@toolscope/support/processes"
+import { spawn } from "node:child_process"
+import { randomUUID } from "node:crypto"
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os"
 import { join, resolve } from "node:path"
@@ -141,19 +143,22 @@ const fileName = (name: string): string => name.replace(/[^\w.-]+/g, "-")
 
 const playIn = (module: string, scenario: Scenario.Scenario, path: string, options: Options): Promise<Ended> =>
   new Promise((done, fail) => {
+    const mark = randomUUID()
     const child = spawn(process.execPath, [...process.execArgv, moduleOf("internal/child"), module, path], {
-      env: { ...process.env, TOOLSCOPE_EVAL_SCENARIO: JSON.stringify(scenario) },
+      env: { ...process.env, TOOLSCOPE_EVAL_SCENARIO: JSON.stringify(scenario), TOOLSCOPE_EVAL_PROCESS: mark },
       stdio: ["ignore", "pipe", "pipe", "pipe"],
       // its own process group, so that we can kill all of it
       detached: process.platform !== "win32",
       windowsHide: true
     })
+    const hasExited = () => (child.exitCode ?? child.signalCode) !== null
+    const killTree = () => killNow([{ pid: child.pid, hasExited, mark: `TOOLSCOPE_EVAL_PROCESS=${mark}` }])
     let isReady = false
     let killed = false
     let printed = ""
     const kill = () => {
       killed = true
-      killTree(child)
+      killTree()
     }
     let timer = setTimeout(kill, options.loading ?? 60_000)
     // once: a runner that repeats the message must not gain more time
@@ -168,7 +173,7 @@ const playIn = (module: string, scenario: Scenario.Scenario, path: string, optio
       })
     }
     const stop = () => {
-      killTree(child)
+      killTree()
     }
     options.signal?.addEventListener("abort", stop)
     const over = (end: () => void) => {
@@ -181,7 +186,7 @@ const playIn = (module: string, scenario: Scenario.Scenario, path: string, optio
     })
     child.on("exit", () => {
       // also kill what the process left running, because that may hold the pipes open
-      killTree(child)
+      killTree()
       for (const stream of child.stdio) stream?.destroy()
       over(() => {
         if (options.signal?.aborted === true) fail(options.signal.reason)
@@ -189,19 +194,6 @@ const playIn = (module: string, scenario: Scenario.Scenario, path: string, optio
       })
     })
   })
-
-const killTree = ({ pid }: ChildProcess): void => {
-  if (pid === undefined) return
-  if (process.platform === "win32") {
-    spawn("taskkill", ["/pid", String(pid), "/T", "/F"], { stdio: "ignore", windowsHide: true }).on("error", () => {})
-    return
-  }
-  try {
-    process.kill(-pid, "SIGKILL")
-  } catch {
-    // the whole group has already ended
-  }
-}
 
 /**
  * Returns `true` if no scenario failed and every scenario could run.

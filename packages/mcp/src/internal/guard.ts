@@ -1,11 +1,11 @@
 /**
- * Ends servers whose owner was killed, and so could not end them: `guard.ts OWNER`.
+ * Ends servers whose owner was killed, and so could not end them: `guard.ts MARK`.
  *
  * The owner holds our input open for as long as it lives. When that closes, the servers have a moment to end by themselves, because their inputs have
  * closed, too. Then we kill the servers that the owner has named, and whatever carries its mark. A server may have cleared its environment, and the mark with it.
  */
+import { killNow } from "@toolscope/support/processes"
 import { setTimeout as sleep } from "node:timers/promises"
-import { killTrees } from "./tree.ts"
 
 const graceMillis = 300
 /** A server that was just being started gets its mark a moment later. */
@@ -32,7 +32,8 @@ for await (const chunk of process.stdin) {
 if (!isOver) {
   await sleep(graceMillis)
   for (let round = 0; round < rounds; round++) {
-    killTrees([undefined, ...pids].map((pid) => ({ pid, mark })))
+    // a guard that replaces a dead one is younger than the servers
+    killNow([undefined, ...pids].map((pid) => ({ pid, mark, mayBeOlder: true })))
     await sleep(betweenMillis)
   }
 }

@@ -6,6 +6,9 @@ import { randomUUID } from "node:crypto"
 import { extname } from "node:path"
 import { fileURLToPath } from "node:url"
 
+/** The environment variable that marks a server and everything that it starts, with `OWNER/SERVER`. */
+export const markName = "TOOLSCOPE_MCP_SERVER"
+
 /** Begins the mark of all servers of this process. */
 export const owner = randomUUID()
 
@@ -16,7 +19,9 @@ export const keepGuard = (): void => {
   if (guard !== undefined) return
   const path = fileURLToPath(new URL(`guard${extname(import.meta.url)}`, import.meta.url))
   const { PATH = "", SystemRoot = "" } = process.env
-  const started = spawn(process.execPath, [path, owner], {
+  // run from its sources, the guard imports the sources of its dependency too
+  const conditions = path.endsWith(".ts") ? ["--conditions=@toolscope/source"] : []
+  const started = spawn(process.execPath, [...conditions, path, `${markName}=${owner}`], {
     detached: true,
     env: { PATH, SystemRoot, ELECTRON_RUN_AS_NODE: "1" },
     stdio: ["pipe", "ignore", "ignore"],

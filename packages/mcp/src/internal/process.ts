@@ -11,6 +11,7 @@
 import type { JSONRPCMessage } from "@modelcontextprotocol/client"
 import { getDefaultEnvironment } from "@modelcontextprotocol/client/stdio"
 import { JSONRPCMessageSchema } from "@modelcontextprotocol/core"
+import * as Processes from "@toolscope/support/processes"
 import { spawn } from "cross-spawn"
 import type { ChildProcess } from "node:child_process"
 import { randomUUID } from "node:crypto"
@@ -20,12 +21,11 @@ import { setTimeout as sleep } from "node:timers/promises"
 import type { Stdio } from "../Config.ts"
 import { CannotStart, describeEnd, NotFound } from "../McpError.ts"
 import { closeMillis, type Connection, type EndOf, failed, Lost, NotSent, TooLarge, withType } from "./connection.ts"
-import { dismissGuard, keepGuard, owner, tellGuard } from "./guarded.ts"
+import { dismissGuard, keepGuard, markName, owner, tellGuard } from "./guarded.ts"
 import { idOf, Lines } from "./lines.ts"
 import { parseMessage } from "./nulls.ts"
 import type { Secrets } from "./secrets.ts"
 import { cleaned } from "./text.ts"
-import * as Tree from "./tree.ts"
 import { writable } from "./wire.ts"
 
 /** Milliseconds until a killed process has disappeared, at most. */
@@ -44,7 +44,7 @@ interface Ended {
 /** Servers to kill when this process exits. */
 const live = new Set<ServerProcess>()
 const killAll = () => {
-  Tree.killTrees([...live].map(({ target }) => target))
+  Processes.killNow([...live].map(({ target }) => target))
 }
 
 export class ServerProcess implements Connection {
@@ -73,7 +73,7 @@ export class ServerProcess implements Connection {
   private closing: Promise<void> | undefined
   /** Marks everything that the server starts. */
   private readonly mark = `${owner}/${randomUUID()}`
-  private killed: ReadonlyArray<Tree.Found> | undefined
+  private killed: ReadonlyArray<Processes.Process> | undefined
 
   private readonly onStderr: (text: string) => void
 
@@ -112,7 +112,7 @@ export class ServerProcess implements Connection {
       try {
         this.child = spawn(command, args, {
           cwd,
-          env: { ...getDefaultEnvironment(), ...env, [Tree.markName]: this.mark },
+          env: { ...getDefaultEnvironment(), ...env, [markName]: this.mark },
           stdio: ["pipe", "pipe", "pipe"],
           detached: process.platform !== "win32",
           windowsHide: true
@@ -150,7 +150,7 @@ export class ServerProcess implements Connection {
     child.once("close", () => {
       if (this.killed === undefined) this.finish()
       else
-        void Tree.whenGone(this.killed, killMillis).then(() => {
+        void Processes.whenGone(this.killed, killMillis).then(() => {
           this.finish()
         })
     })
@@ -203,17 +203,17 @@ export class ServerProcess implements Connection {
 
   kill(): number {
     if (this.target.pid === undefined) return 0
-    const killed = Tree.killTrees([this.target])
+    const killed = Processes.killNow([this.target]).flat()
     this.killedWith(killed)
     return Math.max(1, killed.length)
   }
 
   /** Without the process number once the server has ended, because another process may have that number now. */
-  get target(): Tree.Target {
-    return { pid: this.isUp ? this.child?.pid : undefined, mark: this.mark }
+  get target(): Processes.Target {
+    return { pid: this.isUp ? this.child?.pid : undefined, mark: `${markName}=${this.mark}` }
   }
 
-  private killedWith(found: ReadonlyArray<Tree.Found>): void {
+  private killedWith(found: ReadonlyArray<Processes.Process>): void {
     this.killed = found
     // for systems without process groups
     this.child!.kill("SIGKILL")
@@ -240,11 +240,11 @@ export class ServerProcess implements Connection {
     // even a server that exits in order may have left processes outside its group
     if (this.killed === undefined) {
       const { isUp, target } = this
-      const found = await Tree.killTogether(target)
+      const found = await Processes.kill(target)
       if (isUp) {
         this.killedWith(found)
-        await Promise.all([this.endsWithin(killMillis), Tree.whenGone(found, killMillis)])
-      } else await Tree.whenGone(found, killMillis)
+        await Promise.all([this.endsWithin(killMillis), Processes.whenGone(found, killMillis)])
+      } else await Processes.whenGone(found, killMillis)
     }
     tellGuard("ended", child.pid)
     if (live.delete(this) && live.size === 0) {
@@ -312,7 +312,7 @@ export class ServerProcess implements Connection {
     if (process.platform === "win32" || !this.signal("SIGTERM")) return
     while (performance.now() < until && this.signal(0)) await sleep(20)
     // a dying process has no environment, so no later search would find it by its mark
-    if (this.signal("SIGKILL")) await Tree.whenGone(Tree.inGroup(this.child!.pid!), killMillis)
+    if (this.signal("SIGKILL")) await Processes.whenGone(Processes.inGroup(this.child!.pid!), killMillis)
   }
 
   private finish(): void {

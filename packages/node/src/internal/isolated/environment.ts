@@ -2,7 +2,9 @@
  * The environment of a tool's process or worker: a few safe variables, those in the tool's `env`, and the Node options that decide how modules
  * are found. It inherits nothing else.
  */
-import { markName } from "./tree.ts"
+
+/** The environment variable that marks a tool's process or worker, and everything that it starts. */
+export const markName = "TOOLSCOPE_ISOLATED"
 
 const inherited =
   process.platform === "win32"

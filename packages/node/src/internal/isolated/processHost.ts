@@ -3,6 +3,7 @@
  *
  * `onEnd` is called once the process has exited, its pipes are closed, and the rest of its group has been killed.
  */
+import * as Processes from "@toolscope/support/processes"
 import { spawn } from "node:child_process"
 import type { Duplex, Readable } from "node:stream"
 import { fileURLToPath } from "node:url"
@@ -11,7 +12,7 @@ import { environment, nodeOptions } from "./environment.ts"
 import { type Ended, type Host, type Listener, maxAnswerBytes, type Setup } from "./host.ts"
 import { lines, parse, type ToParent } from "./messages.ts"
 import { redact, tailOf } from "./tail.ts"
-import * as Tree from "./tree.ts"
+import { killAll } from "./kill.ts"
 
 /** Milliseconds that we wait for the last output after the exit. Processes that it left behind may keep the pipes open. */
 const closing = 250
@@ -47,7 +48,7 @@ export const processHost = (setup: Setup, listener: Listener): Host => {
   const stdout = tailOf(out as Readable | undefined, secrets)
   const stderr = tailOf(err as Readable | undefined, secrets)
   const kill = (): void => {
-    killing ??= Tree.kill({ pid: child.pid, hasExited: () => hasExited, mark })
+    killing ??= killAll({ pid: child.pid, hasExited: () => hasExited, mark })
   }
   const finish = (): void => {
     if (isOver) return
@@ -69,7 +70,7 @@ export const processHost = (setup: Setup, listener: Listener): Host => {
     ended = { ...(exitCode === null ? {} : { exitCode }), ...(signal === null ? {} : { signal }) }
     // the process may have left others in its group; the system does not reuse the number of a group with members. After a crash, more may be
     // left elsewhere
-    const hasLeft = process.platform !== "win32" && Tree.signal(-child.pid!, 0)
+    const hasLeft = process.platform !== "win32" && Processes.signal(-child.pid!, 0)
     if (hasLeft || exitCode !== 0) kill()
     timer = setTimeout(() => {
       // if our event loop was blocked, the exit may arrive before the answer: this turn of the loop still reads it

@@ -5,15 +5,17 @@
 import { Socket } from "node:net"
 import { Worker } from "node:worker_threads"
 import { entry } from "./entry.ts"
+import { markName } from "./environment.ts"
 import { lines, parse, type ToChild } from "./messages.ts"
 import { run } from "./run.ts"
-import { markName } from "./tree.ts"
 
 const [, , module, name] = process.argv
 
-const watchdog = new Worker(entry("watchdog"), {
-  workerData: { mark: process.env[markName] },
-  execArgv: [],
+const file = entry("watchdog")
+const watchdog = new Worker(file, {
+  workerData: { mark: `${markName}=${process.env[markName]!}` },
+  // run from its sources, the watchdog imports the sources of its dependency too
+  execArgv: file.pathname.endsWith(".ts") ? ["--conditions=@toolscope/source"] : [],
   stdin: false
 })
 watchdog.unref()

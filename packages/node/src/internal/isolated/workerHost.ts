@@ -8,7 +8,7 @@ import { environment } from "./environment.ts"
 import { type Ended, type Host, type Listener, maxAnswerBytes, type Setup } from "./host.ts"
 import { parse, type ToParent } from "./messages.ts"
 import { redact, tailOf } from "./tail.ts"
-import * as Tree from "./tree.ts"
+import { killAll } from "./kill.ts"
 
 export const workerHost = (setup: Setup, listener: Listener): Host => {
   const { env, mark, memory, module, name } = setup
@@ -64,8 +64,7 @@ export const workerHost = (setup: Setup, listener: Listener): Host => {
       ...(error === undefined ? {} : { error }),
       ...(outOfMemory ? { outOfMemory } : {})
     }
-    const killing =
-      isStopped || exitCode !== 0 ? Tree.kill({ pid: undefined, hasExited: () => true, mark }) : Promise.resolve(0)
+    const killing = isStopped || exitCode !== 0 ? killAll({ pid: undefined, mark }) : Promise.resolve(0)
     // the last output is read in this turn of the loop
     setImmediate(() => {
       void killing.then((others) => {

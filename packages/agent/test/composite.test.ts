@@ -127,7 +127,12 @@ describe("the events of an agent", () => {
       assert.deepStrictEqual(yield* process(Settle, log), ["/ Started settle", "/a Asked pay"])
       const [question] = yield* Session.questions(log, "s")
       yield* Session.answer(log, "s", question!.id, true)
-      assert.deepStrictEqual(yield* process(Settle, log), ["/ Started settle", "/ Settled settle"])
+      assert.deepStrictEqual(yield* process(Settle, log), [
+        "/ Started settle",
+        "/a Started pay",
+        "/a InnerSettled pay",
+        "/ Settled settle"
+      ])
     })
   )
 

@@ -46,6 +46,20 @@ describe("the calls inside a tool made of tools", () => {
     })
   )
 
+  it.live("show that an undo scope in its handler has undone them", () =>
+    Effect.gen(function* () {
+      const booking = Effect.andThen(Fanout.run(Plan.call(Book)), Fanout.run(late))
+      const Undoing = Tool.composite("undoing", { tools: [Book], handler: () => Fanout.atomic(booking) })
+      const journal = Journal.memory()
+      yield* Effect.provideService(Effect.ignore(Fanout.run(Plan.call(Undoing))), Journal.Current, journal)
+      const tree = new Live((_, text) => text)
+      for (const event of journal.events) tree.note(event)
+      assert.match(tree.picture(100, 22)[1]!, /book .* undone$/)
+      const [, book] = Trace.make(journal.events)[0]!.fanouts[0]!.rows
+      assert.deepStrictEqual(book?.kind === "call" && book.marks.map(({ kind }) => kind), ["committed", "compensated"])
+    })
+  )
+
   it.live("have lanes below it in the trace", () =>
     Effect.gen(function* () {
       const [trace] = Trace.make((yield* recorded).events)

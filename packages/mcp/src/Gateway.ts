@@ -26,7 +26,7 @@ import {
   type Transport
 } from "@modelcontextprotocol/server"
 import { serveStdio } from "@modelcontextprotocol/server/stdio"
-import type { Tool } from "@toolscope/core"
+import type { Report, Tool } from "@toolscope/core"
 import { version } from "@toolscope/support/version"
 import * as Data from "effect/Data"
 import * as Deferred from "effect/Deferred"
@@ -70,6 +70,8 @@ export interface Options {
   readonly approvalExpires?: Duration.Input
   /** Starts no call with side effects while an approval of the same request is open. Reads continue. Default `false`. */
   readonly approveFirst?: boolean
+  /** Gets the report of each request that ran, with the original errors and their stacks, which the host never sees. Its own errors are ignored. */
+  readonly onReport?: (report: Report.Report) => void
   /** Name and version of this server, as the host sees them. Default: `toolscope` and its version. */
   readonly info?: Implementation
 }
@@ -248,7 +250,8 @@ const sharedOf = (
     }
     const requests = new Requests(
       yield* Effect.context(),
-      Struct.pick(options, ["approval", "approvalExpires", "approveFirst"])
+      Struct.pick(options, ["approval", "approvalExpires", "approveFirst"]),
+      options.onReport
     )
     return { info, logs, offer, requests, rest: new Rest(changed), servers }
   })

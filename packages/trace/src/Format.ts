@@ -143,7 +143,11 @@ export const Event = Schema.Union([
     inside
   }),
   // a suspended fan-out continues; inside a handler, a further attempt may continue it under its own run id
-  event("fanout.resumed", { contracts: Schema.optionalKey(Schema.Record(Schema.String, Contract.Data)), inside }),
+  event("fanout.resumed", {
+    tools: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
+    contracts: Schema.optionalKey(Schema.Record(Schema.String, Contract.Data)),
+    inside
+  }),
   // the owner has left: nobody gets the result, and every atomic is undone
   event("fanout.abandoned", { reason: Schema.String }),
   event("call.queued", { call, attempt }),

@@ -33,13 +33,14 @@ export class ChildRuns {
 
   add(event: Begun): void {
     const { inside, run } = event
-    const plan = "plan" in event ? event.plan : undefined
     if (inside === undefined) return
     const parent = this.runs.get(inside.run)
     const caller = parent === undefined ? this.tools.get(inside.call) : this.find(inside.run, inside.call)?.tool
     // a step runs the code of its own caller
     const listed = caller === undefined ? parent?.listed : caller.tools
-    const names = new Map(namesIn(plan, inside.call))
+    const names = new Map(
+      event.type === "fanout.opened" ? namesIn(event.plan, inside.call) : Object.entries(event.tools ?? {})
+    )
     this.runs.set(run, { outer: parent?.outer ?? inside.call, listed: listed ?? [], names })
   }
 
@@ -57,7 +58,7 @@ export class ChildRuns {
 }
 
 /** The paths and tools of a stored plan. Does not recurse, because plans that are built in code may have any depth. */
-const namesIn = (plan: Schema.Json | undefined, root: string): ReadonlyArray<readonly [path: string, tool: string]> => {
+const namesIn = (plan: Schema.Json, root: string): ReadonlyArray<readonly [path: string, tool: string]> => {
   const names: Array<readonly [string, string]> = []
   const pending: Array<readonly [node: unknown, path: string]> = [[plan, root]]
   for (const [node, path] of pending) {

@@ -14,6 +14,7 @@
 import {
   all,
   call,
+  Judgement,
   settled,
   SessionError,
   type CallReport,
@@ -302,7 +303,8 @@ export class Turns {
       return
     }
     if (state.report.status === "refused") {
-      throw new Error(`the plan was refused: ${state.report.faults.map(({ message }) => message).join("; ")}`)
+      const faults = state.report.faults.map((fault) => Judgement.ofFault(fault, "application").message)
+      throw new Error(`the plan was refused: ${faults.join("; ")}`)
     }
     for (const report of state.report.calls) byPath.get(report.id)?.settle(report, state.report.questions)
     for (const arrival of arrivals) arrival.refuse("the plan of the application does not include it")

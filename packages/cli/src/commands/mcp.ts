@@ -8,7 +8,7 @@
  * When the host closes our input, and on SIGHUP, SIGINT, SIGQUIT and SIGTERM, we stop all calls, wait for them, end the servers, and exit. All that
  * takes less than two seconds, because then a host kills us, and our servers would live on. A second signal ends the process at once.
  */
-import { Journal, type Tool } from "@toolscope/core"
+import { Journal, type Report, type Tool } from "@toolscope/core"
 import type { McpTools } from "@toolscope/mcp"
 import type { Gateway, GatewayError } from "@toolscope/mcp/Gateway"
 import * as Cause from "effect/Cause"
@@ -21,6 +21,7 @@ import * as Stream from "effect/Stream"
 import { PassThrough, Writable } from "node:stream"
 import { approvalOptions } from "../internal/approvals.ts"
 import type { McpFlags } from "../internal/arguments.ts"
+import { bugLines } from "../internal/bugs.ts"
 import { exitCodes } from "../internal/exitCodes.ts"
 import type { Foreign } from "../internal/foreign.ts"
 import { listen } from "../internal/httpHosts.ts"
@@ -120,7 +121,10 @@ const serve = ({ ending, flags, input, output, scenes }: Serving): Effect.Effect
       tools: own,
       servers,
       schema: flags.schema,
-      ...approvalOptions(flags)
+      ...approvalOptions(flags),
+      onReport: (report: Report.Report) => {
+        for (const line of bugLines(report)) output.error(line)
+      }
     }
     const open: Effect.Effect<Pick<Gateway, "stop">, GatewayError | Refusal, Scope.Scope> = flags.http === undefined
       ? Gateway.serve(new Gateway.StdioServerTransport(input, out), options)

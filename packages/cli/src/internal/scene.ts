@@ -4,7 +4,7 @@
  *
  * In doubt, the report assumes the worst: a call that may have acted is `Unknown`.
  */
-import { Report } from "@toolscope/core"
+import { PlanDocument, Report } from "@toolscope/core"
 import type { Contract, Journal, Question } from "@toolscope/core"
 import * as Outline from "@toolscope/trace/Outline"
 import * as Struct from "effect/Struct"
@@ -52,7 +52,8 @@ export class Scene {
 
   /** Call this if the run started in an earlier process, because its journal then starts in the middle. */
   continues(opened: NonNullable<Scene["opened"]>): void {
-    this.opened = opened
+    // the plan comes from the document, and the journal describes its long form
+    this.opened = PlanDocument.expand(opened)
     this.isContinued = true
   }
 

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { fixture, folder, toolscope } from "../command.ts"
+import { command, hostOf } from "../hostOf.ts"
 
 const run = (tools: ReadonlyArray<string>, ...args: ReadonlyArray<string>) =>
   toolscope(["run", "-", "--tools", fixture("buggy.ts"), ...args], {
@@ -27,4 +28,11 @@ describe("toolscope run", () => {
     assert.notInclude(first.stdout, "buggy.ts")
     assert.notInclude((await run(["calls"], ...stored)).stderr, "threw at")
   })
+})
+
+it("toolscope mcp names the place of a bug on standard error, and not to the host", async () => {
+  const host = await hostOf(command(["--tools", fixture("buggy.ts")]))
+  const result = await host.call("dies").finally(() => host[Symbol.asyncDispose]())
+  assert.notInclude(JSON.stringify(result), "buggy.ts")
+  assert.deepStrictEqual(bugsIn(host.stderr()), ["dies buggy.ts:9 TypeError"])
 })

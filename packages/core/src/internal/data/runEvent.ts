@@ -58,8 +58,11 @@ type Fields = {
     }
     readonly budget?: Usage
   }
-  /** A suspended run was resumed. `contracts` is present if a deployment has changed them. */
-  readonly "fanout.resumed": Inside & { readonly contracts?: { readonly [tool: string]: ContractData } }
+  /** A suspended run was resumed. `contracts` is present if a deployment has changed them. A child run names its `tools` by path, for observers that missed its start. */
+  readonly "fanout.resumed": Inside & {
+    readonly tools?: { readonly [call: string]: string }
+    readonly contracts?: { readonly [tool: string]: ContractData }
+  }
   /** The owner has left: nobody gets the result, and every `atomic` is undone. */
   readonly "fanout.abandoned": { readonly reason: string }
   /**

@@ -167,7 +167,10 @@ export class Recorder implements Trace, Builder {
 
   /** Pass the `contracts` only if they have changed. */
   resumed(contracts: ReturnType<typeof contractsOf> | undefined): void {
-    this.writeNow({ type: "fanout.resumed", ...defined({ contracts }), ...insideOf(this.source.inside) })
+    const { inside } = this.source
+    const calls = inside !== undefined && this.isRead ? this.run.compiled.calls() : undefined
+    const tools = calls && Object.fromEntries(calls.map(({ id, tool }) => [id, tool.name]))
+    this.writeNow({ type: "fanout.resumed", ...defined({ contracts, tools }), ...insideOf(inside) })
   }
 
   /** Writes which questions each open call waits for. */

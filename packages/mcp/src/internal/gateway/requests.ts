@@ -59,9 +59,12 @@ type Answer = CallToolResult | InputRequiredResult
 /** The operator sets these for every request. */
 type Approvals = Pick<Fanout.Options, "approval" | "approvalExpires" | "approveFirst">
 
+type OnReport = (report: Report.Report) => void
+
 export class Requests {
   private readonly context: Context.Context<never>
   private readonly approvals: Approvals
+  private readonly onReport: OnReport
   private readonly running = new Set<Running>()
   /** A result comes later than its report, because the journal is flushed in between. */
   private readonly results = new Set<Promise<unknown>>()
@@ -69,9 +72,10 @@ export class Requests {
   /** Why we refuse new requests, once we do. */
   private stopped: string | undefined
 
-  constructor(context: Context.Context<never>, approvals: Approvals) {
+  constructor(context: Context.Context<never>, approvals: Approvals, onReport: OnReport = () => {}) {
     this.context = context
     this.approvals = approvals
+    this.onReport = onReport
   }
 
   get size(): number {
@@ -205,6 +209,7 @@ export class Requests {
             this.running.delete(running)
           })
         )
+        yield* Effect.ignore(Effect.try(() => this.onReport(report)))
         return { report: Report.toJson(report), raws }
       })
     )

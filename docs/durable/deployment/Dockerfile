@@ -1,7 +1,9 @@
 # The command with your own tools
 FROM node:24-slim
 WORKDIR /app
-RUN npm install toolscope @toolscope/core @effect/platform-node @effect/sql-pg effect
+# Fill this folder from a clone: npm run tarballs -- THIS_FOLDER/tarballs
+COPY tarballs tarballs
+RUN npm install ./tarballs/*.tgz @effect/sql-pg
 COPY tools.ts ./
 USER node
 ENTRYPOINT ["node_modules/.bin/toolscope"]

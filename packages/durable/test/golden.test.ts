@@ -130,7 +130,7 @@ describe("a log of an earlier version", () => {
         vi.setSystemTime(0)
         yield* Random.withSeed(play(yield* SqlLog.make()), "golden")
         const text = yield* dump
-        yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, "0.1.0-rules-2.sql")))
+        yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, "0.2.0-rules-2.sql")))
       })
     )
   )

@@ -181,6 +181,8 @@ const walk = (
 
   const compareSignatures = (before: ts.Signature, now: ts.Signature, flow: Flow, path: string): Breaks => {
     const needsMore = Shapes.requiredParameters(checker, now) > Shapes.requiredParameters(checker, before)
+    const [[least, most], [leastNow, mostNow]] = [Shapes.signatureArityOf(before), Shapes.signatureArityOf(now)]
+    const takesOthers = flow === "out" && most > 0 && (leastNow > least || mostNow < most)
     const parameters = before.parameters.flatMap((parameter, i) => {
       const [parameterNow, at] = [now.parameters[i], `${path}(${parameter.name})`]
       if (parameterNow === undefined) return [`${at} is gone`]
@@ -196,6 +198,7 @@ const walk = (
     })
     return [
       ...(needsMore && flow === "out" ? [`${path} has a new required parameter`] : []),
+      ...(takesOthers ? [`${path} takes other type arguments: give each new one a default`] : []),
       ...parameters,
       ...constraints,
       ...compare(before.getReturnType(), now.getReturnType(), flow, `${path}()`)

@@ -83,7 +83,15 @@ export const requiredParameters = (checker: ts.TypeChecker, { parameters }: ts.S
   }).length
 
 /** How many type arguments a program must write, and how many it may. */
-export const arityOf = ({ declarations = [] }: ts.Symbol): readonly [least: number, most: number] => {
-  const all = declarations.flatMap((each) => (each as Partial<ts.InterfaceDeclaration>).typeParameters ?? [])
+type Arity = readonly [least: number, most: number]
+
+const arityIn = (declarations: ReadonlyArray<ts.Node | undefined>): Arity => {
+  const all = declarations.flatMap(
+    (each) => (each as Partial<ts.InterfaceDeclaration> | undefined)?.typeParameters ?? []
+  )
   return [all.filter((each) => each.default === undefined).length, all.length]
 }
+
+export const arityOf = ({ declarations = [] }: ts.Symbol): Arity => arityIn(declarations)
+
+export const signatureArityOf = ({ declaration }: ts.Signature): Arity => arityIn([declaration])

@@ -33,6 +33,7 @@ it("names each removal and each narrowing", () => {
     [["promise/internal/runTypes", '"takeOver" | "wait"', '"takeOver"'], ".ifRunning was"],
     [["promise/internal/log", "(file?: string)", "(file: string)"], "openLog has a new required parameter"],
     [["promise/internal/tool", "readonly attempt: number;", "readonly attempt?: number;"], ".attempt was number"],
+    [["promise/internal/plan", "atomic: <A, O>", "atomic: <A, O, P>"], "atomic takes other type arguments"],
     [["core/Log", "| Full |", "|"], "no longer includes Full"],
     [
       ["core/Log", "export interface Log {", "export interface Log { readonly close: () => void;"],

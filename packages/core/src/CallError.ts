@@ -153,6 +153,22 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
 }
 
 /**
+ * The call has side effects and did not start, because another child run of its caller has left a write behind that
+ * may still act.
+ *
+ * @since 0.2.0
+ */
+export class WriteBlocked extends Data.TaggedClass("WriteBlocked")<{
+  /** The path of the call that was left behind, and its tool. */
+  readonly call: string
+  readonly tool: string
+}> {
+  get message(): string {
+    return `the earlier call ${this.call} (${this.tool}) was left behind and may still have side effects: try again once it has ended`
+  }
+}
+
+/**
  * A person refused, or did not answer before the question expired.
  *
  * @since 0.1.0
@@ -242,6 +258,7 @@ export type Reason =
   | JournalRefused
   | ContractViolation
   | Overloaded
+  | WriteBlocked
   | Denied
   | NotRepeated
   | ProcessEnded

@@ -46,6 +46,8 @@ describe("a log of 0e67a7d4", () => {
   it("differs from a run that begins today", async () => {
     assert.deepStrictEqual((await continued("resourceOrder", [])).acts, ["set 400", "set 40"])
     assert.deepStrictEqual((await continued("lateValue", [])).acts, ["attempt 1", "attempt 2"])
+    assert.deepStrictEqual(await continued("retriedChild", []), { acts: ["mail"], calls: ["Failed 1"] })
+    assert.deepStrictEqual(await continued("writeAfterLeftBehind", []), { acts: [], calls: ["Failed 1"] })
     const outer = "the deadline of 10 ms at /0 elapsed"
     assert.deepStrictEqual((await continued("nestedDeadlines", [])).calls, [outer, outer])
   })

@@ -9,7 +9,7 @@ import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
 import { no } from "../support.ts"
 
-const bookingTool = (name: string, repeat: "keyed" | "natural" | "never", undo: Effect.Effect<void, string>) =>
+const bookingTool = (name: string, repeat: "keyed" | "natural", undo: Effect.Effect<void, string>) =>
   Tool.make(name, {
     contract: Contract.make({ effect: "additive", repeat, compensate: () => undo }),
     handler: () => Effect.void
@@ -39,8 +39,8 @@ describe("when the child run of a retry undoes an effect that the first attempt 
     Effect.map(statesAfter(hotel), (states) => assert.deepStrictEqual(states, ["compensated"]))
   )
 
-  it.effect.each(["natural", "never"] as const)("the effect stays committed if `repeat` is %s", (repeat) =>
-    Effect.map(statesAfter(Plan.call(bookingTool("hotel", repeat, Effect.void))), (states) =>
+  it.effect("the effect stays committed if `repeat` is natural", () =>
+    Effect.map(statesAfter(Plan.call(bookingTool("hotel", "natural", Effect.void))), (states) =>
       assert.deepStrictEqual(states, ["committed"])
     )
   )

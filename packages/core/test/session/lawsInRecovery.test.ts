@@ -2,7 +2,7 @@
  * The laws accept these programs after a crash during a stop or an undo, and still reject a journal that was tampered with.
  */
 import { assert, it } from "@effect/vitest"
-import { Commit, Contract, type Journal, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
+import { Attempt, Commit, Contract, type Journal, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -99,11 +99,15 @@ it("G11 expects an effect to be unknown if its undo began in a child run that ne
 })
 
 it("G11 expects the change of a first attempt to remain if recovery undoes only its repetition", async () => {
-  const handler = Effect.andThen(Fanout.run(Plan.effect(Effect.void, undoable(0))), Effect.fail("no"))
+  const natural = Contract.compensable({ repeat: "natural", compensate: () => Effect.void })
+  const sets = Fanout.run(Plan.effect(Effect.void, natural))
+  const handler = Effect.flatMap(Attempt.current, ({ attempt }) =>
+    attempt === 1 ? Effect.andThen(sets, Effect.fail("no")) : Fanout.run(Plan.effect(Effect.void, undoable(0)))
+  )
   const program = Fanout.run(Plan.effect(handler, Contract.make({ ...marked, repeat: "keyed" }), { retry: 1 }))
   const journal = await journalAfter(program, [7, Infinity])
   assert.deepStrictEqual(brokenIn(journal), [])
-  const keyed = JSON.parse(JSON.stringify(journal).replaceAll('"repeat":"never"', '"repeat":"keyed"'))
+  const keyed = JSON.parse(JSON.stringify(journal).replaceAll(/"repeat":"\w+"/g, '"repeat":"keyed"'))
   assert.include(brokenIn(keyed), "G11")
 })
 

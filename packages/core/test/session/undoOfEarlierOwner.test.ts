@@ -67,10 +67,10 @@ for (const depth of [1, 2])
   })
 
 /** Commits before its child run, and cannot be repeated if that commit times out. */
-const afterCommit = (millis: number) => (plan: Plan.Plan<unknown, unknown>) =>
+const afterCommit = (commit: Effect.Effect<void, string>) => (plan: Plan.Plan<unknown, unknown>) =>
   Plan.effect(
-    Effect.andThen(Effect.exit(Commit.run(Effect.sleep(millis), { timeout: 5 })), Fanout.run(plan)),
-    Contract.make({ effect: "additive", commit: "marked" })
+    Effect.andThen(Effect.exit(Commit.run(commit, { timeout: 5 })), Fanout.run(plan)),
+    Contract.make({ effect: "additive", commit: "marked", failure: "nothing" })
   )
 const nested = (plan: Plan.Plan<unknown, unknown>) => inHandler(Fanout.run(plan))
 
@@ -78,8 +78,9 @@ for (const [where, callers, isRetried] of [
   ["at depth 1", [], true],
   ["at depth 2", [nested], true],
   ["at depth 3", [nested, nested], true],
-  ["below a finished commit", [afterCommit(1)], true],
-  ["below a commit in doubt", [afterCommit(10)], false]
+  ["below a commit that did nothing", [afterCommit(Effect.fail("no"))], true],
+  ["below a finished commit, which a retry would repeat", [afterCommit(Effect.sleep(1))], false],
+  ["below a commit in doubt", [afterCommit(Effect.sleep(10))], false]
 ] as const)
   it(`a handler is ${isRetried ? "" : "not "}retried after a suspension inside an undo scope ${where}`, async () => {
     const log = Log.memory()

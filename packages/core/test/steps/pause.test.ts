@@ -79,7 +79,7 @@ describe("a pause in a handler", () => {
       const asks = Plan.effect(Effect.delay(ask, 200), Contract.readOnly)
       const both = who === "a sibling" ? [Plan.all([waits, asks])] : [waits, asks]
       return Effect.as(
-        Effect.forEach(both, (plan) => Fanout.run<unknown, unknown, never>(plan), { concurrency: 2 }),
+        Effect.forEach(both, (plan) => Fanout.run<unknown, unknown, never, unknown>(plan), { concurrency: 2 }),
         "done"
       )
     })

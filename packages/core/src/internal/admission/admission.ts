@@ -26,6 +26,7 @@ import type { Fault } from "../../PlanError.ts"
 import { resourcePermit, sessionPermit, toolPermit } from "../plan/limits.ts"
 import type { CallSpec, Compiled, Reservations } from "../plan/node.ts"
 import { type Account, amountsOf, budgetExceeded } from "./account.ts"
+import { isPooled, type Pool } from "./pool.ts"
 
 /** Says whether a tool that fails may be called again. */
 export interface Pace {
@@ -34,11 +35,13 @@ export interface Pace {
   readonly forRetry: (spec: CallSpec) => Shortage | undefined
 }
 
+/** The name of a permit of the session, or a pool. */
+type Permit = string | Pool
+
 /** All requests for the same permits wait in one queue, so serving costs time per need, not per call. */
 interface Need {
   readonly key: string
-  /** The names of the permits. */
-  readonly permits: ReadonlyArray<string>
+  readonly permits: ReadonlyArray<Permit>
   readonly isEssential: boolean
   readonly queue: Queue
 }
@@ -92,14 +95,19 @@ export class Member {
   readonly admission: Admission
   readonly account: Account | undefined
   readonly pace: Pace | undefined
+  readonly pools: ReadonlyArray<Pool>
   /** The run that gets the grants and refusals. */
   readonly owner: unknown
   private readonly tickets = new Map<number, Ticket>()
 
-  constructor({ account, admission, pace }: Pick<Member, "account" | "admission" | "pace">, owner: unknown) {
+  constructor(
+    { account, admission, pace, pools }: Pick<Member, "account" | "admission" | "pace" | "pools">,
+    owner: unknown
+  ) {
     this.admission = admission
     this.account = account
     this.pace = pace
+    this.pools = pools
     this.owner = owner
   }
 
@@ -253,7 +261,7 @@ export class Admission {
   private waiting = 0
   private order = 0
   /** The first request of the queue, with the permit that it waits for. */
-  private first: { readonly ticket: Ticket; waitsFor: string; hasMissed: boolean } | undefined
+  private first: { readonly ticket: Ticket; waitsFor: Permit; hasMissed: boolean } | undefined
 
   /** `longest`: how many attempts may wait for permits. */
   constructor(limits: ReadonlyMap<string, number> | undefined, longest: number) {
@@ -262,8 +270,8 @@ export class Admission {
     this.longest = longest
   }
 
-  isLimited(spec: CallSpec): boolean {
-    return this.permitsOf(spec).length > 0
+  isLimited(spec: CallSpec, pools: ReadonlyArray<Pool>): boolean {
+    return this.permitsOf(spec).length > 0 || (pools.length > 0 && isPooled(spec))
   }
 
   hasLimitOn(resource: string): boolean {
@@ -271,7 +279,7 @@ export class Admission {
   }
 
   enqueue(ticket: Ticket): void {
-    ticket.need = this.needOf(ticket.spec)
+    ticket.need = this.needOf(ticket)
     ticket.phase = "queued"
     ticket.order = this.order++
     ticket.need.queue.add(ticket)
@@ -287,7 +295,7 @@ export class Admission {
       const reserves = !ticket.hasBegun
       const shortage = reserves ? this.reserve(ticket, now) : undefined
       if (shortage !== undefined) return this.refuse(ticket, shortage)
-      for (const name of ticket.need!.permits) this.taken.set(name, (this.taken.get(name) ?? 0) + 1)
+      for (const permit of ticket.need!.permits) this.count(permit, 1)
       ticket.phase = "running"
       ticket.hasBegun = true
       this.granted.set(ticket, reserves ? ticket.reservation : undefined)
@@ -300,6 +308,8 @@ export class Admission {
     for (let i = 0; i < this.fresh.length; i++) {
       const ticket = this.fresh[i]!
       if (ticket.phase !== "queued" || ticket.isCounted) continue
+      // a pool stands for the `concurrency` of a fan-out, whose queue has no limit
+      if (ticket.need!.permits.some((permit) => typeof permit !== "string" && this.left(permit) <= 0)) continue
       // an attempt that has begun is never turned away, even if it began in an earlier process
       if (this.waiting >= this.longest && !ticket.hasBegun && !ticket.isRepetition) {
         this.fresh = this.fresh.slice(i + 1)
@@ -347,18 +357,26 @@ export class Admission {
     return effect !== "none" || this.limits.has(name) ? [...names, name] : names
   }
 
-  private needOf(spec: CallSpec): Need {
+  private needOf({ member: { pools }, spec }: Ticket): Need {
     const { isEssential } = spec
-    const permits = this.permitsOf(spec)
-    const key = JSON.stringify([isEssential, ...permits])
+    const permits = pools.length > 0 && isPooled(spec) ? [...this.permitsOf(spec), ...pools] : this.permitsOf(spec)
+    const key = JSON.stringify([isEssential, ...permits.map((one) => (typeof one === "string" ? one : [one.name]))])
     let need = this.needs.get(key)
     if (need === undefined) this.needs.set(key, (need = { key, permits, isEssential, queue: new Queue() }))
     return need
   }
 
   /** How many more attempts may hold this permit. */
-  private left(name: string): number {
-    return (this.limits.get(name) ?? 1) - (this.taken.get(name) ?? 0)
+  private left(permit: Permit): number {
+    if (typeof permit !== "string") return permit.size - permit.taken
+    return (this.limits.get(permit) ?? 1) - (this.taken.get(permit) ?? 0)
+  }
+
+  private count(permit: Permit, by: 1 | -1): void {
+    if (typeof permit !== "string") return void (permit.taken += by)
+    const taken = (this.taken.get(permit) ?? 0) + by
+    if (taken === 0) this.taken.delete(permit)
+    else this.taken.set(permit, taken)
   }
 
   /** Gives permits back, or leaves the queue. */
@@ -369,11 +387,7 @@ export class Admission {
     ticket.isCounted = false
     if (this.first?.ticket === ticket) this.first = undefined
     if (phase === "running") {
-      for (const name of need!.permits) {
-        const taken = this.taken.get(name)! - 1
-        if (taken === 0) this.taken.delete(name)
-        else this.taken.set(name, taken)
-      }
+      for (const permit of need!.permits) this.count(permit, -1)
       this.granted.delete(ticket)
     } else if (phase === "queued") {
       // drop empty queues, because calls may name any number of resources
@@ -398,7 +412,7 @@ export class Admission {
   }
 
   /** Yields the requests that may overtake the first one. A grant never unblocks a request, so one pass over `needs` is enough. */
-  private *overtaking(aside: ReadonlyArray<string>): Generator<Ticket> {
+  private *overtaking(aside: ReadonlyArray<Permit>): Generator<Ticket> {
     // every request needs this permit
     const isFull = () => this.limits.has(sessionPermit) && this.left(sessionPermit) <= 0
     if (isFull()) return

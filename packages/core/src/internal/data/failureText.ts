@@ -18,6 +18,7 @@ const ownTags: Record<Reason["_tag"], true> = {
   JournalRefused: true,
   ContractViolation: true,
   Overloaded: true,
+  WriteBlocked: true,
   Denied: true,
   NotRepeated: true,
   ProcessEnded: true,

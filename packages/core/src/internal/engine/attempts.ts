@@ -33,6 +33,7 @@ import { isPausing, isRestingPause } from "./idle.ts"
 import type { Caller, LiveRun } from "./live.ts"
 import { ask } from "./questions.ts"
 import { newTimeSlice } from "./storage.ts"
+import { blockedWrite, blockWrites } from "./strays.ts"
 import { isWaiting, quiet, reasonForChildren, release, showLife, startTimeouts, stopChildren } from "./waiting.ts"
 
 export const start = (live: LiveRun, index: number): void => {
@@ -42,6 +43,8 @@ export const start = (live: LiveRun, index: number): void => {
   // a stop was requested after this tick was applied; the next tick ends the call
   if (stopping !== undefined) return live.requestStop(stopping)
   if (live.engine.storage?.isHandingOver === true) return live.note({ type: "notBegun", node: index })
+  const blocked = live.caller && blockedWrite(live, spec)
+  if (blocked !== undefined) return refuse(live, spec, "blocked", blocked)
   // the call may have waited for an approval
   if (live.waits.size > 0) live.waits.delete(index)
   const attempt = new Attempt(spec, attempts)
@@ -376,8 +379,9 @@ const leaveBehind = (live: LiveRun, attempt: Attempt): void => {
   }
   refusePending(attempt, "stop")
   // an attempt that a guard holds back never reaches its tool, because its fence is closed
-  const mayAct =
-    (guards === 0 && Contract.actsAtStart(spec.contract)) || attempt.passing > 0 || live.childrenOf(attempt).size > 0
+  const isWriting = (guards === 0 && Contract.actsAtStart(spec.contract)) || attempt.passing > 0
+  const mayAct = isWriting || live.childrenOf(attempt).size > 0
+  if (isWriting) blockWrites(live, spec, "attempt", attempt.fiber!)
   attempt.giveUp()
   live.leftBehind.add(attempt)
   live.keepInQuarantine(spec, { attempt: number, mayAct }, attempt.fiber!)

@@ -20,11 +20,17 @@ export const compositeOf = (caller: Caller | undefined): Caller | undefined => {
   return isOwnCode(caller) ? compositeOf(caller.live.caller) : undefined
 }
 
-/** A tool made of tools has no time limits of its own, so its calls get those of the run around it. */
+/** A tool made of tools has no limits of its own, so its calls get those of the run around it. */
 export const withInheritedLimits = (options: RunOptions, composite: Caller | undefined): RunOptions => {
   if (composite === undefined) return options
-  const { drain, timeout, undo } = composite.live.context.limits
-  return { ...options, drain: options.drain ?? drain, timeout: options.timeout ?? timeout, undo: options.undo ?? undo }
+  const { concurrency, drain, timeout, undo } = composite.live.context.limits
+  return {
+    ...options,
+    concurrency: options.concurrency ?? concurrency,
+    drain: options.drain ?? drain,
+    timeout: options.timeout ?? timeout,
+    undo: options.undo ?? undo
+  }
 }
 
 /** Refuses the calls that the contract of a tool made of tools does not cover. */

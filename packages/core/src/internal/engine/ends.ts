@@ -16,9 +16,11 @@ import * as Decision from "../../Decision.ts"
 import { ceiling, counted } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
+import { hasActed } from "../run/effects.ts"
 import { asReplayed, type AttemptEnd, mayHaveActed, timedOut } from "../run/ending.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
 import { actedOf, asSeen, asUndoneLate, type CallFacts, withImplicit } from "../run/facts.ts"
+import { markedOnce } from "../run/repeats.ts"
 import * as Retry from "../run/retry.ts"
 import type { Answer, Attempt } from "./attempt.ts"
 import type { BoundUndo, LiveRun } from "./live.ts"
@@ -50,7 +52,7 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   const why: AttemptEnd = isTimeout ? { _tag: "noAnswer" } : end
   // a pending stop drops the retry, unless this end is deferred until after the stop (V3)
   const mayRetry = spec.retry !== undefined && isOpen(live, node) && !attempt.signal.isAhead
-  if (mayRetry && Retry.mayFollow(spec.contract, why, event.acted !== "no")) {
+  if (mayRetry && Retry.mayFollow(spec.contract, why, event.acted !== "no") && !wouldRepeatInside(call, event)) {
     const error = timeout !== undefined ? timedOut(timeout) : "error" in end ? end.error : undefined
     const choice = chooseRetry(live, call, error)
     if (choice === undefined || choice.delay !== undefined) event.result = "retry"
@@ -58,6 +60,10 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   }
   live.pushEnd(attempt, event)
 }
+
+/** Whether a child run has made a change that a retry would make again, and must not. */
+const wouldRepeatInside = ({ history }: CallFacts, { inside = [] }: Draft): boolean =>
+  [...history.adopted, ...inside].some((effect) => effect.isOnce === true && hasActed(effect))
 
 /** Adds the effects of the call so far to the event. */
 const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Draft, probed?: ProbeAnswer): void => {
@@ -204,7 +210,7 @@ const seenInside = (live: LiveRun, attempt: Attempt): ReadonlyArray<EffectFact> 
     const ends = endsOf(child)
     return child.run.calls.values().flatMap((call) => {
       const { index } = call.spec
-      const seen = seenOf(child, call, ends.get(index))
+      const seen = seenOf(child, call, ends.get(index)).map(markedOnce(child.run.opening, call))
       // the child run is about to be stopped, which may discard its undo scopes
       return Decision.scopesOf(child.run.core, index).length > 0 ? seen.map(asUndoneLate) : seen
     })

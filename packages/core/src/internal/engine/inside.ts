@@ -15,6 +15,7 @@ import { keyOf, placeInside } from "../plan/node.ts"
 import type { EffectFact } from "../run/event.ts"
 import { hasActed } from "../run/effects.ts"
 import { asSeen, type CallFacts } from "../run/facts.ts"
+import { markedOnce } from "../run/repeats.ts"
 import type { Run } from "../run/run.ts"
 import { addUnsafeKeys, earlierContracts, hadUndo, judgedBy } from "./contracts.ts"
 import { compensateOf, undoByContract } from "./ends.ts"
@@ -182,5 +183,8 @@ const doneBy = (
   const order = engine.nextOrder()
   const undo = run === own && hadUndo(spec.contract, earlier) ? undoByContract(live, spec, key) : undefined
   if (undo !== undefined) undos.set(order, undo)
-  return [{ ordinal: 0, key, order, state: "unknown", hasValue: false }, ...seen]
+  return [
+    markedOnce(run.opening, call)<EffectFact>({ ordinal: 0, key, order, state: "unknown", hasValue: false }),
+    ...seen
+  ]
 }

@@ -30,6 +30,7 @@ import type { Report, StopReason } from "../../Report.ts"
 import type { Approval } from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { Admission, Member, type Pace } from "../admission/admission.ts"
+import type { Pool } from "../admission/pool.ts"
 import { encodePart } from "../log/encode.ts"
 import { type Limits, type Permits, type RunOptions, toMillis } from "../plan/limits.ts"
 import { type CallSpec, type Compiled, type Identity, type Opening, placeInside } from "../plan/node.ts"
@@ -200,6 +201,7 @@ export class RunContext {
   /** The run's own budget. Without one, `account` is inherited. */
   readonly ownAccount: Account | undefined
   readonly pace: Pace | undefined
+  readonly pools: ReadonlyArray<Pool>
   readonly onSettled: Placement["onSettled"]
   /** The place of the outermost run, which may be this one. */
   readonly top: string
@@ -222,6 +224,7 @@ export class RunContext {
     { id, place }: Identity,
     { nodes, typical }: Compiled,
     limits: Limits,
+    pools: ReadonlyArray<Pool>,
     permits?: Permits,
     budgetSince?: number
   ) {
@@ -237,6 +240,7 @@ export class RunContext {
     this.ownAccount = limits.budget && new Account(limits.budget, session?.account, budgetSince ?? engine.age())
     this.account = this.ownAccount ?? session?.account
     this.pace = session?.pace
+    this.pools = pools
     this.onSettled = placement?.onSettled
     this.top = parent?.top ?? place
     // an undo or a probe is no part of the calling attempt, which may have ended
@@ -259,7 +263,9 @@ export class RunContext {
       this.account !== undefined ||
       this.pace !== undefined ||
       this.knownAdmission?.hasLimits === true ||
-      typical.some((spec) => spec.terms.resource !== undefined && this.admission.isLimited(spec))
+      typical.some(
+        (spec) => (pools.length > 0 || spec.terms.resource !== undefined) && this.admission.isLimited(spec, pools)
+      )
   }
 
   get admission(): Admission {

@@ -22,6 +22,7 @@ import { PlanError } from "../../PlanError.ts"
 import type { QuestionError } from "../../QuestionError.ts"
 import type * as Questions from "../../Questions.ts"
 import { essentialCosts } from "../admission/admission.ts"
+import { poolsOf } from "../admission/pool.ts"
 import { defined } from "../data/json.ts"
 import { currentRules } from "../data/rules.ts"
 import { compile } from "../plan/compile.ts"
@@ -135,7 +136,9 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const stored = engine.storage?.past.openingOf(place.place)
   // a stored run keeps its budget, as the reports from its log do
   const kept = stored && { ...limits, budget: stored.opening.budget && new Map(stored.opening.budget) }
-  const context = new RunContext(request, place, program, kept ?? limits, permits, stored?.opening.budgetSince)
+  const { budgetSince, concurrency } = stored?.opening ?? { ...limits, budgetSince: undefined }
+  const pools = poolsOf(composite?.live.context.pools ?? [], place.place, program, concurrency)
+  const context = new RunContext(request, place, program, kept ?? limits, pools, permits, budgetSince)
   const opening = stored?.opening ?? openingOf(place, program, context, request)
   const run = new Run(program, opening)
   const tracer = tracerOf(fiber)

@@ -21,11 +21,13 @@ import { describeCause, messageOf } from "../data/json.ts"
 import { keyOf } from "../plan/node.ts"
 import { hasActed, type KnownEffect } from "../run/effects.ts"
 import { asUndoneLate, type CallFacts } from "../run/facts.ts"
+import { markedOnce } from "../run/repeats.ts"
 import type { Run } from "../run/run.ts"
 import { Attempt } from "./attempt.ts"
 import { allContracts } from "./contracts.ts"
 import type { BoundUndo, LiveRun, Undoing } from "./live.ts"
 import type { Late } from "./storage.ts"
+import { blockWrites } from "./strays.ts"
 
 interface Item {
   readonly call: CallFacts
@@ -266,8 +268,10 @@ const isDiscardedIn = ({ core, verdict }: Run, { spec }: CallFacts): boolean =>
   typeof verdict === "object" || Decision.scopesOf(core, spec.index).some((scope) => Decision.isDiscarded(core, scope))
 
 /** Returns a call's effects for the run's caller to adopt. Marks them if `undoLate` may still undo them. */
-export const forCaller = (run: Run, call: CallFacts): ReadonlyArray<KnownEffect> =>
-  call.history.leftBehind && isDiscardedIn(run, call) ? call.effectsForCaller.map(asUndoneLate) : call.effectsForCaller
+export const forCaller = (run: Run, call: CallFacts): ReadonlyArray<KnownEffect> => {
+  const effects = call.effectsForCaller.map(markedOnce(run.opening, call))
+  return call.history.leftBehind && isDiscardedIn(run, call) ? effects.map(asUndoneLate) : effects
+}
 
 const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attempt>): void => {
   const { context, engine, undos } = live
@@ -410,7 +414,9 @@ export const preventRetries = (live: LiveRun, fiber: Fiber.Fiber<unknown, unknow
     caller.live.lateUndos.push({ node: caller.own.spec.index, fiber })
 }
 
-const keepInQuarantine = (live: LiveRun, { attempts, spec }: CallFacts, undo: Fiber.Fiber<unknown, unknown>): void =>
+const keepInQuarantine = (live: LiveRun, { attempts, spec }: CallFacts, undo: Fiber.Fiber<unknown, unknown>): void => {
   live.keepInQuarantine(spec, { attempt: attempts, undo: true, mayAct: true }, undo)
+  blockWrites(live, spec, "undo", undo)
+}
 
 const messageIn = (cause: Cause.Cause<unknown>): string => messageOf(Cause.squash(cause)) ?? describeCause(cause)

@@ -281,7 +281,11 @@ export const childHasClosed = (child: LiveRun, then: () => void): void => {
     return returnIfDone(live, node)
   }
   const { member } = live
-  if (member?.admission.isLimited(spec) !== true || live.childrenOf(own).size > 0 || member.isRunning(node)) {
+  if (
+    member?.admission.isLimited(spec, member.pools) !== true ||
+    live.childrenOf(own).size > 0 ||
+    member.isRunning(node)
+  ) {
     then()
     return rest(live, node)
   }

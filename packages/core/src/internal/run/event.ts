@@ -24,7 +24,7 @@ export interface Instant {
 }
 
 /** Why an attempt did not begin. */
-export type Refusal = "stop" | "journal" | "budget" | "overloaded" | "denied"
+export type Refusal = "stop" | "journal" | "budget" | "overloaded" | "denied" | "blocked"
 
 /**
  * The known state of an effect.
@@ -53,6 +53,8 @@ export interface EffectFact {
   readonly isUndoneLate?: true
   /** The keyed tool that made this effect in a child run. Its service treats all requests under `key` as one change. */
   readonly keyedBy?: string
+  /** A child run made this effect, and a retry of its caller must not make it again. */
+  readonly isOnce?: true
 }
 
 /** The end of an attempt, or of a call that will not start. `leftBehind`: the attempt had not ended at its bound. */

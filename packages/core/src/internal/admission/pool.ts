@@ -1,0 +1,32 @@
+/**
+ * A `Pool` has the permits that a run shares with the child runs of its tools made of tools. Only `Admission` changes it.
+ *
+ * - **No deadlock.** A call that only hosts other calls needs no permit of a pool, and any other handler gives its
+ *   permit back while it waits (see "Waiting costs no permit"). So every holder can finish by itself.
+ */
+import type { CallSpec, Compiled } from "../plan/node.ts"
+
+export class Pool {
+  /** The place of the run that owns the pool. */
+  readonly name: string
+  readonly size: number
+  taken = 0
+
+  constructor(name: string, size: number) {
+    this.name = name
+    this.size = size
+  }
+}
+
+export const isPooled = ({ node, tool }: CallSpec): boolean => tool.tools === undefined && node.options.isStep !== true
+
+/** The pools of a run: the inherited ones, and its own if it calls a tool made of tools and is stricter than those. */
+export const poolsOf = (
+  inherited: ReadonlyArray<Pool>,
+  place: string,
+  { typical }: Compiled,
+  concurrency: number
+): ReadonlyArray<Pool> =>
+  concurrency < (inherited.at(-1)?.size ?? Infinity) && typical.some(({ tool }) => tool.tools !== undefined)
+    ? [...inherited, new Pool(place, concurrency)]
+    : inherited

@@ -209,6 +209,8 @@ export interface AsToolOptions<T extends ReadonlyArray<Tool.Any>, R> extends Omi
   readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel, never, R>
   /** How long the agent may stay silent. Default: no limit, because its model and its tools have their own. */
   readonly timeout?: Duration.Input
+  /** How long one call may take, whatever happens in it. Default: no limit. */
+  readonly totalTimeout?: Duration.Input
   /** Whether a person must agree before the agent starts. Its tools ask for their own approvals. Default `"never"`. */
   readonly approval?: Tool.Approval<{ readonly task: string }>
   readonly approvalExpires?: Duration.Input

@@ -19,6 +19,7 @@ export type {
   CallSettings,
   Claim,
   Contracts,
+  MadeOfTools,
   Options,
   Preset,
   Settings,

@@ -7,6 +7,7 @@ import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as ExactJson from "@toolscope/core/ExactJson"
 import type { Log, LogError, Mail } from "@toolscope/core/Log"
 import type { QuestionError } from "@toolscope/core/QuestionError"
+import type * as Report from "@toolscope/core/Report"
 import * as Session from "@toolscope/core/Session"
 import { Diverged } from "@toolscope/core/SessionError"
 import type * as Tool from "@toolscope/core/Tool"
@@ -58,6 +59,11 @@ export interface Options {
   readonly port: number
   /** The largest request, in bytes. Default 1,000,000. */
   readonly maxBytes?: number
+  /**
+   * Gets the report of each plan that ends in this process, with the original errors and their stacks, which clients never see. A replay reports again,
+   * without the stacks. Its own errors are ignored.
+   */
+  readonly onReport?: (report: Report.Report) => void
 }
 
 /** A token name has no dot, so no two names share a session. */
@@ -225,6 +231,7 @@ const health = Layer.merge(
 export const layer = ({
   host = "127.0.0.1",
   maxBytes = 1_000_000,
+  onReport,
   port,
   tokens,
   tools
@@ -244,7 +251,7 @@ export const layer = ({
   ).pipe(
     Layer.provideMerge(NodeHttpServer.layer(createServer, { host, port, gracefulShutdownTimeout: "1 second" })),
     Layer.provide(Layer.succeed(HttpIncomingMessage.MaxBodySize, ByteSize.fromInputUnsafe(maxBytes))),
-    Layer.provideMerge(Plans.layer(tools))
+    Layer.provideMerge(Plans.layer(tools, onReport))
   )
 
 /**

@@ -25,7 +25,16 @@ const Task = Schema.Struct({
 })
 
 export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.Any => {
-  const { approval, approvalExpires, description = "", instructions, languageModel, timeout, ...agent } = options
+  const {
+    approval,
+    approvalExpires,
+    description = "",
+    instructions,
+    languageModel,
+    timeout,
+    totalTimeout,
+    ...agent
+  } = options
   // the agent calls two tools of its own, and a tool made of tools may call only those that it lists
   const own = [Tool.make("model", modelDefinition), readMore(new Map(), Excerpt.defaultLimits)]
   const tools: ReadonlyArray<Tool.Any> = agent.tools
@@ -41,6 +50,7 @@ export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.A
     success: Schema.String,
     failure: NoAnswer,
     ...(timeout === undefined ? {} : { timeout }),
+    ...(totalTimeout === undefined ? {} : { totalTimeout }),
     ...(approval === undefined ? {} : { approval }),
     ...(approvalExpires === undefined ? {} : { approvalExpires }),
     handler: ({ task }) => {

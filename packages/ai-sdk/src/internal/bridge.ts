@@ -3,6 +3,7 @@
  * answer.
  */
 import {
+  composite,
   contract,
   tool,
   type Contract,
@@ -15,7 +16,7 @@ import {
 } from "@toolscope/promise"
 import { asSchema, type FlexibleSchema, type ToolExecutionOptions } from "ai"
 import type { Arrival, Inside } from "./arrival.ts"
-import type { Preset, Settings } from "./types.ts"
+import type { MadeOfTools, Preset, Settings } from "./types.ts"
 
 /** The parts of an AI SDK tool that we read. */
 export interface Definition {
@@ -29,8 +30,14 @@ const careful: Contract = { effect: "destructive", openWorld: true, asserted: "d
 /** A tool that only calls others changes nothing itself. */
 const calling: Contract = { ...careful, commit: "marked" }
 
-export const contractOf = (said: Preset | Contract | undefined, isCaller: boolean): Contract =>
+export const contractOf = (
+  said: Preset | Contract | MadeOfTools | undefined,
+  isCaller: boolean
+): Contract | MadeOfTools =>
   said === undefined ? (isCaller ? calling : careful) : typeof said === "string" ? contract[said] : said
+
+/** The contract that a tool made of tools gets from the core. The type of a promise tool hides it. */
+export const derivedContract = (made: Tool): Contract => (made as Tool & { readonly contract: Contract }).contract
 
 const key = Symbol("@toolscope/ai-sdk/context")
 
@@ -70,28 +77,31 @@ export const toTool = (
   name: string,
   definition: Definition,
   options: {
-    readonly contract: Contract
+    readonly contract: Contract | MadeOfTools
     readonly settings: Settings
     readonly arrivalOf: (key: string) => Arrival
     readonly around: <A>(inside: Inside, run: () => A) => A
   }
 ): Tool => {
   const { cost, retry, timeout, totalTimeout } = options.settings
-  return tool({
+  const common = {
     name,
     ...(typeof definition.description === "string" ? { description: definition.description } : {}),
     parameters: anything,
     result: outputOf(definition.outputSchema),
-    contract: options.contract,
     ...(timeout === undefined ? {} : { timeout }),
     ...(totalTimeout === undefined ? {} : { totalTimeout }),
     ...(retry === undefined ? {} : { retry }),
     ...(cost === undefined ? {} : { cost }),
-    execute: (_params, context) => {
+    execute: (_params: unknown, context: ExecuteContext) => {
       const arrival = options.arrivalOf(context.idempotencyKey)
       return options.around({ arrival, context }, () => attempt(arrival, context))
     }
-  }) as Tool
+  }
+  const said = options.contract
+  return (
+    "tools" in said ? composite({ ...common, tools: said.tools } as never) : tool({ ...common, contract: said })
+  ) as Tool
 }
 
 /** The AI SDK has checked the input. */

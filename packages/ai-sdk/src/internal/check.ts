@@ -45,6 +45,12 @@ export const check = <TOOLS extends ToolSet>(tools: TOOLS, options: Options<TOOL
     else wrong.push(...strange(`tool in ${part}`, given, Object.keys(tools)))
   }
   for (const [name, contract] of Object.entries(options.contracts ?? {})) {
+    if (isObject(contract) && "tools" in contract) {
+      if (Object.keys(contract).length > 1)
+        wrong.push(`contracts.${name} lists tools, so its contract follows from theirs: remove its other fields`)
+      if (typeof tools[name]?.execute !== "function")
+        wrong.push(`contracts.${name} lists tools, but ${name} has no execute`)
+    }
     if (typeof contract === "string" && !presets.includes(contract)) {
       wrong.push(
         `contracts.${name} must be ${presets.map((p) => `"${String(p)}"`).join(", ")} or a contract, got "${contract}"`

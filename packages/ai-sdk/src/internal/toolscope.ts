@@ -7,7 +7,7 @@ import type { FlexibleSchema, ToolExecutionOptions, ToolSet } from "ai"
 import { asksByContract } from "./approvals.ts"
 import { ApproveFirst } from "./approveFirst.ts"
 import { Arrival, type Requested } from "./arrival.ts"
-import { contractOf, isStreaming, toTool, type Definition } from "./bridge.ts"
+import { contractOf, derivedContract, isStreaming, toTool, type Definition } from "./bridge.ts"
 import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
 import { Digits } from "./digits.ts"
@@ -66,13 +66,14 @@ export const toolscope = async <TOOLS extends ToolSet>(
   const bridged = new Map<string, Tool>()
   for (const [name, definition] of Object.entries(tools)) {
     const contract = contractOf(options.contracts?.[name], callerOf(definition) !== undefined)
-    contracts.set(name, contract)
+    if (!("tools" in contract)) contracts.set(name, contract)
     if (!isExecutable(definition)) continue
     const settings = options.settings?.[name] ?? {}
     bridged.set(
       name,
       toTool(name, definition, { contract, settings, arrivalOf: (key) => byKey.get(key)!, around: around.run })
     )
+    if ("tools" in contract) contracts.set(name, derivedContract(bridged.get(name)!))
   }
   const given = Object.fromEntries(
     ofSession.flatMap((key) => (options[key] === undefined ? [] : [[key, options[key]]]))

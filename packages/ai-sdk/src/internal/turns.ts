@@ -20,6 +20,7 @@ import {
   type CallReport,
   type ExecuteContext,
   type Plan,
+  type Question,
   type Report,
   type Session,
   type Tool
@@ -356,7 +357,9 @@ export class Turns {
     for await (const { call, runId } of this.session.outcomes) {
       // wait for the report of an undone call: if the plan used its value, the handler itself must have run the undo
       if (runId !== this.running?.runId || hasUndo(call)) continue
-      const questions = call.outcome === "Denied" ? this.session.questions().filter((one) => one.runId === runId) : []
+      // the id of a child run begins with that of its parent
+      const isOwn = ({ runId: own }: Question) => own.startsWith(runId) && !/^\d/.test(own.slice(runId.length))
+      const questions = call.outcome === "Succeeded" ? [] : this.session.questions().filter(isOwn)
       this.running.byPath.get(call.id)?.settle(call, questions)
     }
   }

@@ -13,6 +13,7 @@ import type {
   Plan,
   Report,
   SessionOptions,
+  Tool as PromiseTool,
   Usage
 } from "@toolscope/promise"
 import type {
@@ -33,12 +34,22 @@ import type { ToolCallError } from "./error.ts"
 export type Preset = "readOnly" | "idempotent" | "irreversible"
 
 /**
+ * Stands in place of the contract of a tool that changes the world only by calling these tools of `@toolscope/promise`, with the `fanout` of
+ * `contextOf`. Its contract follows from theirs, as with `composite`. If it fails or is stopped, the model reads what each of its calls did.
+ *
+ * @since 0.2.0
+ */
+export interface MadeOfTools {
+  readonly tools: ReadonlyArray<PromiseTool>
+}
+
+/**
  * Says what each tool does to the world, by tool name. We assume the worst of a tool that is not listed: it changes the world for good,
  * must not be repeated, and may have acted as soon as it has started.
  *
  * @since 0.1.0
  */
-export type Contracts<TOOLS extends ToolSet> = { readonly [K in keyof TOOLS]?: Preset | Contract }
+export type Contracts<TOOLS extends ToolSet> = { readonly [K in keyof TOOLS]?: Preset | Contract | MadeOfTools }
 
 /**
  * How the calls of one tool run.

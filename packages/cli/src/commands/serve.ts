@@ -15,6 +15,7 @@ import { HttpServer } from "effect/http/HttpServer"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import { bugLines } from "../internal/bugs.ts"
 import { exitCodes } from "../internal/exitCodes.ts"
 import type { Foreign } from "../internal/foreign.ts"
 import { refusalLines } from "../internal/launch.ts"
@@ -101,7 +102,15 @@ const program = (flags: ServeFlags, output: Output): Effect.Effect<never, Refusa
         })
       : Runner.sqlite(target, options)
     const tools = (yield* openAll(loaded.value, output)).map(({ tool }) => tool)
-    const server = Server.layer({ tools: tools as never, tokens, host: flags.host, port: flags.port })
+    const server = Server.layer({
+      tools: tools as never,
+      tokens,
+      host: flags.host,
+      port: flags.port,
+      onReport: (report) => {
+        for (const line of bugLines(report)) output.error(line)
+      }
+    })
     const built = yield* Layer.build(Layer.provide(server, runner)).pipe(
       Effect.mapError((error) => {
         const message =

@@ -45,7 +45,7 @@ export const decode = (document: unknown, tools: Tools, options?: PlanDocument.O
     Effect.mapError(PlanDocument.decode(document, tools, options), ({ faults }) => new Refused({ faults }))
   )
 
-export const layer = (tools: Tools): Layer.Layer<never, never, Runner> =>
+export const layer = (tools: Tools, onReport?: (report: Report.Report) => void): Layer.Layer<never, never, Runner> =>
   Plans.layer(
     ({ approve, document, longIntegers, ...approvals }) =>
       Effect.gen(function* () {
@@ -56,7 +56,9 @@ export const layer = (tools: Tools): Layer.Layer<never, never, Runner> =>
           Fanout.start(plan, { ...settings, ...approval, ...approvals }),
           ({ faults }) => new Refused({ faults })
         )
-        const report = Report.toJson(yield* handle.report)
+        const whole = yield* handle.report
+        yield* Effect.ignore(Effect.try(() => onReport?.(whole)))
+        const report = Report.toJson(whole)
         yield* Metric.update(Metric.withAttributes(runs, { status: report.status }), 1)
         return report
       }).pipe(Effect.scoped, Effect.provide(Questions.suspend)),

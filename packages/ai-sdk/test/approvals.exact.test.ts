@@ -8,6 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises"
 import * as z from "zod"
 import { both, type Generate, modelOf, said, toldIn } from "./support.ts"
 
+/** The tool itself requires an approval. */
+const asking = { needsApproval: true }
 const calls = [said("m", "mail"), said("r", "refund", { euros: 800 }), said("l", "look")]
 
 /** Makes a request whose refund asks for an approval. Each `respond` is a further request with a `toolscope` of its own. */
@@ -92,7 +94,7 @@ for (const [name, generate] of both)
   })
 
 it("an expiry that cannot be enforced is refused before anybody is asked", async () => {
-  const tools = { send: tool({ inputSchema: z.object({}), needsApproval: true, execute: async () => "sent" }) }
+  const tools = { send: tool({ inputSchema: z.object({}), ...asking, execute: async () => "sent" }) }
   const wrong = await toolscope(tools, { approvalExpires: "soon" as never }).catch(String)
   assert.include(wrong as string, 'approvalExpires must be a duration such as "10 minutes", got "soon"')
   await using ts = await toolscope(tools, { approvalExpires: 1_000 })

@@ -2,7 +2,18 @@
  * Edits, expiry and `approveFirst`, through promises.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { all, answer, atomic, call, contract, openLog, openSession, run, tool } from "@toolscope/promise"
+import {
+  all,
+  answer,
+  atomic,
+  call,
+  contract,
+  openLog,
+  openSession,
+  type QuestionError,
+  run,
+  tool
+} from "@toolscope/promise"
 import * as z from "zod"
 
 const shop = () => {
@@ -44,7 +55,7 @@ describe("an approval", () => {
     const options = { tools: [refund, mail], approveFirst: true, session: { id: "s", log } }
     const { id } = (await run(plan, options)).questions[0]!
     const refused: unknown = await answer(log, "s", id, { approved: true, args: { euros: 80 } }).catch(
-      (e) => e.reason._tag
+      (error: unknown) => (error as QuestionError).reason._tag
     )
     assert.deepStrictEqual([seen, refused], [[], "MalformedAnswer"])
     await answer(log, "s", id, true)

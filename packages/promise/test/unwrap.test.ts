@@ -20,7 +20,7 @@ const find = tool({
 const errorOf = (promise: Promise<unknown>): Promise<any> =>
   promise.then(
     () => assert.fail("fulfilled"),
-    (error) => error
+    (error: unknown) => error
   )
 
 describe("runCall", () => {

@@ -14,7 +14,7 @@ const Find = Tool.make("find", {
   handler: ({ id }) => (id === "a" ? Effect.succeed("found") : Effect.fail(new NotFound({ id })))
 })
 
-const failureOf = <A, E>(plan: Plan.Plan<A, E, never, unknown>) => Effect.flip(Fanout.unwrap(Fanout.run(plan)))
+const failureOf = <A, E>(plan: Plan.Plan<A, E>) => Effect.flip(Fanout.unwrap(Fanout.run(plan)))
 const tagOf = (error: unknown) => (error as { readonly _tag: string })._tag
 
 describe("a typed error comes out", () => {

@@ -25,7 +25,7 @@ const echo = (parameters: Tool.AnySchema, options: Partial<Tool.Options<any, any
 const Refund = z.object({ order: z.string(), euros: z.number().transform((euros) => euros * 100) })
 const refund = Plan.call(echo(Refund), { order: "a", euros: 800 })
 
-const start = <A, E>(plan: Plan.Plan<A, E, never, unknown>, options: Fanout.Options = {}) =>
+const start = <A, E>(plan: Plan.Plan<A, E>, options: Fanout.Options = {}) =>
   Effect.gen(function* () {
     const handle = yield* Fanout.start(plan, options)
     yield* untilQuiet

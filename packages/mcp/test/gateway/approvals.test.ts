@@ -24,7 +24,7 @@ describe("an approval at the gateway", () => {
       const { call } = yield* connect(tools, {
         elicit: ({ message }) => {
           messages.push(message)
-          return { action: "accept", content: { approved: true, ...forms.shift() } as never }
+          return { action: "accept", content: { approved: true, ...forms.shift() } }
         }
       })
       const result = yield* call("refund", { to: "a\u200bda", euros: 800 })

@@ -1,0 +1,148 @@
+/**
+ * **Code mode** lets a model write a small TypeScript program instead of a list of tool calls. The program runs in a sandbox, and
+ * each of its calls is a Toolscope call. Its `Promise.all` and `Promise.race` stop their losers and wait for them.
+ *
+ * @since 0.2.0
+ */
+import { Fanout, type FanoutError, type PlanError, Tool } from "@toolscope/core"
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { Call, CodeError } from "./CodeError.ts"
+import { descriptionOf } from "./internal/declarations.ts"
+import { execute } from "./internal/host.ts"
+import { limitsOf } from "./internal/limits.ts"
+
+/**
+ * What one program may use. Past a limit the program ends with a `CodeError`, apart from `logs`. A stored program keeps the
+ * limits with which it started.
+ *
+ * @since 0.2.0
+ */
+export interface Limits {
+  /** How long the program may compute in total. Waiting for calls, sleeps and people does not count. Default 5 seconds. */
+  readonly time?: Duration.Input
+  /** The most bytes that the sandbox may allocate, and the most characters of all parameters together. Default 64 MiB. */
+  readonly memory?: number
+  /** The most bytes of stack, up to 512 KiB. A deeper recursion throws a `RangeError` in the program. Default 256 KiB. */
+  readonly stack?: number
+  /** The most characters of the source. Default 100,000. */
+  readonly source?: number
+  /** The most characters of the returned value, as JSON. Default 1,000,000. */
+  readonly output?: number
+  /** The most characters that `console` keeps. A note marks where the rest was dropped. Default 50,000. */
+  readonly logs?: number
+  /** The most calls. The program may also have three times as many sleeps and `atomic` blocks. Default 10,000. */
+  readonly calls?: number
+}
+
+/**
+ * @since 0.2.0
+ */
+export interface Options {
+  /** The limits of each program. */
+  readonly sandbox?: Limits
+  /**
+   * The most characters that the types of the tools may take in the description. Above that, the description only names the
+   * tools, and a program looks their types up with `describeTools`. Default 12,000.
+   */
+  readonly declarations?: number
+  /** How long a program may take, with its calls and sleeps but without waiting for people. Default: no limit. */
+  readonly totalTimeout?: Duration.Input
+}
+
+/**
+ * What a program has returned, logged and done. Empty fields are absent.
+ *
+ * @since 0.2.0
+ */
+export const Result = Schema.Struct({
+  /** The returned value as JSON. A `Map` becomes an object, a `Set` an array, and a bigint or an error becomes text. */
+  value: Schema.optionalKey(Schema.Json),
+  logs: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** Every call that failed, was stopped or changed something. */
+  calls: Schema.optionalKey(Schema.Array(Call))
+})
+
+/**
+ * @since 0.2.0
+ */
+export type Result = typeof Result.Type
+
+/**
+ * The services that the handlers of these tools need.
+ *
+ * @since 0.2.0
+ */
+export type Services<T> = T extends Tool.Tool<any, any, any, any, infer R> ? R : never
+
+const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "The program" }) })
+
+/**
+ * Makes the tool `run_code`, which runs the program in its parameter `code`. Its description tells a model the rules of a
+ * program and the types of `tools`.
+ *
+ * `run_code` is a tool made of tools. So each call of a program has its own schema, contract, timeout and approval, and counts
+ * against the budgets and limits around it. Under `Session.run`, a program continues in another process with the same results,
+ * times and random numbers.
+ *
+ * Throws a `RangeError` if a limit is invalid, and a `TypeError` if two tools have the same name.
+ *
+ * @example
+ * ```ts
+ * import { CodeMode } from "@toolscope/code"
+ * import { Contract, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ * import * as Schema from "effect/Schema"
+ *
+ * const Rate = Tool.make("rate", { success: Schema.Finite, contract: Contract.readOnly, handler: () => Effect.succeed(1.1) })
+ * console.log(CodeMode.tool([Rate]).description.includes("rate(): Promise<number>")) // => true
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const tool = <T extends Tool.Base>(
+  tools: ReadonlyArray<T>,
+  options: Options = {}
+): Tool.Tool<"run_code", { readonly code: string }, Result, CodeError, Services<T>> => {
+  const { declarations = 12_000, totalTimeout } = options
+  const all = tools as unknown as ReadonlyArray<Tool.Any>
+  const setup = { tools: new Map(all.map((one) => [one.name, one])), limits: limitsOf(options.sandbox) }
+  return Tool.composite("run_code", {
+    tools: all,
+    description: descriptionOf(all, declarations),
+    parameters: Parameters,
+    success: Result,
+    failure: CodeError,
+    ...(totalTimeout === undefined ? {} : { totalTimeout }),
+    handler: ({ code }) => execute(code, setup)
+  })
+}
+
+/**
+ * Runs a program as one fan-out, with the options of {@link tool} and of `Fanout.run`.
+ *
+ * Fails with a `CodeError` if the program ends without a value, with a `FanoutError` if it is stopped from outside, and with
+ * a `PlanError` if a setting is invalid.
+ *
+ * @example
+ * ```ts
+ * import { CodeMode } from "@toolscope/code"
+ * import { Contract, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const Cache = Tool.make("cache", { contract: Contract.readOnly, handler: () => Effect.never })
+ * const Database = Tool.make("database", { contract: Contract.readOnly, handler: () => Effect.succeed(42) })
+ * const code = "return Promise.race([tools.cache(), tools.database()])"
+ * const { calls, value } = await Effect.runPromise(CodeMode.run(code, [Cache, Database]))
+ * console.log(value, calls?.[0]?.tool, calls?.[0]?.outcome) // => 42 cache Cancelled
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const run = <T extends Tool.Base>(
+  code: string,
+  tools: ReadonlyArray<T>,
+  { sandbox = {}, ...options }: Omit<Options, "declarations"> & Fanout.Options = {}
+): Effect.Effect<Result, CodeError | FanoutError.FanoutError<CodeError> | PlanError.PlanError, Services<T>> =>
+  Fanout.call(tool(tools, { sandbox, declarations: 0 }), { code }, options)

@@ -1,0 +1,161 @@
+/**
+ * Turns a program's request for a call into a child run, and the end of that run into an event.
+ */
+import { ExactJson, Fanout, Judgement, PlanDocument, type PlanError, Report, type Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { Scope } from "effect/Scope"
+import { noSuchTool } from "./failure.ts"
+import { Ledger, messageOf } from "./ledger.ts"
+import type { Command, Event } from "./protocol.ts"
+import { mayHaveSecrets, Secrets } from "./secrets.ts"
+
+type CallCommand = Extract<Command, { readonly op: "call" }>
+
+/** An event, and what to note once the program has taken it. */
+export interface Arrival {
+  readonly event: Event
+  readonly taken?: () => void
+}
+
+/** A request that is under way. Its `arrival` comes in a turn of the handler, so a replay gets it in the same order. */
+export interface Started {
+  readonly arrival: Effect.Effect<Arrival>
+  readonly stop: Effect.Effect<unknown>
+}
+
+export const errorEvent = (id: number, fields: object, at = 0): Event => ({
+  id,
+  at,
+  isOk: false,
+  json: ExactJson.stringify(fields)
+})
+
+/** A number that is too large to be exact gets an exponent, so that the program does not take it for a bigint. */
+const jsonOf = (value: unknown): string => {
+  if (value === undefined) return ""
+  const json = ExactJson.stringify(value)
+  if (!/\d{16}/.test(json)) return json
+  const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => unknown }
+  return JSON.stringify(value, (_, one: unknown) => {
+    if (typeof one === "bigint") return rawJSON(String(one))
+    return typeof one === "number" && Number.isFinite(one) && Math.abs(one) > Number.MAX_SAFE_INTEGER
+      ? rawJSON(one.toExponential())
+      : one
+  })
+}
+
+const maxFaults = 5
+
+const refusalOf = ({ faults }: PlanError.PlanError, tool: string): string =>
+  faults
+    .slice(0, maxFaults)
+    .map(({ message, pointer }) => {
+      const place = /\/params(\/.*)$/.exec(pointer)?.[1]
+      const own = message.replace(`${JSON.stringify(tool)}: `, "")
+      return place === undefined ? own : `${place}: ${own}`
+    })
+    .join("; ")
+
+/** The calls of one program. */
+export class Calls {
+  readonly ledger: Ledger = new Ledger()
+  private readonly secrets = new Secrets()
+  private readonly tools: ReadonlyMap<string, Tool.Any>
+  private count = 0
+
+  constructor(tools: ReadonlyMap<string, Tool.Any>) {
+    this.tools = tools
+  }
+
+  /** Starts a call. A refusal is known at once, and comes as an arrival. */
+  start(command: CallCommand, isInBlock: boolean): Effect.Effect<Started | Arrival, never, Scope> {
+    const number = ++this.count
+    const refuse = (why: string, fields: object = {}): Effect.Effect<Arrival> => {
+      this.ledger.refuse(command, why)
+      const message = `${command.tool}: ${why}`
+      return Effect.succeed({
+        event: errorEvent(command.id, { name: "Refused", message, tool: command.tool, ...fields })
+      })
+    }
+    const tool = this.tools.get(command.tool)
+    if (tool === undefined) return refuse(noSuchTool(command.tool, [...this.tools.values()]))
+    if (isInBlock && tool.contract.effect !== "none" && tool.contract.compensate === undefined)
+      return refuse("it cannot be undone, so atomic does not allow it. Call it after the block")
+    const params = this.paramsOf(command, tool)
+    if (typeof params === "string") return refuse(params)
+    const permission = this.ledger.begin(command, tool)
+    if ("refusal" in permission) return refuse(permission.refusal, { isRepeat: true })
+    const { key } = permission
+    const call = {
+      id: `call${number}`,
+      call: tool.name,
+      params: params.value,
+      ...(key === undefined ? {} : { idempotencyKey: key })
+    }
+    return PlanDocument.decode({ toolscope: 1, plan: { all: [call] } }, [tool]).pipe(
+      Effect.flatMap(({ plan }) => Fanout.start(plan)),
+      Effect.map((handle): Started => ({
+        arrival: Effect.map(handle.report, (report) => this.arrivalOf(command, tool, report, key)),
+        stop: handle.stop("the program no longer needs it")
+      })),
+      Effect.catch((error) => refuse(refusalOf(error, tool.name)))
+    ) as Effect.Effect<Started | Arrival, never, Scope>
+  }
+
+  /** Returns the parameters, or why they cannot be passed. */
+  private paramsOf({ params }: CallCommand, tool: Tool.Any): { readonly value: unknown } | string {
+    try {
+      const value = ExactJson.parse(params)
+      if (isTooDeep(value)) return `the parameters nest more than ${maxDepth} levels deep`
+      if (!mayHaveSecrets(params)) return { value }
+      return Option.getOrElse(
+        Option.map(this.secrets.reveal(tool, value), (value) => ({ value })),
+        () => "a secret may only be passed to a parameter that is a secret too"
+      )
+    } catch (error) {
+      return `the parameters are not JSON: ${String(error)}`
+    }
+  }
+
+  private arrivalOf({ id }: CallCommand, tool: Tool.Any, report: Report.Report, given: string | undefined): Arrival {
+    const [typed] = report.calls
+    const call = Judgement.forModel(Report.callToJson(typed!))
+    const [effect, second] = call.effects
+    // the key of a first effect is also the key of its call, but later ones could not be reproduced from it
+    const key =
+      second === undefined && effect !== undefined && (effect.key === given || effect.key.endsWith("#0"))
+        ? effect.key
+        : undefined
+    const { outcome } = typed!
+    const ended = { call, key, denial: outcome._tag === "Denied" ? outcome.why : undefined }
+    const taken = (): void => this.ledger.end(id, ended)
+    if (outcome._tag !== "Succeeded") {
+      const why = messageOf(ended)
+      const message = why === "" ? tool.name : `${tool.name}: ${why}`
+      return {
+        taken,
+        event: errorEvent(
+          id,
+          { name: call.outcome, message, tool: tool.name, details: call.error?.details },
+          call.settledAt
+        )
+      }
+    }
+    const masked = jsonOf(call.value)
+    const json = mayHaveSecrets(masked) ? jsonOf(this.secrets.hide(tool, call.value, outcome.value)) : masked
+    return { taken, event: { id, isOk: true, json, at: call.settledAt } }
+  }
+}
+
+/** Schemas are recursive, and could overflow the host's stack. */
+const maxDepth = 100
+
+const isTooDeep = (json: unknown): boolean => {
+  let level = [json]
+  for (let depth = 0; level.length > 0; depth++) {
+    if (depth > maxDepth) return true
+    level = level.flatMap((one): Array<unknown> => (typeof one === "object" && one !== null ? Object.values(one) : []))
+  }
+  return false
+}

@@ -1,0 +1,143 @@
+/**
+ * Every call of a program is a Toolscope call.
+ */
+import { Attempt, Contract, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
+import { describe, expect, it } from "vitest"
+import { CodeMode } from "../src/index.ts"
+import { inThisThread, run, world } from "./world.ts"
+
+describe("a call whose outcome is unknown", () => {
+  const hanging = (contract: Contract.Contract) => {
+    const keys: Array<string> = []
+    const handler = () =>
+      Effect.flatMap(Attempt.current, ({ idempotencyKey }) =>
+        keys.push(idempotencyKey) === 1 ? Effect.never : Effect.void
+      )
+    const parameters = Schema.Struct({ a: Schema.Finite, b: Schema.Finite })
+    return { keys, tools: [Tool.make("send", { contract, parameters, timeout: 100, handler })] }
+  }
+  const acting = (repeat: "never" | "keyed" | "natural") =>
+    Contract.make({ effect: "additive", interruption: "anywhere", repeat })
+  const twice = `await tools.send({ a: 1, b: 2 }).catch(() => {})\nawait tools.send({ b: 2, a: 1 })`
+
+  it("is not repeated, but one with other parameters starts", async () => {
+    const { keys, tools } = hanging(acting("never"))
+    const { error, outcomes } = await run(`${twice}.finally(() => tools.send({ a: 1, b: 3 }))`, { tools })
+    expect(error).toMatch(/Refused: send: the same call on line 1 may have happened/)
+    expect([keys.length, outcomes]).toEqual([2, ["send Unknown inDoubt", "send Refused", "send Succeeded remain"]])
+  })
+
+  it("is what retry reports", async () => {
+    const { keys, tools } = hanging(acting("never"))
+    const { error } = await run(`await retry(5, () => tools.send({ a: 1, b: 2 }))`, { tools })
+    expect([keys.length, error]).toEqual([1, expect.stringMatching(/Unknown: send: .*It may have happened/)])
+  })
+
+  it.each([
+    ["keyed", 1],
+    ["natural", 2]
+  ] as const)("is repeated if its contract is %s", async (repeat, distinctKeys) => {
+    const { keys, tools } = hanging(acting(repeat))
+    expect((await run(twice, { tools })).error).toBeUndefined()
+    expect([keys.length, new Set(keys).size]).toEqual([2, distinctKeys])
+  })
+
+  it("is repeated once it has been undone", async () => {
+    const { keys, tools } = hanging(
+      Contract.make({ effect: "additive", interruption: "anywhere", compensate: () => Effect.void })
+    )
+    expect(
+      (await run(`await retry(2, () => atomic(() => tools.send({ a: 1, b: 2 })))`, { tools })).error
+    ).toBeUndefined()
+    expect(keys).toHaveLength(2)
+  })
+})
+
+describe("the fan-out around a program", () => {
+  it("limits the concurrency of its calls", async () => {
+    expect(
+      await run(`await Promise.all([1, 2, 3, 4].map(() => tools.get({ ms: 100 })))`, { concurrency: 2 })
+    ).toMatchObject({ millis: 200 })
+  })
+
+  it("gives each call its timeout, but not the program", async () => {
+    const { error, millis } = await run(`await tools.get({ ms: 80 }); await sleep(500); await tools.get({ ms: 200 })`, {
+      timeout: 100
+    })
+    expect([error, millis]).toEqual([expect.stringMatching(/no answer within 100 ms/), 680])
+  })
+
+  it("charges its calls to the budget", async () => {
+    const { error, lines } = await run(`for (let i = 0; ; i++) await tools.put({ id: "p" + i })`, {
+      budget: { attempts: 3 }
+    })
+    expect([error, lines]).toEqual([expect.stringMatching(/budget exceeded/), ["put p0", "put p1"]])
+  })
+
+  it("stops the program, runs no more of its code, undoes its open block, and lists its calls", async () => {
+    const code = `await tools.put({ id: "a" })
+      await atomic(async () => { try { await tools.hold({ id: "b" }); await tools.hold({ ms: 5000 }) } finally { await tools.hold({ id: "finally" }) } })`
+    const { call, lines } = await run(code, { signal: AbortSignal.timeout(1_000) })
+    expect(lines).toEqual(["put a", "hold b", "undo b"])
+    expect(call.calls!.map(({ effects, tool }) => [tool, ...effects.map(({ state }) => state)])).toEqual([
+      ["put", "committed"],
+      ["hold", "compensated"],
+      ["hold"]
+    ])
+  })
+
+  it("is made by CodeMode.run, whose error is the program's", async () => {
+    const error = await Effect.runPromise(
+      Effect.flip(CodeMode.run(`throw new Error("no")`, world().tools)).pipe(inThisThread()) as Effect.Effect<any>
+    )
+    expect([error._tag, error.message]).toEqual(["CodeError", "line 1: Error: no"])
+  })
+})
+
+describe("data", () => {
+  const reads = { contract: Contract.readOnly }
+
+  it("keeps every digit, in both directions", async () => {
+    const Next = Tool.make("next", {
+      ...reads,
+      parameters: Schema.Struct({ id: Schema.BigInt }),
+      handler: ({ id }) => Effect.succeed({ id: id + 1n, large: 1e20 })
+    })
+    const code = `const { id, large } = await tools.next({ id: 4100200300400500601n }); return [(await tools.next({ id })).id, large / 10]`
+    expect(await run(code, { tools: [Next] })).toMatchObject({ value: ["4100200300400500603", 1e19] })
+  })
+
+  it("passes a secret from tool to tool, but never to the program", async () => {
+    const token = Schema.Struct({ token: Schema.Redacted(Schema.String) })
+    const Login = Tool.make("login", {
+      ...reads,
+      success: token,
+      handler: () => Effect.succeed({ token: Redacted.make("hunter2") })
+    })
+    const Use = Tool.make("use", {
+      ...reads,
+      parameters: token,
+      handler: ({ token }) => Effect.succeed(Redacted.value(token).length)
+    })
+    const code = `const { token } = await tools.login(); return [token, await tools.use({ token }), await tools.get({ id: token }).catch(String)]`
+    const { call, value } = await run(code, { tools: [Login, Use] })
+    expect(value).toEqual([
+      "<redacted #1>",
+      7,
+      "Refused: get: a secret may only be passed to a parameter that is a secret too"
+    ])
+    expect(JSON.stringify(call)).not.toContain("hunter2")
+  })
+
+  it("hides the place of a handler's bug", async () => {
+    const Bug = Tool.make("bug", { ...reads, handler: () => Effect.die(new Error("oops")) })
+    const { value } = await run(`return tools.bug().catch((e) => JSON.stringify([e.message, e.details]))`, {
+      tools: [Bug]
+    })
+    expect(value).toMatch(/oops/)
+    expect(value).not.toMatch(/calls\.test/)
+  })
+})

@@ -63,5 +63,5 @@ for (const [name, run] of both)
 
 it("refuses a list of tools beside the fields of a contract", async () => {
   const error = await toolscope(tools, { contracts: { settle: { effect: "none", tools: [mail] } } }).catch(String)
-  assert.match(String(error), /contracts.settle lists tools, so its contract follows from theirs/)
+  assert.match(error as string, /contracts.settle lists tools, so its contract follows from theirs/)
 })

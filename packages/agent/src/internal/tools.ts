@@ -26,7 +26,7 @@ export const fanoutName = "fanout"
 const fanoutTool: Offered = {
   name: fanoutName,
   description: PlanDocument.description,
-  schema: PlanDocument.jsonSchemaOf([], { form: "compact" }) as Offered["schema"],
+  schema: PlanDocument.jsonSchemaOf([], { form: "compact" }),
   isStrict: false
 }
 

@@ -99,9 +99,7 @@ export const toTool = (
     }
   }
   const said = options.contract
-  return (
-    "tools" in said ? composite({ ...common, tools: said.tools } as never) : tool({ ...common, contract: said })
-  ) as Tool
+  return "tools" in said ? composite({ ...common, tools: said.tools } as never) : tool({ ...common, contract: said })
 }
 
 /** The AI SDK has checked the input. */

@@ -147,7 +147,7 @@ type Fields = {
   /** A fan-out starts although these, which it names in `despite`, were left behind and may still act. */
   readonly "session.overridden": { readonly leftBehind: ReadonlyArray<string> }
   /** The counts of the loop guard start again, because a person has sent a message or the application said so. */
-  readonly "session.failuresForgotten": Record<never, never>
+  readonly "session.failuresForgotten": unknown
   readonly "session.closed": { readonly cohorts: number; readonly budget: Usage }
 }
 

@@ -7,6 +7,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { prng } from "../support.ts"
 import { Play } from "./programs/play.ts"
+import { subjectOf } from "./programs/program.ts"
 import { scenarioOf } from "./programs/scenario.ts"
 import { batchesOf, expectNoFailure } from "./programs/seeds.ts"
 
@@ -23,7 +24,7 @@ describe("a random program ends, repeats nothing that it must not, and reports w
       await expectNoFailure(seeds, async (seed) => {
         const random = prng(seed)
         const scenario = scenarioOf(random)
-        const play = new Play(scenario, random)
+        const play = new Play(scenario, random, subjectOf(scenario))
         const faults = await play.faults()
         for (const end of play.ends) ends.add(end)
         return faults.length === 0 ? undefined : [...faults, JSON.stringify(scenario)].join("\n")

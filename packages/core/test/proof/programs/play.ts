@@ -5,12 +5,18 @@
 import { Journal, Log, type Question, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
-import { type End, endOf, type Fate, isCut, recordErrors, survives } from "./process.ts"
-import { programOf } from "./program.ts"
-import type { Random, Scenario } from "./scenario.ts"
-import { toolsOf, World } from "./world.ts"
+import { type End, endOf, type Fate, isCut, type Process, recordErrors, survives } from "./process.ts"
+import type { Processes, Random } from "./scenario.ts"
+import { type Tools, toolsOf, World } from "./world.ts"
 
 type Value = ReadonlyArray<string>
+
+/** The program under test. */
+export interface Subject {
+  readonly load: (tools: Tools, world: World, isAlive: () => boolean) => ReturnType<Process<Value>["load"]>
+  /** Adds its own faults to the world, once the program has ended and has left nothing behind. */
+  readonly judge: (world: World, value: Value) => void
+}
 
 export class Play {
   /** How each process ended. */
@@ -18,10 +24,12 @@ export class Play {
   private readonly world = new World()
   private readonly log = Log.memory()
   private readonly journal = Journal.memory()
-  private readonly scenario: Scenario
+  private readonly scenario: Processes
+  private readonly subject: Subject
   private readonly random: Random
 
-  constructor(scenario: Scenario, random: Random) {
+  constructor(scenario: Processes, random: Random, subject: Subject) {
+    this.subject = subject
     this.scenario = scenario
     this.random = random
   }
@@ -54,10 +62,7 @@ export class Play {
       session: scenario.session,
       log,
       isLogSlow: ends.length >= scenario.slowLogFrom,
-      load: (isAlive) => {
-        const tools = toolsOf(world, isAlive)
-        return { program: programOf(scenario, tools, world), tools: Object.values(tools) }
-      },
+      load: (isAlive) => this.subject.load(toolsOf(world, isAlive), world, isAlive),
       provide: Effect.provideService(Journal.Current, this.journal)
     })
     ends.push(end.kind)
@@ -120,8 +125,7 @@ export class Play {
       const isWhole = !mustFail && children.every((child) => paths.includes(child))
       if (!isWhole && paths.some((path) => path.startsWith(at))) faults.push(`${at} is left half done`)
     }
-    if (scenario.shape.kind === "atomic" && value[0] !== "succeeded")
-      for (const key of booked) faults.push(`${key} outlives its atomic`)
+    this.subject.judge(this.world, value)
   }
 
   /** A program that has ended returns the same value again, and starts no tool. */

@@ -5,6 +5,7 @@ import { Contract, Fanout, Plan, Question, Questions, Session } from "@toolscope
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
+import type { Subject } from "./play.ts"
 import { type Caller, isCaller, isPlanner, type Planner, type Policy, type Scenario, type Shape } from "./scenario.ts"
 import type { Booker, Tools, World } from "./world.ts"
 
@@ -66,11 +67,11 @@ const both = <A, B, E, F>(first: Effect.Effect<A, E>, second: Effect.Effect<B, F
 const fork = <A>(effect: Effect.Effect<A>) => Effect.forkChild(effect, { startImmediately: true })
 
 /** Answers with the prompt, as `Play` does between two processes. */
-const answering = Questions.answering(({ id, kind, prompt }, { answer }) =>
+export const answering = Questions.answering(({ id, kind, prompt }, { answer }) =>
   Effect.andThen(Effect.sleep(4), answer(id, kind === "approval" ? true : prompt))
 )
 
-export const programOf = (scenario: Scenario, tools: Tools, { atomics, faults }: World): Program => {
+const programOf = (scenario: Scenario, tools: Tools, { atomics, faults }: World): Program => {
   const { isAnswered, permits, shape: root } = scenario
   const limits = permits === undefined ? {} : { limits: { concurrency: permits } }
 
@@ -170,3 +171,11 @@ export const programOf = (scenario: Scenario, tools: Tools, { atomics, faults }:
   // otherwise a fan-out in the background would wait for its answers
   return Effect.provide(program, isAnswered ? answering : Questions.suspend)
 }
+
+export const subjectOf = (scenario: Scenario): Subject => ({
+  load: (tools, world) => ({ program: programOf(scenario, tools, world), tools: Object.values(tools) }),
+  judge: ({ booked, faults }, value) => {
+    if (scenario.shape.kind === "atomic" && value[0] !== "succeeded")
+      for (const key of booked) faults.push(`${key} outlives its atomic`)
+  }
+})

@@ -81,9 +81,9 @@ export interface Planner {
 
 export type Shape = Call | Policy | Caller | Planner
 
-export interface Scenario {
+/** How the processes of a session run and end. */
+export interface Processes {
   readonly session: string
-  readonly shape: Shape
   readonly permits: number | undefined
   /** Whether a function in the process answers all questions, so that the program is never suspended. */
   readonly isAnswered: boolean
@@ -91,6 +91,10 @@ export interface Scenario {
   readonly slowLogFrom: number
   /** The fates of the first processes. Later ones survive. */
   readonly fates: ReadonlyArray<Fate>
+}
+
+export interface Scenario extends Processes {
+  readonly shape: Shape
 }
 
 /** Most of these contain a character that places, keys or question ids use as a separator. */
@@ -140,13 +144,13 @@ export const scenarioOf = (random: Random): Scenario => {
   // only a planner at the root tests how a program replays several fan-outs
   const among = random.pick([kinds, planners])
   const shape = random.int(4) === 0 ? stoppedAtomic(random) : shapeOf(random, 1 + random.int(3), among)
-  const slowLogFrom = random.pick([0, 1, 100])
-  return {
+  return { shape, ...processesOf(random, random.pick([0, 1, 100])) }
+}
+
+export const processesOf = (random: Random, slowLogFrom: number): Processes => ({
     session: random.pick(["s", "ann@x.com", "users/1@2"]),
-    shape,
     permits: random.pick([undefined, undefined, 1, 2]),
     isAnswered: random.int(5) === 0,
     slowLogFrom,
     fates: Array.from({ length: random.int(5) }, () => fateOf(random))
-  }
-}
+})

@@ -21,7 +21,7 @@ import type { Amounts } from "./Budget.ts"
 import type { CallError, NotReached } from "./CallError.ts"
 import type { Contract, Done } from "./Contract.ts"
 import { show } from "./internal/data/json.ts"
-import { contractOf, type HandlerError, withOwnErrors } from "./internal/tool/composite.ts"
+import { contractOf, type HandlerError } from "./internal/tool/composite.ts"
 import { guarded as guardedHandler, withDefaults } from "./internal/tool/running.ts"
 import { withUndo } from "./internal/tool/undoOptions.ts"
 import { parametersOf } from "./internal/tool/parametersSchema.ts"
@@ -522,7 +522,7 @@ export const composite: {
     name,
     { ...options, timeout, contract: contractOf(tools) },
     {
-      handler: Effect.succeed((params: never) => withOwnErrors(handle(params))),
+      handler: Effect.succeed(handle),
       ...(handler === undefined ? { answers: "encoded", drives: "promise" } : { answers: "value", drives: "effect" })
     }
   )

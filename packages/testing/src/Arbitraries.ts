@@ -17,6 +17,7 @@ import { index, int, maybe, object, one, rarely, value } from "./internal/arbitr
 import * as plans from "./internal/arbitraries/plans.ts"
 import * as askers from "./internal/arbitraries/questions.ts"
 import * as planners from "./internal/arbitraries/sessions.ts"
+import { composites } from "./internal/arbitraries/composites.ts"
 import * as Zoo from "./Zoo.ts"
 
 /**
@@ -114,7 +115,7 @@ export const Scenario = Schema.Struct({
   /** A document in the plan format. */
   plan: Schema.Json,
   interruption: Schema.optionalKey(Interruption),
-  /** Lets tools ask people. The tools then include `agent`, `acting` and `steadfast`, as in a session. */
+  /** Lets tools ask people. The tools then include `agent`, `acting`, `steadfast`, `steps` and `reversible`, as in a session. */
   questions: Schema.optionalKey(QuestionsData),
   schedule: Schedule
 })
@@ -163,7 +164,8 @@ export type Move = typeof Move.Type
 
 /**
  * A complete session: its tools, its limits, the moves of its planner, and the order in which fibers run. Three sub-agents (`Zoo.agent`) are
- * added to its tools: `agent` only reads, `acting` changes things, and `steadfast` does so without ever being interrupted.
+ * added to its tools: `agent` only reads, `acting` changes things, and `steadfast` does so without ever being interrupted. So are two tools made of
+ * tools (`Zoo.composite`): `steps` lists all others, and `reversible` those that can be undone.
  *
  * @since 0.1.0
  */
@@ -362,7 +364,8 @@ export const agentsOf = (
   const own = toolsOf(tools)
   const over = (below: ReadonlyArray<Tool.Any>) => [
     ...own,
-    ...Object.entries(planners.agents).map(([name, contract]) => Zoo.agent(name, contract, { tools: below, around }))
+    ...Object.entries(planners.agents).map(([name, contract]) => Zoo.agent(name, contract, { tools: below, around })),
+    ...Object.entries(composites).map(([name, lists]) => Zoo.composite(name, below.filter(lists)))
   ]
   return over(over(own))
 }

@@ -196,6 +196,36 @@ export const agent = <const Name extends string>(
   })
 }
 
+/**
+ * Creates a tool made of `tools`, which follows the same script as {@link agent}. With `atomic`, it runs its `plan` and then the `second` one in
+ * an atomic scope. `regrets` runs them in parallel and then fails the scope, and `races` lets two scopes race.
+ *
+ * @example
+ * ```ts
+ * import { Fanout, Plan } from "@toolscope/core"
+ * import { Zoo } from "@toolscope/testing"
+ * import * as Effect from "effect/Effect"
+ *
+ * const Steps = Zoo.composite("steps", [Zoo.tools.undoable])
+ * const plan = { toolscope: 1, plan: { call: "undoable", params: { then: "commit" } } }
+ * const error = await Effect.runPromise(Effect.flip(Fanout.run(Plan.call(Steps, { does: "regrets", plan, strict: true }))))
+ * console.log(Fanout.reportOf(error)?.calls[0]?.effects.map(({ state }) => state)) // => [ 'compensated', 'compensated' ]
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const composite = <const Name extends string>(
+  name: Name,
+  tools: ReadonlyArray<Tool.Any>
+): Tool.Tool<Name, AgentScript, Schema.Json, behaviour.Broken, never> =>
+  Tool.composite(name, {
+    tools,
+    parameters: AgentScript,
+    success: Schema.Json,
+    failure: behaviour.Broken,
+    handler: subagent.asAgent(tools, () => undefined)
+  })
+
 /** The handler is called on the fiber of its attempt. */
 const currentAttempt = (): Attempt.Attempt => Context.get(Fiber.getCurrent()!.context, Attempt.Current)!
 

@@ -90,6 +90,12 @@ describe("the handler of a tool made of tools", () => {
     assert.deepStrictEqual(await askedBy(asking), ["trip"])
   })
 
+  it("keeps the answer of an uninterruptible handler that is stopped", async () => {
+    const handler = () => Effect.uninterruptible(Effect.delay(Effect.succeed("late"), 50))
+    const report = await finish(reportOf(Plan.deadline(Plan.call(Tool.composite("a", { tools: [], handler })), 10)))
+    assert.deepStrictEqual(report.calls[0].outcome, { _tag: "Succeeded", value: "late" })
+  })
+
   it("fails with its own typed error", async () => {
     const handler = () => Effect.fail(new SoldOut({ what: "car" }))
     const { outcome } = await callOf(Tool.composite("trip", { tools: [], failure: SoldOut, handler }))

@@ -12,6 +12,7 @@ import type { StopReason } from "../../Format.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
+import { withOwnErrors } from "../tool/composite.ts"
 
 type Success = { readonly _tag: "success"; readonly value: unknown } & codec.Encoded
 
@@ -34,7 +35,7 @@ export type AttemptEnd =
 /** Classifies the exit of a handler. */
 export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): AttemptEnd => {
   if (exit._tag === "Success") return answered(tool, exit.value)
-  const { reasons } = exit.cause
+  const { reasons } = tool.tools === undefined ? exit.cause : withOwnErrors(exit.cause)
   const die = reasons.find(Cause.isDieReason)
   const fails = reasons.filter(Cause.isFailReason)
   const { contract } = tool

@@ -3,7 +3,6 @@
  * failure.
  */
 import * as Cause from "effect/Cause"
-import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import { CallError, Denied, describe, InnerFailed, isCallError, setCause } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
@@ -79,13 +78,9 @@ interface FailedFanout {
   }
 }
 
-/** Turns the errors that a handler lets through into the end of its call. */
-export const withOwnErrors = <A, R>(handled: Effect.Effect<A, unknown, R>): Effect.Effect<A, unknown, R> =>
-  Effect.catchCause(handled, (cause) =>
-    Effect.failCause(
-      Cause.fromReasons(cause.reasons.map((reason) => (Cause.isFailReason(reason) ? reasonFor(reason.error) : reason)))
-    )
-  )
+/** Replaces the errors that a handler has let through by those that end its call. */
+export const withOwnErrors = ({ reasons }: Cause.Cause<unknown>): Cause.Cause<unknown> =>
+  Cause.fromReasons(reasons.map((reason) => (Cause.isFailReason(reason) ? reasonFor(reason.error) : reason)))
 
 /** A denial is a defect, as in `Question.ask`: that makes the outcome `Denied`. */
 const reasonFor = (error: unknown): Cause.Reason<unknown> => {
@@ -95,8 +90,9 @@ const reasonFor = (error: unknown): Cause.Reason<unknown> => {
   if (isCallError(error)) {
     const { _tag } = error.reason
     if (_tag === "Denied") return Cause.makeDieReason(error)
-    // the promise of the handler itself was rejected, or a tool made of tools inside has already explained its failure
-    return _tag === "Rejected" || _tag === "InnerFailed" ? Cause.makeFailReason(error) : failed(error.message, error)
+    // the handler itself threw or was rejected, or a tool made of tools inside has already explained its failure
+    const isExplained = _tag === "Threw" || _tag === "Rejected" || _tag === "InnerFailed"
+    return isExplained ? Cause.makeFailReason(error) : failed(error.message, error)
   }
   if (tag === "PlanError" || tag === "SessionError") return failed(text(error, "message") ?? describe(error), error)
   return tag === "FanoutError" ? ofFanout(error as FailedFanout) : Cause.makeFailReason(error)

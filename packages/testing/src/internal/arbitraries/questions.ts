@@ -7,6 +7,7 @@ import * as A from "effect/Arbitrary"
 import type * as Schema from "effect/Schema"
 import type * as Zoo from "../../Zoo.ts"
 import { index, maybe, object, rarely, value } from "./choose.ts"
+import { compositesOver } from "./composites.ts"
 import { type Bounds, type Kept, type Node, nodes } from "./plans.ts"
 import { agents } from "./sessions.ts"
 
@@ -63,8 +64,9 @@ export const plans = (
       plan,
       ...(settings as Json)
     }))
-  const withAgents = (below: Arbitrary.Arbitrary<Schema.Json>): ReadonlyArray<Kept> => [
+  const withAgents = (below: ReadonlyArray<Kept>): ReadonlyArray<Kept> => [
     ...askers,
+    ...compositesOver(below, documents, { isStored: true }),
     ...Object.entries(agents).map(([name, contract]): Kept => ({
       name,
       contract,
@@ -79,11 +81,11 @@ export const plans = (
           rarely<"fanout" | "letsGo">(5, A.Constant("fanout"), A.Constant("letsGo")),
           A.Constant("session")
         ),
-        plan: below,
+        plan: documents(below),
         strict: maybe(2, A.Constant(true)),
         deaf: maybe(6, A.Constant(true))
       })
     }))
   ]
-  return nodes(withAgents(documents(withAgents(documents(askers)))), bounds)
+  return nodes(withAgents(withAgents(askers)), bounds)
 }

@@ -7,6 +7,7 @@ import * as A from "effect/Arbitrary"
 import type * as Schema from "effect/Schema"
 import type { Move, SessionData } from "../../Arbitraries.ts"
 import { index, int, maybe, object, one, rarely, value } from "./choose.ts"
+import { compositesOver } from "./composites.ts"
 import { type Bounds, type Kept, nodes } from "./plans.ts"
 
 type Json = { readonly [key: string]: Schema.Json }
@@ -73,11 +74,6 @@ export const agents = {
   steadfast: Contract.make({ effect: "additive", repeat: "keyed", interruption: "never" })
 } as const
 
-const withAgents = (tools: ReadonlyArray<Kept>, below: Arbitrary.Arbitrary<Schema.Json>): ReadonlyArray<Kept> => [
-  ...tools,
-  ...Object.entries(agents).map(([name, contract]) => agentOf(name, contract, below))
-]
-
 /** Plan documents with their own settings. */
 const documents = (
   tools: ReadonlyArray<Kept>,
@@ -97,9 +93,13 @@ export const planners = (
   { depth, width }: Bounds
 ): Arbitrary.Arbitrary<ReadonlyArray<Move>> => {
   const spenders = tools.map((tool): Kept => ({ ...tool, alter: spending }))
-  const innermost = documents(spenders, settings, { depth: 1, width: 2 })
-  const inner = documents(withAgents(spenders, innermost), settings, { depth: 1, width: 2 })
-  const plan = documents(withAgents(spenders, inner), settings, { depth, width })
+  const inner = (tools: ReadonlyArray<Kept>) => documents(tools, settings, { depth: 1, width: 2 })
+  const over = (below: ReadonlyArray<Kept>): ReadonlyArray<Kept> => [
+    ...spenders,
+    ...Object.entries(agents).map(([name, contract]) => agentOf(name, contract, inner(below))),
+    ...compositesOver(below, inner, { isStored: false })
+  ]
+  const plan = documents(over(over(spenders)), settings, { depth, width })
   const when = rarely<Move["when"]>(
     3,
     A.map(index(9), (n) => ({ millis: 10 * n })),

@@ -77,6 +77,11 @@ export function* smaller(scenario: Scenario): Generator<Scenario> {
       yield withPlan(put(node, path, { ...at, call: "reads", params: { then: "answer" } }))
       for (const next of smaller({ tools, plan: params.plan as never, schedule: { order: "plain", seed: 0 } }))
         if (next.tools === tools) yield withPlan(put(node, path, { ...at, params: { ...params, plan: next.plan } }))
+      if ("second" in params) {
+        const { second, ...single } = params
+        yield withPlan(put(node, path, { ...at, params: single }))
+        yield withPlan(put(node, path, { ...at, params: { ...single, plan: second } }))
+      }
     }
     if (isObject(params) && Array.isArray(params.attempts)) {
       for (const one of params.attempts as ReadonlyArray<unknown>)

@@ -19,11 +19,18 @@ import { Broken, millisOf, Time } from "./behaviour.ts"
  * - `session`: runs the plan in its own session, replans after 10 ms, and waits for both
  * - `replan`: asks the surrounding session for another fan-out, and dies if that is not refused
  * - `cancel`: asks the surrounding session to stop everything
+ * - `atomic`: runs the plan and then the `second` one, in one atomic scope
+ * - `regrets`: runs both plans in parallel, the second in a nested scope whose failure it ignores, and then fails the scope
+ * - `races`: lets two scopes race, which run the plans in opposite orders
  */
 export const AgentScript = Schema.Struct({
   after: Schema.optionalKey(Time),
-  does: Schema.Literals(["fanout", "letsGo", "session", "replan", "cancel"]),
+  does: Schema.Literals(["fanout", "letsGo", "session", "replan", "cancel", "atomic", "regrets", "races"]),
   plan: Schema.Json,
+  /** Default: `plan` again. */
+  second: Schema.optionalKey(Schema.Json),
+  /** Starts the second of two parallel branches in a stored turn. A hostile scheduler starts them in any order, but a replay needs the same one. */
+  ordered: Schema.optionalKey(Schema.Boolean),
   /** Fails if the plan fails. Otherwise the agent always answers. */
   strict: Schema.optionalKey(Schema.Boolean),
   deaf: Schema.optionalKey(Schema.Boolean)
@@ -41,8 +48,9 @@ export const asAgent =
       write("began")
       const told = Effect.gen(function* () {
         yield* Effect.sleep(millisOf(script.after))
-        const { plan, settings } = yield* Effect.orDie(PlanDocument.decode(script.plan, tools))
-        const exit = yield* Effect.exit(act(script.does, plan, settings, attempt, around()))
+        const first = yield* Effect.orDie(PlanDocument.decode(script.plan, tools))
+        const second = script.second === undefined ? first : yield* Effect.orDie(PlanDocument.decode(script.second, tools))
+        const exit = yield* Effect.exit(act(script, first, Fanout.run(second.plan, second.settings), attempt, around()))
         if (Exit.isSuccess(exit)) return `${attempt.call}#${attempt.attempt}`
         if (Cause.hasDies(exit.cause)) return yield* Effect.die(Cause.squash(exit.cause))
         if (Cause.hasInterruptsOnly(exit.cause)) return yield* Effect.interrupt
@@ -62,26 +70,36 @@ export const asAgent =
   }
 
 const act = (
-  does: AgentScript["does"],
-  plan: Plan.Plan<unknown, unknown>,
-  settings: PlanDocument.Settings,
+  { does, ordered }: AgentScript,
+  { plan, settings }: { readonly plan: Plan.Plan<unknown, unknown>; readonly settings: PlanDocument.Settings },
+  second: Effect.Effect<unknown, unknown>,
   attempt: Attempt.Attempt,
   around: Session.Session | undefined
 ): Effect.Effect<unknown, unknown> => {
+  const first = Fanout.run(plan, settings)
+  const beside = <A, E>(branch: Effect.Effect<A, E>) => (ordered === true ? Effect.andThen(Session.pause(0), branch) : branch)
   switch (does) {
     case "fanout":
-      return Fanout.run(plan, settings)
+      return first
+    case "atomic":
+      return Fanout.atomic(Effect.andThen(first, second))
+    case "regrets": {
+      const both = Effect.all([first, Effect.ignore(beside(Fanout.atomic(second)))], { concurrency: 2 })
+      return Fanout.atomic(Effect.andThen(both, Effect.fail("regret")))
+    }
+    case "races":
+      return Effect.race(Fanout.atomic(Effect.andThen(first, second)), beside(Fanout.atomic(Effect.andThen(second, first))))
     case "letsGo":
-      return Effect.andThen(Effect.forkDetach(Effect.exit(Fanout.run(plan, settings))), Effect.yieldNow)
+      return Effect.andThen(Effect.forkDetach(Effect.exit(first)), Effect.yieldNow)
     case "session":
       return Effect.scoped(
         Effect.gen(function* () {
           const session = yield* Session.make({ id: `${attempt.runId}${attempt.call}.session` })
-          const first = yield* Effect.forkChild(Effect.exit(session.fanout(plan, settings)))
+          const replaced = yield* Effect.forkChild(Effect.exit(session.fanout(plan, settings)))
           yield* Effect.sleep(10)
           const despite = session.quarantine.list().map(({ id }) => id)
           yield* Effect.exit(session.replan(plan, { ...settings, despite }))
-          yield* Fiber.join(first)
+          yield* Fiber.join(replaced)
         })
       )
     case "replan":

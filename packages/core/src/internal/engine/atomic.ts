@@ -3,10 +3,10 @@
  * runs of their handler or program, and the scope takes no place. So a replay runs the code again, and its stored runs
  * join the scope again.
  *
- * - **Z1 One verdict.** The log stores on its runs, in one tick, that a scope was kept or discarded. A replay never
+ * - **One verdict.** The log stores on its runs, in one tick, that a scope was kept or discarded. A replay never
  *   undoes a kept run, and starts nothing new in a discarded scope.
- * - **Z2 Only the outermost scope keeps.** The runs of a nested scope that succeeds stay in the scopes around it.
- * - **Z3 The caller undoes what its handler cannot.** Until a scope in a handler is kept, the call lists its effects as
+ * - **Only the outermost scope keeps.** The runs of a nested scope that succeeds stay in the scopes around it.
+ * - **The caller undoes what its handler cannot.** Until a scope in a handler is kept, the call lists its effects as
  *   leftovers. If the handler never continues, the call undoes them before it settles.
  */
 import type * as Fiber from "effect/Fiber"
@@ -98,7 +98,7 @@ export const beginInScope = (live: LiveRun): void => {
   else engine.storage!.diverged(run.id, "it was undone with its atomic scope, and now runs outside that scope")
 }
 
-/** Marks the effects that a run reports to its caller as leftovers, unless its scope was kept (Z3). */
+/** Marks the effects that a run reports to its caller as leftovers, unless its scope was kept ("The caller undoes what its handler cannot"). */
 export const asLeftovers = (live: LiveRun, effects: ReadonlyArray<EffectFact>): ReadonlyArray<EffectFact> => {
   const isAtStake = scopes.has(live) && live.run.verdict !== "kept"
   return effects.map((effect) => {
@@ -113,7 +113,7 @@ export const asLeftovers = (live: LiveRun, effects: ReadonlyArray<EffectFact>): 
 export const mayHaveChanges = ({ isOver, run }: LiveRun): boolean =>
   !isOver || run.calls.values().some(({ effects, history }) => history.leftBehind || effects.some(hasActed))
 
-/** Ends a scope whose effect has succeeded (Z2). */
+/** Ends a scope whose effect has succeeded. */
 export const keep = (scope: AtomicScope): void => {
   scope.state = "succeeded"
   if (scope.parent !== undefined) return

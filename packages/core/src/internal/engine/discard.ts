@@ -4,9 +4,9 @@
  *
  * The rules of `undo.ts` hold here too: reverse order, claimed once, and no stop reaches an undo. Beside them:
  *
- * - **Z4 Discarded first.** No undo begins before the verdict is stored. Otherwise a replay could rely on an effect
+ * - **Discarded first.** No undo begins before the verdict is stored. Otherwise a replay could rely on an effect
  *   that is gone.
- * - **Z5 An ending process leaves the undo.** A suspension, a handover and a halt interrupt the code, but do not end its
+ * - **An ending process leaves the undo.** A suspension, a handover and a halt interrupt the code, but do not end its
  *   scope. The next owner replays the code, and undoes the scope if it fails again.
  */
 import * as Cause from "effect/Cause"
@@ -86,11 +86,11 @@ const isDetached = (caller: Caller | undefined): boolean => {
   return (own.isOver && !staysOpen) || isDetached(live.caller)
 }
 
-/** Whether the code of this scope ends here, and runs again in the next owner of the session (Z5). */
+/** Whether the code of this scope ends here, and runs again in the next owner of the session ("An ending process leaves the undo"). */
 const isEnding = ({ caller }: AtomicScope, { storage }: Engine): boolean =>
   storage !== undefined && (caller?.live.isPutOff(caller.own) === true || storage.isEnding)
 
-/** A handler that is stopped during its replay knows only its first runs, so its call undoes them all in order (Z3). */
+/** A handler that is stopped during its replay knows only its first runs, so its call undoes them all in order ("The caller undoes what its handler cannot"). */
 const isBehindItsLog = (caller: Caller | undefined): boolean =>
   caller?.live.stoppingIn(caller.own) !== undefined &&
   !caller.own.isOver &&

@@ -148,9 +148,9 @@ export const scenarioOf = (random: Random): Scenario => {
 }
 
 export const processesOf = (random: Random, slowLogFrom: number): Processes => ({
-    session: random.pick(["s", "ann@x.com", "users/1@2"]),
-    permits: random.pick([undefined, undefined, 1, 2]),
-    isAnswered: random.int(5) === 0,
-    slowLogFrom,
-    fates: Array.from({ length: random.int(5) }, () => fateOf(random))
+  session: random.pick(["s", "ann@x.com", "users/1@2"]),
+  permits: random.pick([undefined, undefined, 1, 2]),
+  isAnswered: random.int(5) === 0,
+  slowLogFrom,
+  fates: Array.from({ length: random.int(5) }, () => fateOf(random))
 })

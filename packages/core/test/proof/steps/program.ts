@@ -55,7 +55,10 @@ export const subjectOf = ({ code: root, isAnswered }: Scenario): Subject => {
       }
       const pause = Session.pause(code.millis)
       const fail = Effect.andThen(pause, Effect.fail("no"))
-      if (!("code" in code)) return { fail, pause, step: Session.step("wait", Effect.sleep(code.millis), { success: Schema.Void }) }[code.kind]
+      if (!("code" in code))
+        return { fail, pause, step: Session.step("wait", Effect.sleep(code.millis), { success: Schema.Void }) }[
+          code.kind
+        ]
       const inner = effectOf(code.code, { ...at, path })
       if (code.kind === "caught") return Effect.catch(inner, () => see("caught"))
       if (code.kind === "limited") return Effect.raceFirst(inner, fail)
@@ -76,7 +79,8 @@ export const subjectOf = ({ code: root, isAnswered }: Scenario): Subject => {
     judge: ({ booked, bookers, faults }) => {
       for (const key of booked)
         for (const [at, hasSucceeded] of scopes)
-          if (!hasSucceeded && bookers.get(key)!.path.startsWith(`${at}/`)) faults.push(`${key} outlives the scope ${at}`)
+          if (!hasSucceeded && bookers.get(key)!.path.startsWith(`${at}/`))
+            faults.push(`${key} outlives the scope ${at}`)
     }
   }
 }

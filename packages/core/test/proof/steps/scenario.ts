@@ -31,7 +31,16 @@ const callOf = (random: Random): Call => {
 
 const shapeOf = (random: Random, depth: number): Shape => {
   if (depth <= 0 || random.int(3) === 0) return callOf(random)
-  const kind = random.pick(["composite", "composite", "composite", "retriedComposite", "all", "atomic", "firstSuccess", "deadline"] as const)
+  const kind = random.pick([
+    "composite",
+    "composite",
+    "composite",
+    "retriedComposite",
+    "all",
+    "atomic",
+    "firstSuccess",
+    "deadline"
+  ] as const)
   if (kind === "composite" || kind === "retriedComposite") return { kind, code: codeOf(random, depth) }
   return { kind, millis: random.pick([5, 15, 40]), plans: [shapeOf(random, depth - 1), shapeOf(random, depth - 1)] }
 }
@@ -42,7 +51,19 @@ const codeOf = (random: Random, depth: number): Code => {
     const kind = random.pick(["run", "run", "run", "run", "run", "fail", "pause", "step"] as const)
     return kind === "run" ? { kind, plan: callOf(random) } : { kind, millis }
   }
-  const kind = random.pick(["run", "run", "scope", "scope", "scope", "caught", "limited", "sequence", "sequence", "parallel", "race"] as const)
+  const kind = random.pick([
+    "run",
+    "run",
+    "scope",
+    "scope",
+    "scope",
+    "caught",
+    "limited",
+    "sequence",
+    "sequence",
+    "parallel",
+    "race"
+  ] as const)
   const pair = () => [codeOf(random, depth - 1), codeOf(random, depth - 1)] as const
   switch (kind) {
     case "run":

@@ -21,11 +21,20 @@ export const compositesOver = (
 ): ReadonlyArray<Kept> => {
   const undoable = documents(tools.filter(isUndoable))
   const how = {
-    after: maybe(2, A.map(index(4), (n) => 10 * n)),
+    after: maybe(
+      2,
+      A.map(index(4), (n) => 10 * n)
+    ),
     strict: maybe(2, A.Constant(true)),
     deaf: maybe(8, A.Constant(true))
   }
-  const scoped = object({ ...how, does: value("atomic", "atomic", "regrets", "races"), plan: undoable, second: undoable, ordered: A.Constant(isStored || undefined) })
+  const scoped = object({
+    ...how,
+    does: value("atomic", "atomic", "regrets", "races"),
+    plan: undoable,
+    second: undoable,
+    ordered: A.Constant(isStored || undefined)
+  })
   return Object.entries(composites).map(([name, lists]): Kept => {
     const listed = tools.filter(lists)
     const plain = object({ ...how, does: value("fanout", "fanout", "letsGo"), plan: documents(listed) })

@@ -49,7 +49,8 @@ export const asAgent =
       const told = Effect.gen(function* () {
         yield* Effect.sleep(millisOf(script.after))
         const first = yield* Effect.orDie(PlanDocument.decode(script.plan, tools))
-        const second = script.second === undefined ? first : yield* Effect.orDie(PlanDocument.decode(script.second, tools))
+        const second =
+          script.second === undefined ? first : yield* Effect.orDie(PlanDocument.decode(script.second, tools))
         const exit = yield* Effect.exit(act(script, first, Fanout.run(second.plan, second.settings), attempt, around()))
         if (Exit.isSuccess(exit)) return `${attempt.call}#${attempt.attempt}`
         if (Cause.hasDies(exit.cause)) return yield* Effect.die(Cause.squash(exit.cause))
@@ -77,7 +78,8 @@ const act = (
   around: Session.Session | undefined
 ): Effect.Effect<unknown, unknown> => {
   const first = Fanout.run(plan, settings)
-  const beside = <A, E>(branch: Effect.Effect<A, E>) => (ordered === true ? Effect.andThen(Session.pause(0), branch) : branch)
+  const beside = <A, E>(branch: Effect.Effect<A, E>) =>
+    ordered === true ? Effect.andThen(Session.pause(0), branch) : branch
   switch (does) {
     case "fanout":
       return first
@@ -88,7 +90,10 @@ const act = (
       return Fanout.atomic(Effect.andThen(both, Effect.fail("regret")))
     }
     case "races":
-      return Effect.race(Fanout.atomic(Effect.andThen(first, second)), beside(Fanout.atomic(Effect.andThen(second, first))))
+      return Effect.race(
+        Fanout.atomic(Effect.andThen(first, second)),
+        beside(Fanout.atomic(Effect.andThen(second, first)))
+      )
     case "letsGo":
       return Effect.andThen(Effect.forkDetach(Effect.exit(first)), Effect.yieldNow)
     case "session":

@@ -47,6 +47,9 @@ const layers = [
 ]
 const pathOf = ([folder, ...modules]) => `^packages/core/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`
 
+// The deprecated snapshots hook into several layers.
+const legacy = "^packages/core/src/internal/legacy/"
+
 module.exports = {
   forbidden: [
     {
@@ -85,7 +88,7 @@ module.exports = {
       name: `${folder}-imports-no-higher-layer`,
       severity: "error",
       from: { path: pathOf(layers[i]) },
-      to: { path: "^packages/core/src/", pathNot: layers.slice(0, i + 1).map(pathOf) }
+      to: { path: "^packages/core/src/", pathNot: [...layers.slice(0, i + 1).map(pathOf), legacy] }
     })),
     {
       // They accept every `effect` of version 4, so they cannot use modules that a minor version may break.

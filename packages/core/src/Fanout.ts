@@ -18,6 +18,10 @@ import type { FanoutError } from "./FanoutError.ts"
 import { defined } from "./internal/data/json.ts"
 import { callerOf, type Closed, type LiveRun } from "./internal/engine/live.ts"
 import { execute, prepare, questionsInView, valueComes } from "./internal/engine/open.ts"
+import type { SnapshotError } from "./internal/legacy/errors.ts"
+import type { Snapshot } from "./internal/legacy/format.ts"
+import type { ResumeOptions } from "./internal/legacy/options.ts"
+import { admitted, resuming } from "./internal/legacy/resume.ts"
 import { mustBe, notADuration, type RunOptions, toMillis } from "./internal/plan/limits.ts"
 import { isAtOrInside } from "./internal/plan/node.ts"
 import { callsInValue, valueOf } from "./internal/run/run.ts"
@@ -27,10 +31,12 @@ import * as Unwrap from "./internal/session/unwrap.ts"
 import type { Journal } from "./Journal.ts"
 import * as Plan from "./Plan.ts"
 import type { PlanError } from "./PlanError.ts"
+import type { QuestionError } from "./QuestionError.ts"
 import type { Questions } from "./Questions.ts"
 import type { Report } from "./Report.ts"
 import type { Tool } from "./Tool.ts"
 
+export type { ResumeOptions } from "./internal/legacy/options.ts"
 export type { RunOptions as Options } from "./internal/plan/limits.ts"
 
 /**
@@ -251,6 +257,59 @@ export const atomic = <A, E, R>(
   return Effect.die(new Error(`Fanout.atomic: ${wrong}`))
 }
 
+/**
+ * Continues the `snapshot` of a suspended fan-out, with the same plan and tools. Calls that have ended do not run again.
+ * A handler that has asked runs again from its top, and gets its earlier answers and the values of its earlier commits.
+ *
+ * A snapshot is resumed once (see `Snapshot.Claims`). A `SnapshotError`, `PlanError` or `QuestionError` comes before the
+ * claim, and before anything starts. If a question rejects its answer, it stays open, and the `refused` of the next
+ * `Suspended` says why.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Plan, Question } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ * import * as Schema from "effect/Schema"
+ *
+ * const plan = Plan.effect(Question.ask({ prompt: "Which room?", schema: Schema.Number }), Contract.readOnly)
+ * const program = Fanout.run(plan).pipe(
+ *   Effect.catchReason("FanoutError", "Suspended", ({ questions, snapshot }) =>
+ *     Fanout.resume(plan, snapshot, { answers: { [questions[0]!.id]: 101 } })
+ *   )
+ * )
+ * console.log(await Effect.runPromise(program)) // => 101
+ * ```
+ *
+ * @deprecated Store the run in a log: see `Session.run`.
+ * @since 0.1.0
+ */
+export const resume = <A, E, R, O>(
+  plan: Plan.Plan<A, E, R, O>,
+  snapshot: Snapshot,
+  options: ResumeOptions = {}
+): Effect.Effect<A, FanoutError<E> | PlanError | SnapshotError | QuestionError, R> =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.flatMap(requestFrom(plan, snapshot, options, false), (live) =>
+      heeding(options.signal, stopOf(live), execute(live, restore))
+    )
+  ) as never
+
+/**
+ * Does what {@link resume} does, in the background. The handle takes further answers.
+ *
+ * @deprecated Store the run in a log: see `Session.run`.
+ * @since 0.1.0
+ */
+export const startFrom = <A, E, R, O>(
+  plan: Plan.Plan<A, E, R, O>,
+  snapshot: Snapshot,
+  options: ResumeOptions = {}
+): Effect.Effect<Handle<A, E>, PlanError | SnapshotError | QuestionError, R | Scope.Scope> =>
+  Effect.withFiber((owner) => inBackground(requestFrom(plan, snapshot, options, true), owner, options.signal)) as never
+
+const requestFrom = (plan: Plan.Any, snapshot: Snapshot, options: ResumeOptions, hasHandle: boolean) =>
+  Effect.flatMap(resuming(snapshot, options), (options) => Effect.tap(request(plan, options, hasHandle), admitted))
+
 const request = (plan: Plan.Any, options: RunOptions, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>
   Effect.withFiber((fiber) => {
     const caller = callerOf(fiber)
@@ -262,11 +321,11 @@ const stopOf = (live: LiveRun) => (reason: string) => {
   live.requestStop({ source: "user", reason })
 }
 
-const inBackground = (
-  prepared: Effect.Effect<LiveRun, PlanError>,
+const inBackground = <E>(
+  prepared: Effect.Effect<LiveRun, E>,
   owner: Fiber.Fiber<unknown, unknown>,
   signal: AbortSignal | undefined
-): Effect.Effect<Handle<unknown, unknown>, PlanError, Scope.Scope> =>
+): Effect.Effect<Handle<unknown, unknown>, E, Scope.Scope> =>
   Effect.flatMap(prepared, (live) => {
     const stop = stopOf(live)
     const closed = Deferred.makeUnsafe<Closed>()

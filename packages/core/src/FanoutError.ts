@@ -8,8 +8,10 @@ import type { Shortage } from "./Budget.ts"
 import { type CallError, Denied, isCallError, setCause } from "./CallError.ts"
 import { describeShortage } from "./internal/admission/account.ts"
 import { messageOf } from "./internal/data/failureText.ts"
+import type { Snapshot } from "./internal/legacy/format.ts"
 import * as Judgement from "./Judgement.ts"
 import type { Question } from "./Question.ts"
+import type { Reason as QuestionReason } from "./QuestionError.ts"
 import { type CallReport, callToJson, type Report, type StopReason } from "./Report.ts"
 
 /**
@@ -85,7 +87,22 @@ export class BudgetExceeded<E> extends Data.TaggedClass("BudgetExceeded")<{
 export class Suspended<E> extends Data.TaggedClass("Suspended")<{
   readonly calls: ReadonlyArray<FailedCall<E>>
   readonly questions: ReadonlyArray<Question>
-}> {}
+  readonly snapshot?: Snapshot
+  readonly refused?: ReadonlyArray<QuestionReason>
+}> {
+  /**
+   * The state from which `Fanout.resume` continues. It may hold secrets, so it is not enumerable.
+   *
+   * @deprecated Store the run in a log: see `Session.run`.
+   */
+  declare readonly snapshot: Snapshot
+  /**
+   * Why answers that came with `Fanout.resume` were not accepted.
+   *
+   * @deprecated Store the run in a log: see `Session.run`.
+   */
+  declare readonly refused: ReadonlyArray<QuestionReason>
+}
 
 /**
  * @since 0.1.0

@@ -36,6 +36,7 @@ export type {
   Options,
   ProgramOptions,
   Session,
+  SessionResume,
   Settled,
   StoredRun
 } from "./internal/session/types.ts"

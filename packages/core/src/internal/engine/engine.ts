@@ -18,9 +18,10 @@ import type * as Fiber from "effect/Fiber"
 import type { SchedulerDispatcher } from "effect/Scheduler"
 import { CallError, Overloaded } from "../../CallError.ts"
 import * as Decision from "../../Decision.ts"
-import { FanoutError, type Reason, Suspended } from "../../FanoutError.ts"
+import { FanoutError, type Reason } from "../../FanoutError.ts"
 import type { Report } from "../../Report.ts"
 import type { Admission, Member, Refusal } from "../admission/admission.ts"
+import { suspended } from "../legacy/suspension.ts"
 import { encodePart, type Part } from "../log/encode.ts"
 import { agreeErrorOf, reasonOf, reportOf } from "../report/summary.ts"
 import type { Instant } from "../run/event.ts"
@@ -154,6 +155,9 @@ export class TheEngine implements Engine {
     else if (!caller.own.isDone) waiting.childHasBegun(caller.live, caller.own)
     const after = this.storage?.turnsOf(caller).begins(live.run.opening.place, past !== undefined)
     if (live.member !== undefined) this.admissions.add(live.member.admission)
+    if (context.resumption !== undefined) return context.resumption.begin(live)
+    if (this.storage === undefined && caller === undefined && live.whenOnlyQuestionsRemain === "suspend")
+      live.run.steps = []
     if (past !== undefined) {
       recover(live, past)
       // the result may have come at once the first time, before a parallel branch began its run (R1)
@@ -418,7 +422,7 @@ const resultOf = (live: LiveRun, isSuspended: boolean, drained: boolean): Closed
   const now = isSuspended ? engine.age() : run.concludedAt
   const reason: Reason<unknown> | undefined =
     isSuspended && caller === undefined
-      ? new Suspended({ calls: [], questions: context.board.listOpen(top) })
+      ? suspended(live, context.board.listOpen(top))
       : reasonOf(run, () => account?.timeIsUp(now))
   const budget = ownAccount?.usage(now) ?? {}
   const questions = caller === undefined && context.hasQuestions ? context.board.list(top) : []

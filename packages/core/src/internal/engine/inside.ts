@@ -41,9 +41,9 @@ export const restoreUndos = (
     if (!hadUndo(spec.contract, earlier)) continue
     live.undos.set(order, undoByContract(live, spec, key) ?? (earlier?.compensate === "custom" ? removed : lost))
   }
-  const { past } = live.engine.storage!
+  const past = live.engine.storage?.past
   const inside = history.adopted.filter(hasActed)
-  if (inside.length === 0) return
+  if (past === undefined || inside.length === 0) return
   const runs = past.inside(live.run.opening, spec)
   const undos = new Map(runs.flatMap((run) => undosOf(run, past)))
   // a child run reports to its caller first, and only then undoes the calls that it left behind
@@ -117,7 +117,9 @@ export const unfinishedInside = ({ engine, run: { opening } }: LiveRun, call: Ca
 
 /** Adds what the child runs of an orphan did to the effects of its call. */
 export const adoptInside = (live: LiveRun, call: CallFacts): void => {
-  const { past } = live.engine.storage!
+  const past = live.engine.storage?.past
+  // a run that continues a snapshot has no stored child runs
+  if (past === undefined) return
   const runs = past.inside(live.run.opening, call.spec)
   const undos = new Map(runs.flatMap((run) => undosOf(run, past)))
   const effects: Array<EffectFact> = []

@@ -25,12 +25,14 @@ import type { FanoutError } from "../../FanoutError.ts"
 import type { ContractData } from "../../Format.ts"
 import * as Journal from "../../Journal.ts"
 import * as Quarantine from "../../Quarantine.ts"
+import type { Reason as QuestionReason } from "../../QuestionError.ts"
 import * as Questions from "../../Questions.ts"
 import type { Report, StopReason } from "../../Report.ts"
 import type { Approval } from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { Admission, Member, type Pace } from "../admission/admission.ts"
 import type { Pool } from "../admission/pool.ts"
+import type { SnapshotError } from "../legacy/errors.ts"
 import { encodePart } from "../log/encode.ts"
 import { type Limits, type Permits, type RunOptions, toMillis } from "../plan/limits.ts"
 import { type CallSpec, type Compiled, type Identity, type Opening, placeInside } from "../plan/node.ts"
@@ -88,8 +90,24 @@ export interface Request {
   readonly engine: Engine
   readonly placement: Placement | undefined
   readonly caller: Caller | undefined
-  readonly options: RunOptions
+  readonly options: RunOptions & Resuming
   readonly hasHandle: boolean
+}
+
+export interface Resuming {
+  readonly resumption?: Resumption
+}
+
+/** Continues a snapshot in place of a log (`legacy/resume.ts`). */
+export interface Resumption {
+  /** The milliseconds that the run has used of its wall clock budget. */
+  readonly elapsed: number
+  /** The replies that came with the snapshot, and were not accepted. */
+  readonly refused: ReadonlyArray<QuestionReason>
+  readonly opening: (fresh: Opening, program: Compiled) => Opening
+  /** Restores the state of the run, and claims the snapshot. */
+  readonly admit: (live: LiveRun) => Effect.Effect<void, SnapshotError>
+  readonly begin: (live: LiveRun) => void
 }
 
 /** An attempt and its run, for what the handler begins: child runs, sessions, questions and effects. */
@@ -212,6 +230,7 @@ export class RunContext {
   readonly approvalExpires: number
   readonly approveFirst: boolean
   readonly questions: Questions.Policy | undefined
+  readonly resumption: Resumption | undefined
   /** Whether a budget, a pace or a permit limits one of its calls. */
   readonly isLimited: boolean
   private readonly isAlone: boolean
@@ -237,7 +256,10 @@ export class RunContext {
     this.journal = hasHandle ? readable(journal) : journal
     this.hasHandle = hasHandle
     this.quarantine = session?.quarantine ?? fiber.getRef(Quarantine.Current)
-    this.ownAccount = limits.budget && new Account(limits.budget, session?.account, budgetSince ?? engine.age())
+    this.resumption = options.resumption
+    this.ownAccount =
+      limits.budget &&
+      new Account(limits.budget, session?.account, budgetSince ?? engine.age() - (this.resumption?.elapsed ?? 0))
     this.account = this.ownAccount ?? session?.account
     this.pace = session?.pace
     this.pools = pools

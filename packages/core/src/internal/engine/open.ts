@@ -25,6 +25,7 @@ import { essentialCosts } from "../admission/admission.ts"
 import { poolsOf } from "../admission/pool.ts"
 import { defined } from "../data/json.ts"
 import { currentRules } from "../data/rules.ts"
+import { seal } from "../legacy/suspension.ts"
 import { compile } from "../plan/compile.ts"
 import { Faults, limitsOf, type Permits, permitsOf, type RunOptions } from "../plan/limits.ts"
 import { isSamePlan } from "../log/encode.ts"
@@ -139,8 +140,10 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const { budgetSince, concurrency } = stored?.opening ?? { ...limits, budgetSince: undefined }
   const pools = poolsOf(composite?.live.context.pools ?? [], place.place, program, concurrency)
   const context = new RunContext(request, place, program, kept ?? limits, pools, permits, budgetSince)
+  const { resumption } = context
   const opening = stored?.opening ?? openingOf(place, program, context, request)
-  const run = new Run(program, opening)
+  const run = new Run(program, resumption?.opening(opening, program) ?? opening)
+  const isNew = stored === undefined && resumption === undefined
   const tracer = tracerOf(fiber)
   const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer)
   const recorder = new Recorder(
@@ -155,12 +158,12 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
     },
     run
   )
-  if (stored === undefined && recorder.isRead) run.trace = recorder
+  if (isNew && recorder.isRead) run.trace = recorder
   const live: LiveRun = new LiveRun(engine, run, context, recorder, caller, telemetry)
   const shortages =
-    stored !== undefined || startsNothing ? [] : (live.member?.reserveEssential(program, engine.age()) ?? [])
+    !isNew || startsNothing ? [] : (live.member?.reserveEssential(program, engine.age()) ?? [])
   // recovery reserves what a stored run still needs
-  if (stored !== undefined) live.member?.close()
+  if (!isNew) live.member?.close()
   if (shortages.length > 0) return Exit.fail(new PlanError({ faults: shortages }))
   assign(live, scope)
   if (placement === undefined) enter(live)
@@ -323,9 +326,11 @@ export const execute = (
   watch: Watch = {}
 ): Effect.Effect<unknown, FanoutError<unknown>> => {
   const turns = live.engine.storage?.turnsOf(live.caller)
-  const told = Effect.sync(() => {
-    watch.closed?.(live.result!)
-  })
+  const told = Effect.suspend(() =>
+    Effect.mapEager(seal(live), () => {
+      watch.closed?.(live.result!)
+    })
+  )
   const { came, finish, left } =
     turns === undefined
       ? { came: closes(live, watch), left: leaves(live, watch), finish: Effect.andThen(told, kept(live)) }
@@ -438,7 +443,7 @@ const kept = ({ context, engine, recorder }: LiveRun): Effect.Effect<void> =>
   })
 
 /** Releases the reservations of a run that will not begin, and detaches it from its caller. */
-const forget = (live: LiveRun): void => {
+export const forget = (live: LiveRun): void => {
   live.member?.close()
   if (live.caller === undefined) return
   childHasClosed(live, () => {})

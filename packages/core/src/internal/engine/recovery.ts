@@ -35,16 +35,22 @@ import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
 import { arm, requestPermits, watchBudget } from "./waiting.ts"
 
 export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
-  const { engine, recorder, run } = live
+  const { engine, run } = live
   const { plan } = decodeOpening(past[0]!.opened!)
   const why = isSamePlan(run.compiled, plan) ? replay(live, past) : "this is another plan"
   engine.hasChanged(live)
   if (why !== undefined) return engine.storage!.diverged(run.id, why)
   restoreBudget(live, past)
   live.earlier = earlierContracts(run.compiled, past)
-  if (run.isClosed) return restoreClosed(live)
+  if (run.isClosed) restoreClosed(live)
+  else proceed(live)
+}
+
+/** Continues an open run whose state has been restored. */
+export const proceed = (live: LiveRun): void => {
+  const { engine, recorder, run } = live
   if (recorder.isRead) run.trace = recorder
-  recorder.resumed(live.earlier.changedTo)
+  recorder.resumed(live.earlier!.changedTo)
   // we cannot wait for calls that an earlier owner left behind
   live.noteDrained()
   for (const call of run.calls.values()) keepToShown(live, call)
@@ -236,7 +242,7 @@ const revive = (live: LiveRun): void => {
       phase !== "waiting" ||
       questions.length === 0 ||
       call.history.own.some(({ state }) => state === "running") ||
-      engine.storage!.past.placesInside(run.opening, call.spec).length > 0
+      (engine.storage?.past.placesInside(run.opening, call.spec).length ?? 0) > 0
     )
       adoptOrphan(live, call)
     else {

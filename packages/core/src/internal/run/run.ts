@@ -8,7 +8,7 @@
  * - **I3 Sorted.** The events of an instant are sorted before they are applied, so the order of their arrival does not count.
  * - **I6 Starts are recorded.** A replay has to derive the same starts.
  * - **I8 Read-only engine.** Only this module and `facts.ts` change the state of a `Run`. The engine sets nothing
- *   but the run's `trace` observer.
+ *   but the run's observers, `trace` and `steps`.
  */
 import * as Equal from "effect/Equal"
 import { memoize } from "effect/Function"
@@ -18,6 +18,7 @@ import * as Decision from "../../Decision.ts"
 import type { StopReason } from "../../Format.ts"
 import type { Encoded } from "../data/codec.ts"
 import { comparable } from "../data/json.ts"
+import { keepSteps, type Steps } from "../legacy/steps.ts"
 import { revisionOf } from "../plan/edit.ts"
 import { atOnce } from "../plan/limits.ts"
 import type { CallSpec, Compiled, CompiledNode, Edit, Opening } from "../plan/node.ts"
@@ -41,6 +42,8 @@ export class Run {
   readonly due = new Map<number, Due>()
   /** Absent unless the journal has a reader. */
   trace: Trace | undefined
+  /** Absent unless the run may end in a snapshot. */
+  steps: Steps | undefined
   readonly agreements = new Agreements()
   /** Why everything was stopped, if it was. */
   stopped: StopReason | undefined
@@ -139,8 +142,10 @@ export class Run {
     const yielded = answers.filter(({ type }) => type === "yields")
     for (const { node } of yielded) this.lines!.leave(node)
     // an empty tick starts the calls that did not fit into the previous one
-    if (decisive.length > 0 || answers.length === 0 || yielded.length > 0)
+    if (decisive.length > 0 || answers.length === 0 || yielded.length > 0) {
+      if (this.steps !== undefined) keepSteps(this.steps, yielded.length === 0 ? deciding : [...deciding, ...yielded])
       Decision.step(this.core, deciding, this.listener)
+    }
     // last, because a call that was stopped in this instant does not start
     for (const answer of answers) {
       const { node } = answer

@@ -30,6 +30,7 @@ import { Hub } from "../engine/board.ts"
 import type { Engine, LiveRun, Placement, SessionContext } from "../engine/live.ts"
 import { divergeFor, execute, prepare, programOf, questionsInView, tracerOf } from "../engine/open.ts"
 import { CurrentProgram, Places } from "../engine/program.ts"
+import { admitted, resuming } from "../legacy/resume.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import { insideOf } from "../report/recorder.ts"
 import { callReport } from "../report/summary.ts"
@@ -98,6 +99,8 @@ export class State {
       usage: () => this.usage(),
       fanout: (plan, options = {}) => this.traced(this.fanout(plan, options)) as never,
       replan: (plan, options = {}) => this.traced(this.replan(plan, options)) as never,
+      resume: (plan, snapshot, options = {}) =>
+        Effect.flatMap(resuming(snapshot, options), (options) => this.traced(this.fanout(plan, options))) as never,
       cancel: (reason = "stop requested") => this.cancel(reason),
       drained: this.cohorts.drained,
       forgetFailures: Effect.sync(() => this.forgetFailures()),
@@ -315,6 +318,9 @@ export class State {
         Effect.flatMap(this.prepare(request, plan, options), (live) => {
           if (stopped !== undefined) stop(cohort, stopped)
           const launched = Effect.suspend(() => this.run(cohort, live, interruptible, mayAct))
+          // a snapshot that the session refuses as a loop must stay unclaimed
+          if (live.context.resumption !== undefined && this.loopIn(live) === undefined)
+            return Effect.andThen(admitted(live), launched) as Launched
           const { mailbox } = this
           // if a later fan-out is stored, this one has ended
           if (mailbox === undefined || stopFor === undefined || this.isPast(this.epoch + 2)) return launched

@@ -13,6 +13,10 @@ import type { Log } from "../../Log.ts"
 import type * as Plan from "../../Plan.ts"
 import type { PlanError } from "../../PlanError.ts"
 import type { Quarantine } from "../../Quarantine.ts"
+import type { QuestionError } from "../../QuestionError.ts"
+import type { SnapshotError } from "../legacy/errors.ts"
+import type { Snapshot } from "../legacy/format.ts"
+import type { Replies } from "../legacy/options.ts"
 import type { Questions } from "../../Questions.ts"
 import type { CallReport, Json, Report } from "../../Report.ts"
 import type { SessionError } from "../../SessionError.ts"
@@ -185,6 +189,17 @@ export interface Session extends Questions {
     options?: FanoutOptions & { readonly reason?: string }
   ) => Effect.Effect<A, FanoutError<E> | PlanError | SessionError, R>
   /**
+   * Continues a snapshot as the next fan-out of this session: see `Fanout.resume`. The session refuses it as it would
+   * refuse `fanout`. The run keeps its id and its keys.
+   *
+   * @deprecated Store the run in a log: see `Session.run`.
+   */
+  readonly resume: <A, E, R, O>(
+    plan: Plan.Plan<A, E, R, O>,
+    snapshot: Snapshot,
+    options?: SessionResume
+  ) => Effect.Effect<A, FanoutError<E> | PlanError | SessionError | SnapshotError | QuestionError, R>
+  /**
    * Stops the running fan-out, and waits until it has drained. A handler of the session does not wait, because it would
    * wait for itself. The session stays open.
    */
@@ -253,3 +268,11 @@ export interface StoredRun {
   readonly plan: Schema.Json
   readonly report: Json
 }
+
+/**
+ * The options of `session.resume`. A setting that you omit keeps the value in the snapshot.
+ *
+ * @deprecated Store the run in a log: see `Session.run`.
+ * @since 0.1.0
+ */
+export interface SessionResume extends FanoutOptions, Replies {}

@@ -1,0 +1,44 @@
+/**
+ * A run without a log forgets its events, but a snapshot needs those that the policies saw. So a run that may be
+ * suspended keeps one small integer for each of them. A call that is still running has none.
+ */
+
+/** The fields of an event that the policies read. */
+export interface Step {
+  readonly type: string
+  readonly node: number
+  readonly result?: string
+  readonly acted?: string
+}
+
+/** The events in order. Each instant ends with `endOfInstant`. */
+export type Steps = Array<number>
+
+const endOfInstant = -1
+
+export const stepTypes = [
+  ...["ended", "leftBehind", "gaveUp", "undone", "asks", "answered", "yields"],
+  ...["retryDue", "timeout", "grace", "stagger", "deadline", "stop", "abandoned"]
+]
+export const results = [undefined, "success", "failure", "retry"]
+export const acts = [undefined, "no", "undoable", "stuck"]
+
+export const keepSteps = (steps: Steps, events: ReadonlyArray<Step>): void => {
+  for (const { acted, node, result, type } of events)
+    steps.push(node * 256 + stepTypes.indexOf(type) * 16 + results.indexOf(result) * 4 + acts.indexOf(acted))
+  steps.push(endOfInstant)
+}
+
+export const instantsOf = (steps: Steps): Array<Array<Step>> => {
+  const instants: Array<Array<Step>> = [[]]
+  for (const code of steps) {
+    if (code === endOfInstant) {
+      instants.push([])
+      continue
+    }
+    const [result, acted] = [results[(code >> 2) & 3], acts[code & 3]]
+    const step = { type: stepTypes[(code >> 4) & 15]!, node: Math.floor(code / 256) }
+    instants.at(-1)!.push({ ...step, ...(result && { result }), ...(acted && { acted }) })
+  }
+  return instants.slice(0, -1)
+}

@@ -1,0 +1,54 @@
+/**
+ * Gives the `Suspended` of a run without a log its `snapshot`. The snapshot holds secrets, so it is not enumerable. It
+ * is built when somebody reads it, or at once if it must be signed.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { Suspended } from "../../FanoutError.ts"
+import type { Question } from "../../Question.ts"
+import type { Report } from "../../Report.ts"
+import type { LiveRun } from "../engine/live.ts"
+import type { Snapshot } from "./format.ts"
+import { Key, signatureOf } from "./sign.ts"
+import { take } from "./take.ts"
+
+/** Returns the reason of an outermost run that has just been suspended. `questions` are the open ones. */
+export const suspended = (live: LiveRun, questions: ReadonlyArray<Question>): Suspended<unknown> => {
+  const { context, engine, run } = live
+  const reason = new Suspended({ calls: [], questions })
+  if (run.steps === undefined) return reason
+  const { age, time } = engine.instant()
+  const usage = Object.entries(context.ownAccount?.usage(age) ?? {})
+  const used = Object.fromEntries(usage.map(([name, { used }]) => [name, used]))
+  const moment = { time, used, questions: context.board.list(context.top) }
+  let snapshot: Snapshot | undefined
+  return Object.defineProperties(reason, {
+    snapshot: { get: () => (snapshot ??= take(live, moment)) },
+    refused: { value: context.resumption?.refused ?? [] }
+  })
+}
+
+const byReport = new WeakMap<Report, Suspended<unknown>>()
+
+/** Signs the snapshot of a run that has closed, if it has one. Call this before the owner learns the result. */
+export const seal = ({ context, phase, result, run }: LiveRun): Effect.Effect<void> => {
+  if (phase !== "suspended" || run.steps === undefined) return Effect.void
+  return Effect.catch(Effect.asVoid(result!.exit()), ({ reason, report }) => {
+    if (reason._tag !== "Suspended") return Effect.void
+    byReport.set(report, reason)
+    const key = Context.get(context.services, Key)
+    if (key === undefined) return Effect.void
+    return Effect.map(signatureOf(reason.snapshot, key), (signature) => {
+      Object.assign(reason.snapshot, { signature })
+    })
+  })
+}
+
+/**
+ * Returns the `Suspended`, and with it the snapshot, of the fan-out that made this report. Returns `undefined` if the
+ * fan-out was not suspended, or has a log.
+ *
+ * @deprecated Store the run in a log: see `Session.run`.
+ * @since 0.2.0
+ */
+export const suspensionOf = (report: Report): Suspended<unknown> | undefined => byReport.get(report)

@@ -1,0 +1,146 @@
+/**
+ * Writes the state of a suspended run as a snapshot. `migrate.ts` is the way back.
+ */
+import type { Json } from "effect/Schema"
+import * as Contract from "../../Contract.ts"
+import * as Decision from "../../Decision.ts"
+import type { Question } from "../../Question.ts"
+import type * as Tool from "../../Tool.ts"
+import { defined, isPlain, sanitizeWhole } from "../data/json.ts"
+import { isInScope } from "../engine/atomic.ts"
+import type { LiveRun } from "../engine/live.ts"
+import { saveError } from "../log/errors.ts"
+import { encodeNode } from "../plan/encode.ts"
+import { hasActed, type KnownEffect } from "../run/effects.ts"
+import type { AttemptEnd } from "../run/ending.ts"
+import { asSeen, type CallFacts } from "../run/facts.ts"
+import type { Call, Snapshot } from "./format.ts"
+import { instantsOf } from "./steps.ts"
+
+/** The facts of the moment of a suspension. The rest of a suspended run does not change any more. */
+export interface Moment {
+  readonly time: number
+  readonly used: Snapshot["fanout"]["used"]
+  readonly questions: ReadonlyArray<Question>
+}
+
+export const take = (live: LiveRun, { questions, time, used }: Moment): Snapshot => {
+  const { context, run } = live
+  const { approval, approvalExpires, limits } = context
+  const { budget, drain, timeout, undo } = limits
+  const { approveFirst, concurrency, keys, lines, questionIds, rules } = run.opening
+  const calls = run.calls.values()
+  const obstacles = [
+    ...(isInScope(live) ? ["it was suspended inside Fanout.atomic, which undoes its changes"] : []),
+    ...calls.flatMap((call) => obstaclesOf(live, call).map((why) => `call ${call.spec.id} ${why}`))
+  ]
+  return {
+    toolscope: 1,
+    // not from `Random`: with a seed, a new snapshot would look like one that was claimed
+    snapshot: `snapshot_${Array.from(crypto.getRandomValues(new Uint32Array(4)), (n) => n.toString(32)).join("")}`,
+    runId: run.id,
+    takenAt: time,
+    settings: {
+      ...{ drain, undo, concurrency },
+      ...defined({
+        timeout: finite(timeout),
+        approval: typeof approval === "string" ? approval : undefined,
+        approvalExpires: finite(approvalExpires),
+        budget: budget && Object.fromEntries(budget)
+      })
+    },
+    fanout: {
+      plan: encodeNode(run.compiled).json,
+      steps: instantsOf(run.steps!),
+      calls: calls.map((call) => takeCall(live, call)),
+      deadlines: [...run.due.values()].flatMap(({ left, node }) => (left === undefined ? [] : [{ node, left }])),
+      used,
+      opening: { rules, keys, questionIds, ...defined({ lines, approveFirst }) },
+      ...(obstacles.length === 0 ? {} : { obstacles })
+    },
+    questions
+  }
+}
+
+const finite = (millis: number): number | undefined => (millis === Infinity ? undefined : millis)
+
+export const stateOf = (core: Decision.State, { settledAt, spec }: CallFacts): Call["state"] => {
+  const phase = Decision.phase(core, spec.index)
+  if (phase === "ended" || phase === "skipped") return settledAt === undefined ? "over" : "settled"
+  return phase === "waiting" || phase === "returning" ? "waiting" : "idle"
+}
+
+const takeCall = ({ run }: LiveRun, call: CallFacts): Call => {
+  const { attempts, end, history, isRunning, spec, tries } = call
+  const { contract, edit, id, tool } = spec
+  const undo = Contract.canUndo(contract)
+  return {
+    id,
+    contract: Contract.toData(contract),
+    attempts,
+    retries: isRunning || end !== undefined ? Math.max(0, tries - 1) : tries,
+    state: stateOf(run.core, call),
+    approved: call.approval?.state === "answered",
+    ...defined({
+      edit: edit && (sanitizeWhole(edit) as Call["edit"]),
+      end: end && saveEnd(end, tool),
+      lastError: saveFailure(history.last?.error, tool),
+      stoppedBy: call.stop?.reason,
+      shortage: history.shortage,
+      cleanup: history.cleanup,
+      startedAt: call.startedAt?.time,
+      settledAt: call.settledAt?.time
+    }),
+    late: history.late,
+    leftBehind: history.leftBehind,
+    effects: [
+      ...history.own.map((effect) => ({ ...takeEffect(effect), undo, adopted: false })),
+      ...history.adopted.map((effect) => ({ ...takeEffect(effect), undo: false, adopted: true }))
+    ],
+    replies: Array.from(history.answered, ([ordinal, { prompt, reply }]) =>
+      reply._tag === "answer"
+        ? { ordinal, prompt, answer: reply.json as Json }
+        : { ordinal, prompt, denied: { expired: reply.expired, ...defined({ by: reply.by, reason: reply.reason }) } }
+    ),
+    open: call.openQuestions.map(({ id }) => id),
+    nested: []
+  }
+}
+
+const takeEffect = (effect: KnownEffect): Omit<Call["effects"][number], "undo" | "adopted"> => {
+  const { error, hasValue, key, order, ordinal, state, value } = asSeen(effect)
+  const answered = hasValue && isJson(value)
+  const saved = answered && value !== undefined ? sanitizeWhole(value) : undefined
+  return { ordinal, key, state: state as "unknown", order, answered, ...defined({ value: saved, error }) }
+}
+
+const saveFailure = (error: unknown, tool: Tool.Any): Call["lastError"] =>
+  error === undefined ? undefined : { of: "log", error: saveError(error, tool) as Json }
+
+const saveEnd = (end: AttemptEnd, tool: Tool.Any): Call["end"] =>
+  end._tag === "success"
+    ? { end: end._tag, ...(end.json === undefined ? {} : { json: sanitizeWhole(end.json) }) }
+    : { end: end._tag, ...defined({ error: saveFailure(end.error, tool) }) }
+
+const isJson = (value: unknown): boolean => value === undefined || isPlain(value)
+
+/** The state of a call that a snapshot cannot hold. `obstacles.ts` finds the kinds that a snapshot shows by itself. */
+const obstaclesOf = ({ context, run, undos }: LiveRun, call: CallFacts): ReadonlyArray<string> => {
+  const { effects, end, history, settledAt, spec } = call
+  const mayBeUndone = (effect: KnownEffect) =>
+    hasActed(effect) && undos.has(effect.order) && Decision.scopesOf(run.core, spec.index).length > 0
+  const hasOwnUndo = spec.contract.effect === "none" || typeof spec.contract.compensate !== "function"
+  return [
+    context.board.openOf(run.opening, spec).some((id) => !history.questions.has(id)) && insideChildRun,
+    end?._tag === "success" && !isJson(end.json) && "has a result that is not JSON: give its tool a success schema",
+    end === undefined &&
+      history.own.some(({ hasValue, value }) => hasValue && !isJson(value)) &&
+      "has made a commit whose result is not JSON",
+    history.leftBehind && effects.some(mayBeUndone) && "was left behind, and may still have to be undone",
+    settledAt === undefined &&
+      (hasOwnUndo ? effects : history.adopted).some(mayBeUndone) &&
+      "may still have to be undone, but only its process knows how"
+  ].filter((why) => why !== false)
+}
+
+export const insideChildRun = "is suspended inside a child run"

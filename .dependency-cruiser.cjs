@@ -7,6 +7,7 @@ const mayImport = {
   durable: ["core"],
   cluster: ["core", "durable"],
   lint: [],
+  code: ["core"],
   node: ["core", "support"],
   agent: ["core"],
   mcp: ["core", "support"],

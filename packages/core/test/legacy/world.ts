@@ -57,7 +57,8 @@ export const documentOf = (seed: number) => {
       ...(isAll && i > 0 && below(4) === 0 ? { advisory: node(depth), grace: 211 } : node(depth))
     }))
   const node = (depth: number): object => {
-    if (depth === 0 || (depth < 3 && below(3) === 0)) return { call: names[below(names.length)], params: { n: ++calls } }
+    if (depth === 0 || (depth < 3 && below(3) === 0))
+      return { call: names[below(names.length)], params: { n: ++calls } }
     return [
       () => ({ all: list(depth - 1, true) }),
       () => ({ all: list(depth - 1, true) }),

@@ -160,8 +160,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   )
   if (isNew && recorder.isRead) run.trace = recorder
   const live: LiveRun = new LiveRun(engine, run, context, recorder, caller, telemetry)
-  const shortages =
-    !isNew || startsNothing ? [] : (live.member?.reserveEssential(program, engine.age()) ?? [])
+  const shortages = !isNew || startsNothing ? [] : (live.member?.reserveEssential(program, engine.age()) ?? [])
   // recovery reserves what a stored run still needs
   if (!isNew) live.member?.close()
   if (shortages.length > 0) return Exit.fail(new PlanError({ faults: shortages }))

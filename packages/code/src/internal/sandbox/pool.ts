@@ -25,8 +25,8 @@ export interface Sandbox {
 
 /** The watch counts its own ticks, because the time that a frozen process loses is not the program's fault. */
 const tickMillis = 50
-/** A job that takes this many ticks is slow. */
-const slowTicks = 4
+/** A job that takes this many ticks is slow. With fewer, a busy machine would start new workers, and get busier. */
+const slowTicks = 10
 /** Beyond this many workers, programs wait for the slow one instead of moving. */
 const maxWorkers = 8
 /** An idle worker ends after this long, and gives its memory back. */

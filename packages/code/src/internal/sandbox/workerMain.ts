@@ -27,6 +27,11 @@ const machines = new Map<number, Machine>()
 // Node warns that it strips types experimentally, which is nothing that our users can act on.
 process.emitWarning = () => {}
 
+// The first program loads the parsers and the engine's code, and would count as slow.
+const first = await Machine.make(usual, beat)
+first.start({ source: "await Promise.all([0 as number])", limits: usual, tools: [], startedAt: 0, seed: 0 })
+first.dispose()
+
 /** The next program's machine is made while the worker is idle. */
 let spare = await Machine.make(usual, beat)
 let isSpareTaken = false

@@ -27,7 +27,8 @@ const helpOf = async (path: ReadonlyArray<string>): Promise<string> => {
 const plainRoutes = ["/health/live", "/health/ready", "/metrics", "/openapi.json"]
 
 const routesAt = async (url: string): Promise<ReadonlyArray<string>> => {
-  const statuses = await Promise.all(plainRoutes.map(async (path) => `GET ${path} ${(await fetch(url + path)).status}`))
+  const statuses: Array<string> = []
+  for (const path of plainRoutes) statuses.push(`GET ${path} ${(await fetch(url + path)).status}`)
   return [...statuses, ...routeFacts((await (await fetch(`${url}/openapi.json`)).json()) as OpenApi)]
 }
 

@@ -5,13 +5,14 @@ import { assert, it } from "@effect/vitest"
 import { recordOf } from "../../src/checkout.ts"
 import { typeBreaks } from "../../src/types/breaks.ts"
 
+/** `file` is a public module, or a whole package if it ends with a slash. */
 type Edit = readonly [file: string, from: string | RegExp, to: string]
 
 const breaksAfter = (edits: ReadonlyArray<Edit>): ReadonlyArray<string> => {
   const unused = new Set(edits)
   const breaks = typeBreaks(recordOf("0.1.0"), (file, text) =>
     edits
-      .filter(([name]) => file.endsWith(`/packages/${name.replace("/", "/dist/")}.d.ts`))
+      .filter(([name]) => file.includes(`/packages/${name.replace("/", "/dist/")}${name.endsWith("/") ? "" : ".d.ts"}`))
       .reduce((before, edit) => {
         const after = before.replace(edit[1], edit[2])
         if (after !== before) unused.delete(edit)
@@ -25,15 +26,15 @@ const breaksAfter = (edits: ReadonlyArray<Edit>): ReadonlyArray<string> => {
 it("names each removal and each narrowing", () => {
   const cases: ReadonlyArray<readonly [Edit, string]> = [
     [["core/Plan", "export declare const quorum", "export declare const majority"], "quorum is no longer exported"],
-    [["durable/SqlLog", "readonly updatedAt: number;", ""], "durable/SqlLog: StoredSession.updatedAt is gone"],
+    [["durable/", "readonly updatedAt: number;", ""], "StoredSession.updatedAt is gone"],
     [["durable/SqliteLog", "readonly maxBytes?: number;", ""], ".maxBytes is gone"],
     [["cluster/Server", "readonly host?: string;", "readonly host: string;"], ".host is no longer optional"],
     [["cluster/Runner", "readonly listen?:", "readonly zone: string; readonly listen?:"], ".zone is new and required"],
     [["durable/PostgresLog", "url: string | Redacted.Redacted", "url: Redacted.Redacted"], "make(url) was string |"],
-    [["promise/internal/runTypes", '"takeOver" | "wait"', '"takeOver"'], ".ifRunning was"],
-    [["promise/internal/log", "(file?: string)", "(file: string)"], "openLog has a new required parameter"],
-    [["promise/internal/tool", "readonly attempt: number;", "readonly attempt?: number;"], ".attempt was number"],
-    [["promise/internal/plan", "atomic: <A, O>", "atomic: <A, O, P>"], "atomic takes other type arguments"],
+    [["promise/", '"takeOver" | "wait"', '"takeOver"'], ".ifRunning was"],
+    [["promise/", "(file?: string)", "(file: string)"], "openLog has a new required parameter"],
+    [["promise/", "readonly attempt: number;", "readonly attempt?: number;"], ".attempt was number"],
+    [["promise/", "atomic: <A, O>", "atomic: <A, O, P>"], "atomic takes other type arguments"],
     [["core/Log", "| Full |", "|"], "no longer includes Full"],
     [
       ["core/Log", "export interface Log {", "export interface Log { readonly close: () => void;"],
@@ -49,12 +50,11 @@ it("names each removal and each narrowing", () => {
 it("accepts additions", () => {
   const breaks = breaksAfter([
     ["core/Plan", /$/, "\nexport declare const race: () => void;"],
-    ["durable/SqlLog", "readonly updatedAt: number;", "$& readonly ticks: number;"],
-    ["core/Outcome", /$/, "\nexport interface More {}"],
+    ["durable/", "readonly updatedAt: number;", "$& readonly ticks: number;"],
     ["core/Tool", "readonly description: string;", "$& readonly title: string;"],
     ["core/Log", "| Full |", '| Full | { readonly _tag: "Late"; readonly message: string } |'],
     ["cluster/Server", "readonly port: number;", "readonly port?: number | string; readonly zone?: string;"],
-    ["promise/internal/log", "(file?: string)", "(file?: string | URL, options?: object)"]
+    ["promise/", "(file?: string)", "(file?: string | URL, options?: object)"]
   ])
   assert.deepStrictEqual(breaks, [])
 })

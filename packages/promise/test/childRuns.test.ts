@@ -17,7 +17,8 @@ it("a tool made of tools stays within the concurrency of its run", async () => {
   const many = composite({
     name: "many",
     tools: [work],
-    execute: async (_, { fanout }) => (await Promise.all(Array.from({ length: 12 }, () => fanout(call(work, {}))))).length
+    execute: async (_, { fanout }) =>
+      (await Promise.all(Array.from({ length: 12 }, () => fanout(call(work, {}))))).length
   })
   const { value } = await run(call(many, {}), { concurrency: 3 })
   assert.deepStrictEqual([value, most], [12, 3])
@@ -34,7 +35,10 @@ it("no write starts while an earlier one is left behind, and the next starts onc
     await sleep(5)
     return [blocked.calls[0]!.error?._tag, (await fanout(call(write, {}))).value]
   })
-  assert.deepStrictEqual((await run(call(both, {}), { tools: [both, stuck, write] })).value, ["WriteBlocked", "written"])
+  assert.deepStrictEqual((await run(call(both, {}), { tools: [both, stuck, write] })).value, [
+    "WriteBlocked",
+    "written"
+  ])
 })
 
 it("a retry sends no second mail", async () => {

@@ -156,6 +156,7 @@ export const Event = Schema.Union([
   event("attempt.refused", { call, attempt, reason: Schema.String }),
   event("attempt.ended", { call, attempt, result: AttemptResult, error: Schema.optionalKey(Schema.String) }),
   event("attempt.leftBehind", { call, attempt }),
+  event("attempt.paused", { call, attempt }),
   // only for observers, with the number of the event before it
   event("attempt.progress", {
     call,

@@ -183,14 +183,17 @@ describe("while a write of an earlier child run is left behind", () => {
     })
   )
 
-  it.effect("a retry may repeat that write under its key", () =>
+  it.effect("a retry may repeat that write under its key, and the call around it", () =>
     Effect.gen(function* () {
       const { host, landed, write } = file("keyed")
       const handler = Effect.flatMap(Attempt.current, ({ attempt }) =>
         attempt === 1 ? Effect.andThen(Fanout.run(write("a", 500)), Effect.fail("flaky")) : Fanout.run(write("again"))
       )
+      const keyed = Contract.make({ effect: "mutating", commit: "marked", repeat: "keyed" })
+      const inner = Plan.effect(Fanout.run(write("b", 500), options), keyed)
       yield* played(host(handler, 1), options)
-      assert.deepStrictEqual(landed, ["again", "a"])
+      yield* played(Plan.effect(Effect.andThen(Fanout.run(inner), Effect.fail("flaky")), keyed, { retry: 1 }))
+      assert.deepStrictEqual(landed, ["again", "a", "b", "b"])
     })
   )
 

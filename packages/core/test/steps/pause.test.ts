@@ -2,7 +2,7 @@
  * `Session.pause` and `Session.busy`: a handler says whether its session may be suspended.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Question, Questions, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Journal, Log, Plan, Question, Questions, Session, Tool } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
@@ -97,6 +97,21 @@ describe("a pause in a handler", () => {
     )
     assert.deepStrictEqual(await limited.run(), ["true,true", 5_000])
     assert.deepStrictEqual(await stored(() => Fanout.run(Plan.deadline(pauses, 300))).run(), ["FanoutError", 300])
+  })
+
+  it("is in the journal, so the laws know that its handler has released the permit", async () => {
+    const journal = Journal.memory()
+    const plan = Plan.all([1, 2].map((millis) => Plan.effect(Session.pause(millis), Contract.readOnly)))
+    const limited = Effect.flatMap(Session.make({ limits: { concurrency: 1 } }), ({ fanout }) => fanout(plan))
+    assert.deepStrictEqual(await timed(Effect.provideService(Effect.scoped(limited), Journal.Current, journal)), [
+      [true, true],
+      2
+    ])
+    assert.lengthOf(
+      journal.events.filter(({ type }) => type === "attempt.paused"),
+      2
+    )
+    Laws.expectLaws(journal.events)
   })
 
   it("wins against a question that nobody answers, and withdraws it", async () => {

@@ -31,7 +31,7 @@ describe("a probe that finds the change of an earlier child run", () => {
     tools: { sets: { contract } },
     plan: { toolscope: 1, plan: { ...inside("fanout", inside("fanout", sets, strict), strict), retry: 2 } },
     questions: { when: "suspend", seed: 10 },
-    schedule: { order: "any", seed: 706292 }
+    schedule: { order: "any", seed: 706295 }
   }
 
   it.effect("tells the truth", () =>
@@ -147,7 +147,7 @@ describe("a handler that was left behind at a suspension still has its session o
     tools: { reads: { contract: "readOnly" }, approved: { contract: { effect: "none" }, approval: "always" } },
     plan: { toolscope: 1, plan: { quorum: 2, of: [agent, asks] }, drain: 0 },
     questions: { when: "suspend", seed: 16 },
-    schedule: { order: "ranked", seed: 19, yields: 30 }
+    schedule: { order: "ranked", seed: 21, yields: 30 }
   }
 
   it.effect("so the next attempt may open that session a second time", () =>

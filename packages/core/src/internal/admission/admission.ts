@@ -42,6 +42,7 @@ type Permit = string | Pool
 interface Need {
   readonly key: string
   readonly permits: ReadonlyArray<Permit>
+  readonly pool: Pool | undefined
   readonly isEssential: boolean
   readonly queue: Queue
 }
@@ -253,7 +254,8 @@ export class Admission {
   /** How many attempts hold a permit, by its name. */
   private readonly taken = new Map<string, number>()
   private readonly longest: number
-  private readonly needs = new Map<string, Need>()
+  /** By their innermost pool, so that a full pool costs no time, and then by key. */
+  private readonly needs = new Map<Pool | undefined, Map<string, Need>>()
   /** All essential requests, and all others. */
   private readonly queues = [new Queue(), new Queue()] as const
   private readonly granted = new Map<Ticket, Amounts | undefined>()
@@ -359,10 +361,13 @@ export class Admission {
 
   private needOf({ member: { pools }, spec }: Ticket): Need {
     const { isEssential } = spec
-    const permits = pools.length > 0 && isPooled(spec) ? [...this.permitsOf(spec), ...pools] : this.permitsOf(spec)
+    const pool = isPooled(spec) ? pools.at(-1) : undefined
+    const permits = pool !== undefined ? [...this.permitsOf(spec), ...pools] : this.permitsOf(spec)
     const key = JSON.stringify([isEssential, ...permits.map((one) => (typeof one === "string" ? one : [one.name]))])
-    let need = this.needs.get(key)
-    if (need === undefined) this.needs.set(key, (need = { key, permits, isEssential, queue: new Queue() }))
+    let needs = this.needs.get(pool)
+    if (needs === undefined) this.needs.set(pool, (needs = new Map()))
+    let need = needs.get(key)
+    if (need === undefined) needs.set(key, (need = { key, permits, pool, isEssential, queue: new Queue() }))
     return need
   }
 
@@ -391,7 +396,10 @@ export class Admission {
       this.granted.delete(ticket)
     } else if (phase === "queued") {
       // drop empty queues, because calls may name any number of resources
-      if (need!.queue.first === undefined) this.needs.delete(need!.key)
+      const { key, pool, queue } = need!
+      const needs = this.needs.get(pool)!
+      if (queue.first === undefined) needs.delete(key)
+      if (needs.size === 0) this.needs.delete(pool)
     }
   }
 
@@ -417,7 +425,8 @@ export class Admission {
     const isFull = () => this.limits.has(sessionPermit) && this.left(sessionPermit) <= 0
     if (isFull()) return
     const fits = ({ permits }: Need) => permits.every((name) => this.left(name) > (aside.includes(name) ? 1 : 0))
-    const lastFirst = [...this.needs.values()].filter(fits).map(({ queue }) => queue.first!)
+    const open = [...this.needs].flatMap(([pool, needs]) => (pool && this.left(pool) <= 0 ? [] : [...needs.values()]))
+    const lastFirst = open.filter(fits).map(({ queue }) => queue.first!)
     lastFirst.sort((a, b) => (isBefore(a, b) ? 1 : -1))
     for (let ticket = lastFirst.pop(); ticket !== undefined && !isFull(); ticket = lastFirst.pop()) {
       const need = ticket.need!

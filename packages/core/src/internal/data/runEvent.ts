@@ -82,6 +82,8 @@ type Fields = {
     readonly error?: string
   }
   readonly "attempt.leftBehind": OfAttempt
+  /** The handler has begun a pause, and has released the permits of its session. */
+  readonly "attempt.paused": OfAttempt
   /** The progress that a handler reported. No journal stores it, so it has the `seq` of the event before. */
   readonly "attempt.progress": OfAttempt & Progress
   readonly "effect.intended": OfAttempt & { readonly key: string }

@@ -10,8 +10,8 @@ import type { LiveRun } from "./live.ts"
 
 interface Stray {
   readonly spec: CallSpec
-  /** The idempotency key of an attempt; absent for an undo. */
-  readonly key: string | undefined
+  /** The idempotency keys of an attempt and of its callers, which a retry uses again. Empty for an undo. */
+  readonly keys: ReadonlyArray<string>
   /** The child run that contains it, at any depth. */
   readonly within: LiveRun
 }
@@ -26,12 +26,13 @@ export const blockWrites = (
   kind: "attempt" | "undo",
   fiber: Fiber.Fiber<unknown, unknown>
 ): void => {
-  const key = kind === "attempt" ? keyOf(live.run.opening, spec, 0) : undefined
+  const keys = kind === "attempt" ? [keyOf(live.run.opening, spec, 0)] : []
   for (let within = live; within.caller !== undefined; within = within.caller.live) {
     const { live: parent, own } = within.caller
     const byCall = strays.get(parent) ?? new Map<number, Set<Stray>>()
     const ofCall = byCall.get(own.spec.index) ?? new Set<Stray>()
-    const stray = { spec, key, within }
+    const stray = { spec, keys: [...keys], within }
+    if (kind === "attempt") keys.push(keyOf(parent.run.opening, own.spec, 0))
     strays.set(parent, byCall.set(own.spec.index, ofCall.add(stray)))
     fiber.addObserver(() => ofCall.delete(stray))
   }
@@ -44,7 +45,7 @@ export const blockedWrite = (live: LiveRun, spec: CallSpec): CallError | undefin
   for (let within = live; within.caller !== undefined; within = within.caller.live) {
     const { live: parent, own } = within.caller
     for (const stray of strays.get(parent)?.get(own.spec.index) ?? []) {
-      const isRepetition = Contract.mayRepeat(contract, true) && stray.key === keyOf(live.run.opening, spec, 0)
+      const isRepetition = Contract.mayRepeat(contract, true) && stray.keys.includes(keyOf(live.run.opening, spec, 0))
       if (stray.within === within || isRepetition || isSameSession(stray.within, within)) continue
       return new CallError({ reason: new WriteBlocked({ call: stray.spec.id, tool: stray.spec.tool.name }) })
     }

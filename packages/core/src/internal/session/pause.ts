@@ -1,6 +1,6 @@
 /**
  * The two ways in which a handler tells its session whether it may be suspended: a pause, and a busy section. A pause
- * is a child run with one call. That run has a place of its own, takes no permit, and appears in no journal or report.
+ * is a child run with one call. That run has a place of its own, takes no permit, and appears in no report.
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -29,7 +29,8 @@ export const pause = <R>(
     const caller = callerOf(fiber)
     // the clock of a stored program stores its sleeps itself
     if (caller === undefined) return wait(() => millis)
-    const { engine } = caller.live
+    const { engine, recorder } = caller.live
+    if (!caller.own.isOver) recorder.writeNow({ type: "attempt.paused", call: caller.call, attempt: caller.attempt })
     const placement = placementIn(caller, millis)
     const end = endOf(engine, placement.place, millis)
     const handler = () => wait(() => Math.max(0, end - engine.age()))

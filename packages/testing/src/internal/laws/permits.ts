@@ -14,7 +14,7 @@ export const checkPermits = (session: Session, complain: Complain): void => {
     checkPermit(session, `attempts at ${name}`, limit, ({ contract }) => contract?.resource === name, complain)
 }
 
-/** An attempt holds no permit while it waits for a child run or for a person. */
+/** An attempt holds no permit while it waits for a child run or for a person, or pauses. */
 const checkPermit = (
   session: Session,
   what: string,
@@ -40,6 +40,7 @@ const checkPermit = (
       case "fanout.resumed":
         paused(whole.insideAt(event))
         break
+      case "attempt.paused":
       case "question.asked":
         paused(event)
         break

@@ -22,6 +22,8 @@ const advice =
 /**
  * Returns the services that make a request part of the scope around it, if there is one. `owner` is the context of the tool or the identity
  * of the stored session that makes the request. Throws if the scope could not undo the request, or is being undone.
+ *
+ * @internal
  */
 export const servicesOfScope = (where: string, owner?: object): Context.Context<Scope.Scope> | undefined => {
   const scope = currentScope()
@@ -42,7 +44,7 @@ export const checkAtomic = (where: string, steps: unknown, options: AtomicOption
   if (!canTrackScopes) throw wrong(where, "needs node:async_hooks, which this platform lacks")
 }
 
-/** The scope as an Effect. Call this where the user asked for it, so that it finds the scope around it. */
+/** The scope as an Effect. Call this where the user asked for it, so that it finds the scope around it. @internal */
 export const scopeOf = (
   steps: Steps,
   { signal, undo }: AtomicOptions,
@@ -73,6 +75,7 @@ export const scopeOf = (
   )
 }
 
+/** @internal */
 export const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
   if (Exit.isSuccess(exit)) return exit.value
   throw Cause.squash(exit.cause)

@@ -268,7 +268,7 @@ interface Settings extends Omit<Core.Options<any, any, never>, "contract" | "fai
   readonly execute: (params: unknown, context: Core.PromiseContext) => Promise<unknown>
 }
 
-/** Checks the options that `tool` and `composite` share, and turns them into those of the core. */
+/** Checks the options that `tool` and `composite` share, and turns them into those of the core. @internal */
 export const readTool = (
   where: string,
   options: Omit<ToolOptions<string, any>, "contract"> & { readonly result?: unknown; readonly execute: unknown }

@@ -239,7 +239,7 @@ describe("a handler that asks", () => {
         { ...room, expires: "soon" },
         'ask(): expires must be a duration in milliseconds, or text such as "2 hours", got "soon"'
       ],
-      [{ ...room, timeout: 1 }, 'ask(): unknown option "timeout"; the options are prompt, schema, expires']
+      [{ ...room, timeout: 1 }, 'ask(): unknown option "timeout"; the options are prompt, schema, expires, mayRestart']
     ]
     for (const [options, message] of wrongs) {
       const its = agent(({ ask }) => ask(options as never))

@@ -57,7 +57,7 @@ const shown = (error: unknown): unknown => {
 }
 
 const check = (where: string, options: unknown): object => {
-  checkOptions(where, options, ["prompt", "schema", "expires"])
+  checkOptions(where, options, ["prompt", "schema", "expires", "mayRestart"])
   const { expires, prompt, schema } = options as Record<string, unknown>
   if (typeof prompt !== "string" || prompt === "") throw mustBe(where, "prompt", "a non-empty string", prompt)
   if (schema === undefined) throw wrong(where, "schema is required: it says what a valid answer is")

@@ -16,6 +16,13 @@ export interface AskOptions<S extends AnySchema> {
   readonly schema: S
   /** The question counts as denied after this time. Default: it never expires. */
   readonly expires?: Duration
+  /**
+   * Allows a question from a tool that commits at start, by promising that all that the handler has done so far is safe to repeat. The run may then
+   * be suspended. Use it if something else, such as an agent framework, makes the call again. A stored run ignores it. Default `false`.
+   *
+   * @since 0.2.0
+   */
+  readonly mayRestart?: boolean
 }
 
 /**

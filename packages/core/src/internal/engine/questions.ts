@@ -42,7 +42,7 @@ export const ask = (caller: Caller, options: QuestionOptions<any>): Effect.Effec
       Effect.die(new CallError({ reason: new ContractViolation({ rule }) }))
     const suspends = live.whenOnlyQuestionsRemain === "suspend"
     const mayWait = options.mayHaveActed === true && (!suspends || live.context.questions?.asked !== undefined)
-    if (!mayWait && isInsideActing(caller)) return violated("asks")
+    if (!mayWait && forbidsSuspension(caller, options)) return violated("asks")
     if (fiber.getRef(IsAtGate)) return violated("asksAtGate")
     if (attempt.hasEnded) return violated("hasEnded")
     const ordinal = caller.questions++
@@ -78,7 +78,7 @@ const askAt = (
   // other schema libraries have no `Redacted`, so they declare a secret with `writeOnly`
   const masked = isHidden && !isSecret(answers) ? { ...answers, mask: () => "<redacted>" } : answers
   const { kept } = live.recorder
-  const waited = waitFor(live, attempt, question, ordinal, masked, suspends && isInsideActing(caller))
+  const waited = waitFor(live, attempt, question, ordinal, masked, suspends && forbidsSuspension(caller, options))
   // an answer is stored before anything is done with it
   return kept === Effect.void
     ? waited
@@ -257,6 +257,10 @@ const expireAt = ({ context: { board, limits }, engine }: LiveRun, id: string, a
     engine.storage.lookForReplies(expire)
   })
 }
+
+/** A handler can vouch only for itself, not for its ancestors. Recovery does not know of its promise. */
+const forbidsSuspension = (caller: Caller, { mayRestart }: QuestionOptions<any>): boolean =>
+  isInsideActing(mayRestart === true && caller.live.engine.storage === undefined ? caller.live.caller : caller)
 
 /** Whether this handler or an ancestor commits at start, and so cannot be suspended and run again. */
 export const isInsideActing = (caller: Caller | undefined): boolean =>

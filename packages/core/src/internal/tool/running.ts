@@ -67,6 +67,13 @@ export interface QuestionOptions<S extends AnySchema> {
    * survive its process, so it is denied where the run would be suspended. Default `false`.
    */
   readonly mayHaveActed?: boolean
+  /**
+   * Allows a question from a tool that commits at start, by promising that all that the handler has done so far is safe to repeat. The run may then
+   * be suspended. Use it if something else, such as an agent framework, makes the call again. A stored run ignores it. Default `false`.
+   *
+   * @since 0.2.0
+   */
+  readonly mayRestart?: boolean
 }
 
 /** The effect that runs at the gate, given its idempotency key and the services that it runs with. */

@@ -38,8 +38,8 @@ describe("the calls inside a tool made of tools", () => {
           "✓   trip  succeeded, undone",
           "✓     look  succeeded",
           "✓     all of 2",
-          "✓       flight  undone",
-          "✓       hotel  undone",
+          "✓       book (flight)  undone",
+          "✓       book (hotel)  undone",
           "✗   late  failed"
         ]
       )

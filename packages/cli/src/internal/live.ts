@@ -115,7 +115,8 @@ export class Live {
       const depth = own + (caller === undefined ? 0 : caller.depth + 1)
       // the root of a child run has no name of its own, and a position in a list says little
       const id = caller !== undefined && own === 0 ? "" : path.slice(path.lastIndexOf("/") + 1)
-      const name = caller !== undefined && call !== undefined && /^\d*$/.test(id) ? call.tool || id : id
+      const tool = caller === undefined ? "" : (call?.tool ?? "")
+      const name = tool === "" ? id : id === tool || /^\d*$/.test(id) ? tool : `${tool} (${id})`
       // a step of a tool made of tools may run fan-outs too
       const hasInner = call !== undefined && (caller !== undefined || call.contract.composite === true)
       const line: Line = {

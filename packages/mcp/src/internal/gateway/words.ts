@@ -36,7 +36,11 @@ export const callText = (whole: Call, { questions }: Pick<Report.Json, "question
 const errorText = ({ error }: Call, judgement: Judgement.Judgement): string => {
   if (error === undefined) return ""
   const fields = error.message === "" && error.details !== undefined ? ` ${JSON.stringify(error.details)}` : ""
-  return `: ${quote(`${judgement.error!}${fields}`)}`
+  // a tag such as `McpToolError` adds nothing to the words of a server
+  const text = judgement.error!
+  const tag = `${error._tag}: `
+  const own = text.startsWith(tag) && text !== error.message ? text.slice(tag.length) : text
+  return `: ${quote(`${own}${fields}`)}`
 }
 
 const actorOf = ({ isFromEarlierAttempt }: Judgement.Judgement): string =>

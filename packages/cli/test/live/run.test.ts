@@ -88,7 +88,7 @@ describe("output", () => {
     const { stderr, stdout } = await runPlan({ plan }, ["--quiet"])
     const lines = stdout.split("\n")
     assert.match(lines[0]!, /^call +tool +outcome +used +attempts +ms +effects +left behind +why$/)
-    assert.match(lines[1]!, /^\/z +fail +Failed +no +1 +\d+ +- +- +Error: no$/)
+    assert.match(lines[1]!, /^\/z +fail +Failed +no +1 +\d+ +- +- +no$/)
     assert.match(lines[2]!, /^\/a +echo +Succeeded +yes +1 +\d+ +- +-$/)
     assert.match(lines[3]!, /^\/m +deaf +Cancelled +no +1 +\d+ +- +yes +policy: /)
     assert.include(stdout, "/plan  quorum  succeeded  /a")

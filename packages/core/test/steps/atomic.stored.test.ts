@@ -112,6 +112,17 @@ describe.each(Object.entries(places))("an atomic scope in %s", (_, at) => {
     }
   })
 
+  it("is all or nothing, and undone last first, if its session is stopped after any crash", async () => {
+    const trip: Code = ({ book }) => Fanout.atomic(Effect.all([book("flight"), book("hotel"), book("car")]))
+    await atEveryCrash(at(trip), async (session, when) => {
+      await session.run(Infinity, { stop: true })
+      const of = (verb: string) => session.ledger.flatMap((line) => (line.startsWith(verb) ? line.split(" ")[1]! : []))
+      assert.include(["", "flight,hotel,car"], booked(session.ledger).join(), when)
+      assert.deepStrictEqual(of("cancel"), ["car", "hotel", "flight"].filter((one) => of("cancel").includes(one)), when)
+      assert.deepStrictEqual(session.violations(), [], when)
+    })
+  })
+
   it("is never undone once it has succeeded, even if its replay is stopped", async () => {
     const session = sessionOf(at((shop) => Effect.andThen(Fanout.atomic(shop.book("flight")), shop.approved("hotel"))))
     await session.run()

@@ -87,6 +87,7 @@ export const sessionOf = (program: (shop: Shop) => Effect.Effect<unknown, unknow
   }
   return {
     ledger,
+    log: memory,
     run,
     ticks: () => Effect.runSync(memory.read("s")).length,
     runs: () => Effect.runSync(Session.runs(memory, "s")),

@@ -118,7 +118,11 @@ describe.each(Object.entries(places))("an atomic scope in %s", (_, at) => {
       await session.run(Infinity, { stop: true })
       const of = (verb: string) => session.ledger.flatMap((line) => (line.startsWith(verb) ? line.split(" ")[1]! : []))
       assert.include(["", "flight,hotel,car"], booked(session.ledger).join(), when)
-      assert.deepStrictEqual(of("cancel"), ["car", "hotel", "flight"].filter((one) => of("cancel").includes(one)), when)
+      assert.deepStrictEqual(
+        of("cancel"),
+        ["car", "hotel", "flight"].filter((one) => of("cancel").includes(one)),
+        when
+      )
       assert.deepStrictEqual(session.violations(), [], when)
     })
   })

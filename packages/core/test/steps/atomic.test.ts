@@ -236,6 +236,15 @@ describe("an atomic scope in a handler", () => {
     assert.isFalse(call.leftBehind)
   })
 
+  it("is not drained while an undo that it has given up still runs", async () => {
+    const hotel = Fanout.run(held("hotel", () => Effect.uninterruptible(Effect.never)))
+    const handler = Fanout.atomic(Effect.andThen(hotel, Effect.fail("no car")), { undo: 100 })
+    const { report } = await lawful(
+      Fanout.run(Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked" })))
+    )
+    assert.deepStrictEqual([report.drained, report.calls[0].leftBehind], [false, true])
+  })
+
   it("refuses a commit, which it could not undo", async () => {
     const { act, ledger } = shopOf()
     const Pay = Tool.make("pay", {

@@ -23,7 +23,8 @@ const program = ({ Approved, approved, Book, book }: Shop) => {
 it("continues the scopes and the tool made of tools that 0.2.0 has stored", async () => {
   const session = sessionOf(program)
   const opened = Effect.runSync(session.log.open("s"))
-  for (const tick of JSON.parse(readFileSync(new URL("golden/0.2.0.json", import.meta.url), "utf8"))) opened.append(tick)
+  for (const tick of JSON.parse(readFileSync(new URL("golden/0.2.0.json", import.meta.url), "utf8")))
+    opened.append(tick)
   Effect.runSync(opened.flush)
   session.answer(false)
   assert.strictEqual((await session.run()).undone.length, 4)

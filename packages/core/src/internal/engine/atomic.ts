@@ -98,7 +98,7 @@ export const beginInScope = (live: LiveRun): void => {
   else engine.storage!.diverged(run.id, "it was undone with its atomic scope, and now runs outside that scope")
 }
 
-/** Marks the effects that a run reports to its caller as leftovers, unless its scope was kept ("The caller undoes what its handler cannot"). */
+/** Marks the effects that a run reports to its caller as leftovers, unless its scope was kept. */
 export const asLeftovers = (live: LiveRun, effects: ReadonlyArray<EffectFact>): ReadonlyArray<EffectFact> => {
   const isAtStake = scopes.has(live) && live.run.verdict !== "kept"
   return effects.map((effect) => {

@@ -20,7 +20,7 @@ import type { KnownEffect } from "../run/effects.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { type AtomicScope, mayHaveChanges, newsForCaller, noteTogether } from "./atomic.ts"
 import { suspension } from "./attempt.ts"
-import type { Caller, Engine, LiveRun } from "./live.ts"
+import type { Caller, Engine, LiveRun, Undoing } from "./live.ts"
 import { bounded } from "./timers.ts"
 import { preventRetries, undoLate } from "./undo.ts"
 
@@ -86,11 +86,11 @@ const isDetached = (caller: Caller | undefined): boolean => {
   return (own.isOver && !staysOpen) || isDetached(live.caller)
 }
 
-/** Whether the code of this scope ends here, and runs again in the next owner of the session ("An ending process leaves the undo"). */
+/** Whether the code of this scope ends here, and runs again in the next owner of the session. */
 const isEnding = ({ caller }: AtomicScope, { storage }: Engine): boolean =>
   storage !== undefined && (caller?.live.isPutOff(caller.own) === true || storage.isEnding)
 
-/** A handler that is stopped during its replay knows only its first runs, so its call undoes them all in order ("The caller undoes what its handler cannot"). */
+/** A handler that is stopped during its replay knows only its first runs, so its call undoes them all in order, as leftovers. */
 const isBehindItsLog = (caller: Caller | undefined): boolean =>
   caller?.live.stoppingIn(caller.own) !== undefined &&
   !caller.own.isOver &&
@@ -142,15 +142,28 @@ const undoOne = Effect.fnUntraced(function* ({ call, effect, live }: Item, limit
     const exit = yield* limit.await(fiber)
     if (exit === undefined) error = limit.error
     else if (exit._tag === "Failure") error = messageOf(Cause.squash(exit.cause)) ?? describeCause(exit.cause)
-    if (fiber.pollUnsafe() === undefined) {
-      live.keepInQuarantine(spec, { attempt, undo: true, mayAct: true }, fiber)
-      preventRetries(live, fiber)
-    }
+    if (fiber.pollUnsafe() === undefined) leaveBehind(live, call, fiber)
   }
   const of = { type: "effect", node: spec.index, attempt, order } as const
   if (error !== undefined) live.warn(spec, `could not be undone: ${error}`)
   live.note(error === undefined ? { ...of, state: "compensated" } : { ...of, state: "compensationFailed", error })
 })
+
+/** Gives up on an undo that ignores its interruption. Its own run has reported already, so only a caller can list it. */
+const leaveBehind = (live: LiveRun, { attempts, spec }: CallFacts, fiber: Fiber.Fiber<unknown, unknown>): void => {
+  live.keepInQuarantine(spec, { attempt: attempts, undo: true, mayAct: true }, fiber)
+  preventRetries(live, fiber)
+  if (live.caller === undefined || live.caller.own.isOver) return
+  const { live: parent, own } = live.caller
+  const { index: node } = own.spec
+  const running = new Set<Undoing>([{ isOver: true, fiber, limit: () => {}, leave: () => {} }])
+  parent.leftByChildren.set(node, [...(parent.leftByChildren.get(node) ?? []), running])
+  parent.note({ type: "childClosed", node, effects: [], hasLeftBehind: true })
+  fiber.addObserver(() => {
+    running.clear()
+    parent.noteDrained()
+  })
+}
 
 /** Waits until the journal has the undos, but at most for `drain`, as the end of a run does. */
 const journaled = (runs: ReadonlyArray<LiveRun>): Effect.Effect<void> => {

@@ -148,7 +148,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   restoreUndos(live, call)
 }
 
-/** Whether the handler of this run had not finished its atomic scope, or had not finished undoing it (Z3). */
+/** Whether the handler of this run had not finished its atomic scope, or had not finished undoing it. */
 const isInOpenScope = ({ opening, verdict }: Run): boolean => opening.isAtomic === true && verdict !== "kept"
 
 /** Whether the effects of this call must be undone if its run stops now. That includes an orphan whose undo has begun. */

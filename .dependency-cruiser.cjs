@@ -37,7 +37,7 @@ const layers = [
   ],
   ["tool", "Tool", "Toolset", "Commit", "Question", "QuestionError", "Questions"],
   ["decision", "Decision"],
-  ["plan", "Plan", "PlanError", "PlanDocument"],
+  ["plan", "Plan", "PlanError", "PlanDocument", "StrictSchema"],
   ["admission"],
   ["run", "Report", "FanoutError", "AtomicError"],
   ["log", "Log"],

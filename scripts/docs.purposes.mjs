@@ -15,9 +15,10 @@ export const purposes = {
     "Replan, and survive restarts": "Session Log",
     "Ask people": "Question Questions",
     "Read results": "Report Outcome Journal Quarantine Telemetry Format",
-    "Write an adapter for a model": "Judgement Excerpt ExactJson",
+    "Write an adapter for a model": "Judgement Excerpt ExactJson StrictSchema",
     Errors: "PlanError FanoutError CallError SessionError QuestionError AtomicError",
-    "For maintainers": "Decision"
+    "For maintainers": "Decision",
+    Deprecated: "Snapshot"
   },
   "@toolscope/core Session": {
     "Replan within a session": "make layer Current Session Options FanoutOptions Settled",
@@ -39,7 +40,8 @@ export const purposes = {
     Errors:
       "RunError AtomicError Change SessionError SessionRefusal LogError LogRefusal SuspendedError QuestionError QuestionRefusal DeniedError",
     "Schemas and inferred types":
-      "AnySchema JsonSchema StandardSchema StandardIssue StandardResult Json InputOf OutputOf Children Member ValueOf Values SomeValues OutcomesOf ChildOutcomes"
+      "AnySchema JsonSchema StandardSchema StandardIssue StandardResult Json InputOf OutputOf Children Member ValueOf Values SomeValues OutcomesOf ChildOutcomes",
+    Deprecated: "resume ResumeOptions ResumeAnswers SessionResumeOptions Snapshot SnapshotError SnapshotRefusal"
   },
   "@toolscope/testing": {
     "Test your tools and services": "ContractTest Sweep Laws Simulation",

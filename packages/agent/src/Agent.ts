@@ -29,6 +29,7 @@ import type { End } from "./End.ts"
 import type { Event } from "./Event.ts"
 import type { AnyToolkit, AiTool, LanguageModel, Prompt, Toolkit } from "./internal/ai.ts"
 import { messageOf } from "./internal/chat.ts"
+import * as Legacy from "./internal/legacy/resume.ts"
 import { begin } from "./internal/loop.ts"
 import type { BrokenArguments } from "./internal/received.ts"
 import { type NoAnswer, subAgent } from "./internal/subAgent.ts"
@@ -299,11 +300,51 @@ export const send = (
 export const stream = <T extends Tools>(
   options: Options<T>
 ): Stream.Stream<Event, RunError, Services<T> | LanguageModel.LanguageModel> =>
-  Stream.callback<Event, RunError, any>(
-    (queue) =>
-      Effect.andThen(
-        Effect.scoped(begin(options as Options<any>, (event) => void Queue.offerUnsafe(queue, event))),
-        Queue.end(queue)
-      ),
+  streamed((reader) => begin(options as Options<any>, reader)) as never
+
+const streamed = <E>(
+  run: (reader: (event: Event) => void) => Effect.Effect<End, E, any>
+): Stream.Stream<Event, E, any> =>
+  Stream.callback<Event, E, any>(
+    (queue) => Effect.andThen(Effect.scoped(run((event) => void Queue.offerUnsafe(queue, event))), Queue.end(queue)),
     { bufferSize: Infinity }
-  ) as never
+  )
+
+/**
+ * The options of {@link resume}. Pass the `tools`, `plan` and `declares` of the run that was suspended.
+ *
+ * @deprecated Run the agent under `Session.run`, which stores it in a log.
+ * @since 0.1.0
+ */
+export interface ResumeOptions<T extends Tools> extends Omit<Options<T>, "prompt" | "chat">, Legacy.Replies {}
+
+/**
+ * @deprecated Run the agent under `Session.run`, which stores it in a log.
+ * @since 0.1.0
+ */
+export type ResumeError = Legacy.ResumeError
+
+/**
+ * Continues the `state` of a `Suspended`, with replies to its questions: see `Fanout.resume`. Calls that have ended do
+ * not run again, and `maxTurns` counts the earlier turns too.
+ *
+ * @deprecated Run the agent under `Session.run`, which stores it in a log.
+ * @since 0.1.0
+ */
+export const resume = <T extends Tools>(
+  state: unknown,
+  options: ResumeOptions<T>
+): Effect.Effect<End, ResumeError, Services<T> | LanguageModel.LanguageModel> =>
+  Effect.scoped(Legacy.resumed(state, options as ResumeOptions<any>, undefined)) as never
+
+/**
+ * Does what {@link resume} does, and streams the events.
+ *
+ * @deprecated Run the agent under `Session.run`, which stores it in a log.
+ * @since 0.1.0
+ */
+export const resumeStream = <T extends Tools>(
+  state: unknown,
+  options: ResumeOptions<T>
+): Stream.Stream<Event, ResumeError, Services<T> | LanguageModel.LanguageModel> =>
+  streamed((reader) => Legacy.resumed(state, options as ResumeOptions<any>, reader)) as never

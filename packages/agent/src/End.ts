@@ -4,8 +4,9 @@
  *
  * @since 0.1.0
  */
-import type { Budget, CallError, Quarantine, Question, Report } from "@toolscope/core"
+import type { Budget, CallError, Quarantine, Question, QuestionError, Report } from "@toolscope/core"
 import * as Data from "effect/Data"
+import type * as Schema from "effect/Schema"
 import type { AiError, Prompt } from "./internal/ai.ts"
 
 /**
@@ -36,14 +37,31 @@ export interface Common {
 export class Answered extends Data.TaggedClass("Answered")<Common & { readonly text: string }> {}
 
 /**
- * Only unanswered questions remain, and this run cannot continue. Run the agent under `Session.run` to answer them later:
+ * Only unanswered questions remain. Run the agent under `Session.run` to answer them later:
  * then this end does not occur, and `Session.run` fails with `SessionError.Suspended` instead.
  *
  * @since 0.1.0
  */
 export class Suspended extends Data.TaggedClass("Suspended")<
-  Common & { readonly questions: ReadonlyArray<Question.Question> }
+  Common & {
+    readonly questions: ReadonlyArray<Question.Question>
+    readonly state?: Schema.Json
+    readonly refused?: ReadonlyArray<QuestionError.Reason>
+  }
 > {
+  /**
+   * The JSON from which `Agent.resume` continues. It may hold secrets, so it is not enumerable.
+   *
+   * @deprecated Run the agent under `Session.run`, which stores it in a log.
+   */
+  declare readonly state: Schema.Json
+  /**
+   * Why answers that came with `Agent.resume` were not accepted.
+   *
+   * @deprecated Run the agent under `Session.run`, which stores it in a log.
+   */
+  declare readonly refused: ReadonlyArray<QuestionError.Reason>
+
   get message(): string {
     const questions = this.questions.map(({ id, prompt }) => `${id}: ${prompt}`).join("; ")
     return `${this.questions.length} questions are unanswered (${questions}): run the agent under Session.run to answer them later`

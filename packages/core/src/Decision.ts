@@ -80,6 +80,7 @@ import {
 } from "./internal/decision/state.ts"
 import type { Commands, Decision, Event, Holds, Phase, Program } from "./internal/decision/types.ts"
 
+export { key, wholeKey } from "./internal/decision/legacy/keys.ts"
 export { endOf, isClosed } from "./internal/decision/state.ts"
 export type {
   Acted,
@@ -507,6 +508,18 @@ const pauseDeadlines = (state: State, commands: Commands, changed: ReadonlyArray
     else commands.proceed(deadline)
   }
 }
+
+/**
+ * @deprecated Use {@link isIdle}.
+ * @since 0.1.0
+ */
+export const isSuspended = isIdle
+
+/**
+ * @deprecated Use {@link isDiscarded}.
+ * @since 0.1.0
+ */
+export const isLost = isDiscarded
 
 // ---- reading the state
 

@@ -16,9 +16,11 @@ import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
+import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { RunEvent } from "./Format.ts"
+import { Event as EventJson } from "./internal/run/schemas.ts"
 
 /**
  * The store refused a record.
@@ -47,6 +49,13 @@ export interface Dropped extends Pick<RunEvent, "toolscope" | "session" | "run" 
  * @since 0.1.0
  */
 export type Event = RunEvent | Dropped
+
+/**
+ * The schema of an event.
+ *
+ * @since 0.1.0
+ */
+export const Event = EventJson satisfies Schema.Codec<Event>
 
 /**
  * An event that the journal has not numbered yet.

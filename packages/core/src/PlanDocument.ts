@@ -13,6 +13,7 @@ import { compactSchema } from "./internal/plan/forms/compact.ts"
 import { planDescription, toolDescription } from "./internal/plan/forms/description.ts"
 import { fullSchema } from "./internal/plan/forms/full.ts"
 import { inlineSchema } from "./internal/plan/forms/inline.ts"
+import { make as strictSchema } from "./internal/plan/forms/strict.ts"
 import { budgetWith, Faults, limitsOf, type Settings } from "./internal/plan/limits.ts"
 import { DocumentRules } from "./internal/plan/sessionRules.ts"
 import { expandLists, writtenPointer } from "./internal/plan/settledLists.ts"
@@ -72,6 +73,8 @@ export interface SchemaOptions extends Options {
    * The last two are for models, and omit the version: add `toolscope: 1` before you decode the answer.
    */
   readonly form?: "full" | "inline" | "compact"
+  /** @deprecated Use `StrictSchema.make(tools).plan`. */
+  readonly strict?: boolean
 }
 
 /**
@@ -99,7 +102,7 @@ export const jsonSchema = (): object => {
  * offers retries, races and `atomic` only where the contracts allow them. {@link decode} checks the rest: unique ids,
  * and quorums that can be reached.
  *
- * For the strict schema mode of a language model, see `StrictSchema` of `@toolscope/agent`.
+ * For the strict schema mode of a language model, see `StrictSchema`.
  *
  * @example
  * ```ts
@@ -114,8 +117,23 @@ export const jsonSchema = (): object => {
  *
  * @since 0.1.0
  */
-export const jsonSchemaOf = (tools: ReadonlyArray<Tool.Any>, { author, form }: SchemaOptions = {}): object =>
-  form === "compact" ? compactSchema() : form === "inline" ? inlineSchema(tools) : fullSchema(tools, author === "model")
+export const jsonSchemaOf = (tools: ReadonlyArray<Tool.Any>, { author, form, strict }: SchemaOptions = {}): object => {
+  if (strict === true) return strictSchema(tools).plan
+  return form === "compact"
+    ? compactSchema()
+    : form === "inline"
+      ? inlineSchema(tools)
+      : fullSchema(tools, author === "model")
+}
+
+/**
+ * Turns what a model has written in strict mode into a plan document.
+ *
+ * @deprecated Use `StrictSchema.make(tools).readPlan`.
+ * @since 0.1.0
+ */
+export const fromStrict = (document: unknown, tools: ReadonlyArray<Tool.Any>): unknown =>
+  strictSchema(tools).readPlan(document)
 
 /**
  * The description of a tool that takes a plan. It explains every kind of node to a model, and fits every form of {@link jsonSchemaOf}.

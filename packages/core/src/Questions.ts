@@ -130,3 +130,9 @@ export const answering = <E, R>(
       asked: (question, answers) => Effect.provideContext(asked(question, answers), context)
     }))
   )
+
+/**
+ * @deprecated Use {@link Questions}.
+ * @since 0.1.0
+ */
+export type Desk = Questions

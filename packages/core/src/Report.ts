@@ -11,6 +11,7 @@ import type { CallError } from "./CallError.ts"
 import * as Contract from "./Contract.ts"
 import type * as Format from "./Format.ts"
 import * as json from "./internal/data/json.ts"
+import { Report as ReportJson } from "./internal/run/schemas.ts"
 import type { Outcome } from "./Outcome.ts"
 
 export type { EffectReport, NodeReport, StopReason } from "./Format.ts"
@@ -62,6 +63,13 @@ export interface Report extends Omit<Format.Report, "toolscope" | "status" | "va
  * @since 0.1.0
  */
 export type Json = Format.Report
+
+/**
+ * The schema of the public JSON form.
+ *
+ * @since 0.1.0
+ */
+export const Json = ReportJson
 
 /** Turn the values and errors of a call into JSON. */
 export interface Encoders {

@@ -24,6 +24,7 @@ import { show } from "./internal/data/json.ts"
 import { contractOf, type HandlerError } from "./internal/tool/composite.ts"
 import { guarded as guardedHandler, withDefaults } from "./internal/tool/running.ts"
 import { withUndo } from "./internal/tool/undoOptions.ts"
+import { strictOf } from "./internal/legacy/strict.ts"
 import { parametersOf } from "./internal/tool/parametersSchema.ts"
 import {
   type PromiseCommit,
@@ -601,4 +602,19 @@ export const isTool = (u: unknown): u is Any => typeof u === "object" && u !== n
  *
  * @since 0.1.0
  */
-export const parametersJsonSchema = (tool: Any): object | undefined => parametersOf(tool)
+export const parametersJsonSchema = (
+  tool: Any,
+  options?: {
+    /** @deprecated Use `StrictSchema.make(tools).parameters`. */
+    readonly strict?: boolean
+  }
+): object | undefined => (options?.strict === true ? strictOf(tool).parameters(tool.name) : parametersOf(tool))
+
+/**
+ * Removes each `null` that a model in strict mode has written for an absent parameter.
+ *
+ * @deprecated Use `StrictSchema.make(tools).readParameters`.
+ * @since 0.1.0
+ */
+export const parametersFromStrict = (tool: Any, params: unknown): unknown =>
+  strictOf(tool).readParameters(tool.name, params)

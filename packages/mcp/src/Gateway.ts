@@ -85,6 +85,12 @@ export interface Gateway {
   /** The number of requests that run now. */
   readonly running: () => number
   /**
+   * Offers these `tools` from now on, and tells the host. Requests that run are not affected.
+   *
+   * @deprecated Pass `servers`, whose changes the gateway follows by itself.
+   */
+  readonly update: (tools: ReadonlyArray<Tool.Any>) => Effect.Effect<void, GatewayError>
+  /**
    * Refuses new requests, stops the running ones, and waits until they have drained and been answered. The first reason counts. If you interrupt the
    * wait, the host may get no answer, so every `atomic` of the remaining requests is undone.
    */
@@ -167,9 +173,10 @@ export class GatewayError extends Data.TaggedError("GatewayError")<{ readonly re
 export const serve = (transport: Transport, options: Options): Effect.Effect<Gateway, GatewayError, Scope.Scope> =>
   Effect.gen(function* () {
     let server: McpServer["server"] | undefined
-    const shared = yield* sharedOf(options, (notice) => {
+    const tell = (notice: Notification) => {
       void server?.notification(notice).catch(() => {})
-    })
+    }
+    const shared = yield* sharedOf(options, tell)
     const { requests } = shared
     const gone = Deferred.makeUnsafe<void>()
     const open = () => {
@@ -195,6 +202,10 @@ export const serve = (transport: Transport, options: Options): Effect.Effect<Gat
     )
     return {
       running: () => requests.size,
+      update: (tools) =>
+        Effect.map(check(hosted(tools)), () => {
+          if (shared.offer.replace(tools)) tell({ method: "notifications/tools/list_changed" })
+        }),
       stop: (reason) => requests.stop(reason),
       gone: Deferred.await(gone)
     }

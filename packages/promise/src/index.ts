@@ -43,6 +43,9 @@ export type { CompositeContext, CompositeOptions } from "./internal/composite.ts
 export { contract } from "./internal/contract.ts"
 export type { Contract, Done } from "./internal/contract.ts"
 export type { FanoutInside, FanoutOptions, InsideOptions } from "./internal/fanoutTypes.ts"
+export { resume, type ResumeOptions } from "./internal/legacy/resume.ts"
+export { SnapshotError } from "./internal/legacy/snapshot.ts"
+export type { ResumeAnswers, Snapshot, SnapshotRefusal } from "./internal/legacy/snapshot.ts"
 export { answer, deny, openLog } from "./internal/log.ts"
 export { LogError, SuspendedError } from "./internal/logError.ts"
 export type { LogRefusal } from "./internal/logError.ts"
@@ -102,6 +105,7 @@ export type {
   Session,
   SessionFanoutOptions,
   SessionOptions,
+  SessionResumeOptions,
   SettledCall,
   WaitOptions
 } from "./internal/sessionTypes.ts"

@@ -23,6 +23,7 @@ import { boundResults, readMore } from "./bounded.ts"
 import { checkPrompt, continuesAfter, converse, deliver, stopFor, whyGivenUp } from "./chat.ts"
 import { type Sink, sinkOf } from "./events.ts"
 import { notRun } from "./explain.ts"
+import { withState } from "./legacy/state.ts"
 import { callModel, isModelCall } from "./model.ts"
 import { observe } from "./observe.ts"
 import { rulesOf } from "./rules.ts"
@@ -46,12 +47,13 @@ const maxRefusals = 2
 
 const isSession = (u: Session.Session | Session.Options): u is Session.Session => "fanout" in u
 
-const open = (
+export const open = (
   options: Options<any>,
   history: Ai.Prompt.Prompt,
-  sink: Sink | undefined
+  reader: Sink | undefined
 ): Effect.Effect<Run, RunError, any> =>
   Effect.gen(function* () {
+    const sink = yield* sinkOf(reader)
     const { model = {}, resultLimits = {}, session = {} } = options
     const { call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn } = resultLimits
     const tools = yield* toolsOf(options.tools, [], declarationsOf(options))
@@ -100,23 +102,35 @@ export const begin = (options: Options<any>, reader: Sink | undefined): Effect.E
   Effect.gen(function* () {
     const history = Ai.Prompt.make(options.prompt ?? [])
     yield* checkPrompt(history)
-    const run = yield* open(options, history, yield* sinkOf(reader))
+    const run = yield* open(options, history, reader)
     // a session that the application passes may have counted failures before this message
     if (history.content.at(-1)?.role === "user") yield* run.session.forgetFailures
-    const state: State = {
-      history,
-      turns: 0,
-      input: 0,
-      output: 0,
-      refusals: 0,
-      reports: [],
-      heard: [],
-      read: 0,
-      keys: new Set()
-    }
+    const state = stateOf(history)
+    return yield* toEnd(run, state, converse(run, state, loop(run, state)))
+  })
+
+export const stateOf = (history: Ai.Prompt.Prompt): State => ({
+  history,
+  turns: 0,
+  input: 0,
+  output: 0,
+  refusals: 0,
+  reports: [],
+  heard: [],
+  read: 0,
+  keys: new Set()
+})
+
+/** Runs the turns, and emits `Ended` even if they are interrupted. */
+export const toEnd = <E>(
+  run: Run,
+  state: State,
+  turns: Effect.Effect<End.End, E, any>
+): Effect.Effect<End.End, E, any> =>
+  Effect.gen(function* () {
     const ended = (end: End.End) => run.emit?.(state.turns, { _tag: "Ended", end })
     const around = yield* Attempt.Current
-    return yield* converse(run, state, loop(run, state)).pipe(
+    return yield* turns.pipe(
       Effect.tap((end) => Effect.sync(() => ended(end))),
       Effect.onInterrupt(() =>
         Effect.sync(() => {
@@ -130,15 +144,24 @@ export const begin = (options: Options<any>, reader: Sink | undefined): Effect.E
     )
   })
 
-const loop = (run: Run, state: State): Effect.Effect<End.End, RunError, any> =>
+/** Reads the application's tools again, and adds the one that shows the rest of long results. */
+export const refreshTools = (run: Run, more = readMore(run.texts, run.limits)): Effect.Effect<void, RunError, any> =>
+  Effect.map(
+    toolsOf(run.options.tools, run.texts.size === 0 ? [] : [more], declarationsOf(run.options), run.tools),
+    (tools) => {
+      run.tools = tools
+    }
+  )
+
+/** `maxTurns` counts the turns after `since`. Default: those from now on. */
+export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.End, RunError, any> =>
   Effect.gen(function* () {
     const { maxTurns = defaultTurns } = run.options
-    const last = state.turns + maxTurns
+    const last = (since ?? state.turns) + maxTurns
     state.refusals = 0
     const more = readMore(run.texts, run.limits)
     while (state.turns < last) {
-      const own = run.texts.size === 0 ? [] : [more]
-      run.tools = yield* toolsOf(run.options.tools, own, declarationsOf(run.options), run.tools)
+      yield* refreshTools(run, more)
       if (yield* deliver(run, state)) state.refusals = 0
       const answered = yield* ask(run, state)
       const end = "_tag" in answered ? answered : yield* afterAnswer(run, state, answered)
@@ -287,7 +310,7 @@ const giveUpRest = (run: Run, state: State, turn: Turn): ReturnType<typeof giveU
   return begun === undefined || isModelCall(begun.plan) ? undefined : giveUp(run, state, turn, begun)
 }
 
-const planOf = (run: Run, turn: Turn): Plan.Plan<unknown, unknown, any> | undefined => {
+export const planOf = (run: Run, turn: Turn): Plan.Plan<unknown, unknown, any> | undefined => {
   const { plan } = run.options
   if (plan === undefined) return declaredPlan(turn.planned)
   try {
@@ -300,7 +323,7 @@ const planOf = (run: Run, turn: Turn): Plan.Plan<unknown, unknown, any> | undefi
 }
 
 /** Turns the end of a fan-out into results for the model, or into the end of the run. */
-const conclude = (
+export const conclude = (
   run: Run,
   state: State,
   turn: Turn,
@@ -320,7 +343,8 @@ const conclude = (
           const { reason, report } = error
           if (reason._tag === "Suspended") {
             state.reports.push(report)
-            return Effect.succeed(new End.Suspended({ ...commonOf(run, state), questions: reason.questions }))
+            const end = new End.Suspended({ ...commonOf(run, state), questions: reason.questions })
+            return Effect.succeed(withState(end, turn, reason))
           }
           return Effect.map(addReport(report), () => {
             const common = commonOf(run, state)

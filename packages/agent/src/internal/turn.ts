@@ -24,6 +24,7 @@ export interface Planned extends Call {
 export interface Turn {
   readonly tools: AgentTools["byName"]
   readonly calls: ReadonlyArray<ModelCall>
+  readonly rules: Rules
   readonly planned: ReadonlyArray<Planned>
   /** The results of calls that do not run, by id. */
   readonly refused: ReadonlyMap<string, Explanation>
@@ -70,7 +71,7 @@ export const readTurn = (
       refused.set(call.id, notRun(why))
       return false
     })
-    return { tools: tools.byName, calls, planned: kept, refused }
+    return { tools: tools.byName, calls, rules, planned: kept, refused }
   })
 
 /** The turn without some of its calls, which get these results. */

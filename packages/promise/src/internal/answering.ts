@@ -8,16 +8,19 @@ import * as Questions from "@toolscope/core/Questions"
 import type { Approval as CoreApproval } from "@toolscope/core/Tool"
 import { asCallback, within } from "./around.ts"
 import { checkFunction, checkOptions, checkText, mustBe, wrong } from "./arguments.ts"
+import type { SnapshotOptions } from "./legacy/snapshot.ts"
+import { provideKey } from "./legacy/suspended.ts"
 import { handled } from "./promises.ts"
 import type { Answers, Approval, QuestionOptions } from "./question.ts"
 import { questionError } from "./questionErrorOf.ts"
 
-export const questionOptions = ["onQuestion", "questions"] as const
+export const questionOptions = ["onQuestion", "questions", "key", "claim"] as const
 
 export const provideQuestions = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { onQuestion, questions }: QuestionOptions
+  options: QuestionOptions & SnapshotOptions
 ): Effect.Effect<A, E, R> => {
+  const { onQuestion, questions } = options
   const policy: Questions.Policy = {
     whenOnlyQuestionsRemain: questions ?? (onQuestion === undefined ? "suspend" : "wait"),
     asked:
@@ -32,7 +35,7 @@ export const provideQuestions = <A, E, R>(
               })
             )
   }
-  return Effect.provideService(effect, Questions.Current, policy)
+  return Effect.provideService(provideKey(effect, options), Questions.Current, policy)
 }
 
 /** `answer` and `deny` as functions that return promises. `begin` decides when the core gets the reply. */
@@ -83,9 +86,11 @@ export const checkApproval = (where: string, approval: unknown): void => {
   }
 }
 
-export const checkQuestionOptions = (where: string, options: QuestionOptions): void => {
-  const { onQuestion, questions } = options
+export const checkQuestionOptions = (where: string, options: QuestionOptions & SnapshotOptions): void => {
+  const { claim, key, onQuestion, questions } = options
   checkFunction(where, "onQuestion", onQuestion)
+  checkFunction(where, "claim", claim)
+  checkText(where, "key", key)
   if (questions !== undefined && !["suspend", "wait"].includes(questions)) {
     throw mustBe(where, "questions", '"suspend" or "wait"', questions)
   }

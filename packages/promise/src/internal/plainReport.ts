@@ -4,6 +4,7 @@
 import { isCallError } from "@toolscope/core/CallError"
 import type { PlanError } from "@toolscope/core/PlanError"
 import * as CoreReport from "@toolscope/core/Report"
+import { addSnapshot } from "./legacy/suspended.ts"
 import type { CallFailure, CallReport, Report } from "./report.ts"
 import { type Part, plainValue } from "./value.ts"
 
@@ -17,6 +18,7 @@ export const plainReport = (report: CoreReport.Report, parts: ReadonlyArray<Part
   const common = { ...data, ...("value" in report ? { value: plainValue(parts, report, calls) } : {}), calls }
   // The value consists of what the tools answered. `JSON.stringify` writes the public format.
   const toJSON = () => ("value" in common ? CoreReport.toJson({ ...report, value: common.value }) : { ...common })
+  if (report.status === "suspended") addSnapshot(common, report)
   return Object.defineProperty(common, "toJSON", { value: toJSON }) as unknown as Report
 }
 

@@ -15,15 +15,16 @@ import type { InsideHandler, OutsideProgram, Reason, SessionError as CoreError }
 import { answersOf, provideQuestions } from "./answering.ts"
 import { checkText, mustBe } from "./arguments.ts"
 import { servicesOfScope } from "./atomic.ts"
-import { journalOf, type Prepared, prepare, Tools, withTools } from "./fanout.ts"
+import { journalOf, type Prepared, pick, prepare, Tools, withTools } from "./fanout.ts"
 import { handled } from "./promises.ts"
 import { iterable, outcomesOf } from "./outcomes.ts"
 import { refused } from "./plainReport.ts"
+import { fromSnapshot, replyOptions, runIdOf } from "./legacy/resuming.ts"
 import type { QuestionOptions } from "./question.ts"
 import type { Report } from "./report.ts"
 import { SessionError } from "./sessionError.ts"
 import { checkLaunch, checkSession } from "./sessionOptions.ts"
-import type { ReplanOptions, Session, SessionOptions } from "./sessionTypes.ts"
+import type { ReplanOptions, Session, SessionOptions, SessionResumeOptions } from "./sessionTypes.ts"
 import { eitherOf, onAbort, reasonOf, soon, until } from "./signals.ts"
 import type { Tool } from "./tool.ts"
 
@@ -35,6 +36,8 @@ interface Launch {
   fiber: Fiber.Fiber<unknown, unknown> | undefined
   /** Known once the run has been opened. From then on the fan-out can be stopped, and will have a report. */
   runId: string | undefined
+  /** The id of the run whose snapshot it continues. */
+  readonly resumes: string | undefined
   closed: boolean
   report: Report | undefined
 }
@@ -83,10 +86,10 @@ const open = (options: SessionOptions): Session => {
   if (typeof keep === "number" && keep >= 0) given.keep = Math.max(keep, leastKept)
   const launches = new Map<unknown, Launch>()
   const note = ({ epoch, run, session, type }: Journal.Event): void => {
-    if (type !== "fanout.opened" && type !== "fanout.closed") return
+    if (type !== "fanout.opened" && type !== "fanout.resumed" && type !== "fanout.closed") return
     // A fan-out opens and closes on the fiber that requested it. Fan-outs inside handlers have fibers of their own.
     const launch = launches.get(Fiber.getCurrent())
-    if (launch === undefined || run !== `${session}.${epoch}`) return
+    if (launch === undefined || run !== (launch.resumes ?? `${session}.${epoch}`)) return
     if (type === "fanout.closed") launch.closed = true
     else launch.runId = run
   }
@@ -122,7 +125,7 @@ class State {
       readonly tools: ReadonlyArray<Tool>
       readonly keep: number
       readonly signal: AbortSignal | undefined
-      readonly questions: QuestionOptions
+      readonly questions: SessionOptions
     }
   ) {
     this.core = core
@@ -141,6 +144,13 @@ class State {
         this.launch("replan()", plan, given, (prepared, settings) =>
           core.replan(prepared.plan, given.reason === undefined ? settings : { ...settings, reason: given.reason })
         ),
+      resume: (plan: unknown, json: unknown, given: SessionResumeOptions = {}): Promise<any> => {
+        const start = (prepared: Prepared, settings: Core.FanoutOptions) =>
+          fromSnapshot(json, options.questions, (snapshot) =>
+            core.resume(prepared.plan, snapshot, { ...settings, ...pick(given, replyOptions) })
+          ) as Started
+        return this.launch("resume()", plan, given, start, runIdOf(json))
+      },
       questions: core.questions,
       questionStream: iterable(core.questionStream),
       ...answersOf(core, soon),
@@ -199,10 +209,11 @@ class State {
   }
 
   private launch(
-    where: "fanout()" | "replan()",
+    where: "fanout()" | "replan()" | "resume()",
     plan: unknown,
     options: ReplanOptions,
-    start: (prepared: Prepared, settings: Core.FanoutOptions) => Started
+    start: (prepared: Prepared, settings: Core.FanoutOptions) => Started,
+    resumes?: string
   ): Promise<Report> {
     let services: Context.Context<never>
     try {
@@ -214,7 +225,7 @@ class State {
     const { abandon, despite } = options
     const signal = abandon === undefined ? options.signal : eitherOf(abandon, options.signal)
     if (signal?.aborted === true) return handled(Promise.reject(aborted(signal)))
-    const launch: Launch = { fiber: undefined, runId: undefined, closed: false, report: undefined }
+    const launch: Launch = { fiber: undefined, runId: undefined, resumes, closed: false, report: undefined }
     const tools = withTools(this.tools, options.tools)
     const run = Effect.withFiber((fiber) => {
       launch.fiber = fiber

@@ -4,13 +4,15 @@
 import { checkQuestionOptions, questionOptions } from "./answering.ts"
 import { checkFunction, checkOptions, checkText, isObject, isTextList, mustBe } from "./arguments.ts"
 import { checkFanout, checkTools, knownOptions } from "./fanout.ts"
-import type { ReplanOptions, SessionOptions } from "./sessionTypes.ts"
+import { checkReplies, replyOptions } from "./legacy/resuming.ts"
+import type { ReplanOptions, SessionOptions, SessionResumeOptions } from "./sessionTypes.ts"
 import { checkSignal } from "./signals.ts"
 
 const known = ["tools", "id", "budget", "limits", "loop", "retryRatio", "keep", "signal", "onEvent", ...questionOptions]
 const knownOf = {
   "fanout()": [...knownOptions, "despite"],
-  "replan()": [...knownOptions, "despite", "reason"]
+  "replan()": [...knownOptions, "despite", "reason"],
+  "resume()": [...knownOptions, "despite", ...replyOptions]
 }
 
 export const checkSession = (options: SessionOptions): void => {
@@ -27,10 +29,11 @@ export const checkSession = (options: SessionOptions): void => {
   checkQuestionOptions("openSession()", options)
 }
 
-export const checkLaunch = (where: keyof typeof knownOf, options: ReplanOptions): void => {
+export const checkLaunch = (where: keyof typeof knownOf, options: ReplanOptions & SessionResumeOptions): void => {
   checkOptions(where, options, knownOf[where])
   const { despite, reason } = options
   checkFanout(where, options)
   checkText(where, "reason", reason)
+  checkReplies(where, options)
   if (despite !== undefined && !isTextList(despite)) throw mustBe(where, "despite", "an array of ids", despite)
 }

@@ -4,6 +4,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Budget, LeftBehind, Question, RunEvent, Usage } from "@toolscope/core/Format"
 import type { FanoutOptions } from "./fanoutTypes.ts"
+import type { ResumeAnswers, SnapshotOptions } from "./legacy/snapshot.ts"
 import type { Plan } from "./plan.ts"
 import type { Answers, QuestionOptions } from "./question.ts"
 import type { CallReport, Report } from "./report.ts"
@@ -12,7 +13,7 @@ import type { Tool } from "./tool.ts"
 /**
  * @since 0.1.0
  */
-export interface SessionOptions extends QuestionOptions {
+export interface SessionOptions extends QuestionOptions, SnapshotOptions {
   /** The tools that the session's plans call. A fan-out can add more. */
   readonly tools: ReadonlyArray<Tool>
   /** Names the session, for example after the chat that it serves. Its id is this name with a unique part. Default `"session"`. */
@@ -128,6 +129,15 @@ export interface Session extends AsyncDisposable, Answers {
     <A, O>(plan: Plan<A, O>, options?: ReplanOptions): Promise<Report<A>>
     (plan: unknown, options?: ReplanOptions): Promise<Report>
   }
+  /**
+   * Continues a snapshot as the next fan-out of this session: see `resume`. The run keeps its id and its keys.
+   *
+   * @deprecated Store the run in a log: see the option `session` of `run`.
+   */
+  readonly resume: {
+    <A, O>(plan: Plan<A, O>, snapshot: unknown, options?: SessionResumeOptions): Promise<Report<A>>
+    (plan: unknown, snapshot: unknown, options?: SessionResumeOptions): Promise<Report>
+  }
   /** All questions so far, in the order in which they were asked, including those of fan-outs inside handlers. */
   readonly questions: () => ReadonlyArray<Question>
   /**
@@ -161,3 +171,11 @@ export interface Session extends AsyncDisposable, Answers {
   /** Closes the session at the end of an `await using` block. */
   readonly [Symbol.asyncDispose]: () => Promise<void>
 }
+
+/**
+ * The options of `session.resume`.
+ *
+ * @deprecated Store the run in a log: see the option `session` of `run`.
+ * @since 0.1.0
+ */
+export interface SessionResumeOptions extends SessionFanoutOptions, ResumeAnswers {}

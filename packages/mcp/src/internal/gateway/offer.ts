@@ -16,7 +16,7 @@ const listPatience = "4500 millis"
 const callPatience = "30 seconds"
 
 export class Offer {
-  private readonly own: ReadonlyArray<Tool.Any>
+  private own: ReadonlyArray<Tool.Any>
   private readonly servers: Servers | undefined
   private readonly form: Form
   /** The list that the host has read last, unless it knows that the list has changed. */
@@ -27,6 +27,12 @@ export class Offer {
     this.own = hosted(own)
     this.servers = servers
     this.form = form
+  }
+
+  /** Replaces our own tools. Returns whether the host has to read the list again. */
+  replace(own: ReadonlyArray<Tool.Any>): boolean {
+    this.own = hosted(own)
+    return this.hasChanged()
   }
 
   /** A tool of a server gives way to one of our own with the same name. */

@@ -1,0 +1,41 @@
+/**
+ * The state of a suspended agent as JSON: its conversation, the calls of the turn that waits, and the snapshot of their
+ * fan-out. Fields that 7669f81 did not write are optional.
+ */
+import type { FanoutError } from "@toolscope/core"
+import * as Schema from "effect/Schema"
+import type * as End from "../../End.ts"
+import * as Ai from "../ai.ts"
+import { Rules } from "../rules.ts"
+import type { Turn } from "../turn.ts"
+
+export const StateJson = Schema.Struct({
+  toolscope: Schema.Literal(1),
+  history: Schema.toCodecJson(Ai.Prompt.Prompt),
+  turns: Schema.Int,
+  input: Schema.Number,
+  output: Schema.Number,
+  asked: Ai.Answer.fields.calls,
+  /** The results of the calls that did not run. */
+  refused: Schema.Array(Schema.Struct({ id: Schema.String, told: Schema.Json })),
+  rules: Schema.optionalKey(Rules),
+  snapshot: Schema.Json
+})
+
+/** Gives an end its `state`. The state may hold secrets, so it is not enumerable. It is built when somebody reads it. */
+export const withState = (end: End.Suspended, turn: Turn, reason: FanoutError.Suspended<unknown>): End.Suspended => {
+  const { history, tokens, turns } = end
+  let state: unknown
+  const encode = () =>
+    Schema.encodeSync(StateJson)({
+      ...{ toolscope: 1, history, turns, ...tokens },
+      asked: turn.calls,
+      refused: Array.from(turn.refused, ([id, told]) => ({ id, told: told as unknown as Schema.Json })),
+      rules: turn.rules,
+      snapshot: JSON.parse(JSON.stringify(reason.snapshot)) as Schema.Json
+    })
+  return Object.defineProperties(end, {
+    state: { get: () => (state ??= encode()) },
+    refused: { value: reason.refused }
+  })
+}

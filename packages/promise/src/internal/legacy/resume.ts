@@ -1,0 +1,67 @@
+/**
+ * `resume`: a snapshot from start to report.
+ */
+import * as Fanout from "@toolscope/core/Fanout"
+import * as Effect from "effect/Effect"
+import { checkOptions } from "../arguments.ts"
+import { checkFanout, checkTools, knownOptions, pick, prepare } from "../fanout.ts"
+import { checkOwner, ownerOptions, provideOwner } from "../owner.ts"
+import { refused } from "../plainReport.ts"
+import type { Plan } from "../plan.ts"
+import type { Report } from "../report.ts"
+import type { RunOptions } from "../runTypes.ts"
+import { checkReplies, fromSnapshot, replyOptions, runIdOf } from "./resuming.ts"
+import type { ResumeAnswers } from "./snapshot.ts"
+
+/**
+ * The options of `resume`. A setting that you omit keeps the value in the snapshot, and `concurrency` always does.
+ *
+ * @deprecated Store the run in a log: see the option `session` of `run`.
+ * @since 0.1.0
+ */
+export interface ResumeOptions extends Omit<RunOptions, "runId" | "session" | "abandon">, ResumeAnswers {}
+
+/**
+ * Continues the `snapshot` of a suspended run, with the same plan and tools, and returns its report. Calls that have
+ * ended do not run again. A handler that has asked runs again from its top, and gets its earlier answers and the values
+ * of its earlier commits.
+ *
+ * A snapshot is resumed once. The promise rejects with a `SnapshotError`, or with a `QuestionError` if a reply names no
+ * open question; nothing was claimed or started then. If a question rejects its answer, it stays open, and the `refused`
+ * of the report says why.
+ *
+ * @example
+ * ```ts
+ * import { call, contract, resume, run, tool } from "@toolscope/promise"
+ *
+ * const pay = tool({ name: "pay", contract: contract.irreversible, approval: "always", execute: async () => "paid" })
+ * const today = await run(call(pay))
+ * if (today.status !== "suspended") throw new Error(today.status)
+ * const answers = { [today.questions[0]!.id]: true }
+ * const later = await resume(call(pay), today.snapshot, { tools: [pay], answers })
+ * console.log(later.value) // => paid
+ * ```
+ *
+ * @deprecated Store the run in a log: see the option `session` of `run`.
+ * @since 0.1.0
+ */
+export const resume: {
+  <A, O>(plan: Plan<A, O>, snapshot: unknown, options: ResumeOptions): Promise<Report<A>>
+  (plan: unknown, snapshot: unknown, options: ResumeOptions): Promise<Report>
+} = async (plan: unknown, json: unknown, options: ResumeOptions): Promise<any> => {
+  const known = new Set([...knownOptions.filter((name) => name !== "abandon"), ...ownerOptions, ...replyOptions])
+  checkOptions("resume()", options, [...known])
+  checkTools("resume()", options.tools)
+  checkOwner("resume()", options)
+  checkFanout("resume()", options)
+  checkReplies("resume()", options)
+  const report = fromSnapshot(json, options, (snapshot) =>
+    Effect.flatMap(prepare(plan, options.tools, options), ({ plain, plan, settings }) =>
+      Effect.flatMap(
+        Fanout.startFrom(plan, snapshot, { ...settings, ...pick(options, ["signal", ...replyOptions]) }),
+        ({ report }) => Effect.map(report, plain)
+      )
+    ).pipe(Effect.catchTag("PlanError", (error) => Effect.succeed(refused(runIdOf(json), error))))
+  )
+  return Effect.runPromise(provideOwner(Effect.scoped(report), options))
+}

@@ -1,0 +1,47 @@
+/**
+ * Shared by `resume` and `session.resume`.
+ */
+import type { QuestionError } from "@toolscope/core/QuestionError"
+import * as Core from "@toolscope/core/Snapshot"
+import * as Effect from "effect/Effect"
+import { checkText, isObject, isTextList, mustBe } from "../arguments.ts"
+import { fromFunction } from "../promises.ts"
+import { questionError } from "../questionErrorOf.ts"
+import { type ResumeAnswers, SnapshotError, type SnapshotOptions } from "./snapshot.ts"
+
+export const replyOptions = ["answers", "deny", "by"] as const
+
+export const checkReplies = (where: string, { answers, by, deny }: ResumeAnswers): void => {
+  if (answers !== undefined && !isObject(answers))
+    throw mustBe(where, "answers", "an object of answers by question id", answers)
+  if (deny !== undefined && !isTextList(deny)) throw mustBe(where, "deny", "an array of question ids", deny)
+  checkText(where, "by", by)
+}
+
+export const runIdOf = (snapshot: unknown): string =>
+  isObject(snapshot) && typeof snapshot.runId === "string" ? snapshot.runId : ""
+
+/** Decodes a snapshot, and continues it under the application's `claim`. Fails with the errors of this package. */
+export const fromSnapshot = <A, E, R>(
+  json: unknown,
+  { claim }: SnapshotOptions,
+  start: (snapshot: Core.Snapshot) => Effect.Effect<A, E | Core.SnapshotError | QuestionError, R>
+): Effect.Effect<A, E, R> => {
+  const started = Effect.flatMap(Core.decode(json), start)
+  const claimed = claim === undefined ? started : Effect.provideService(started, Core.Claims, claimOf(claim))
+  // as defects, so that they reject the promise whatever the caller does with the other errors
+  return Effect.catch(claimed, (error) => {
+    if (error instanceof Core.SnapshotError)
+      return Effect.die(new SnapshotError(Object.assign({}, error.reason), error.message))
+    const isOfQuestion = isObject(error) && error._tag === "QuestionError"
+    return isOfQuestion ? Effect.die(questionError(error as unknown as QuestionError)) : Effect.fail(error as E)
+  })
+}
+
+const claimOf =
+  (claim: NonNullable<SnapshotOptions["claim"]>): Core.Claim =>
+  (snapshot) =>
+    Effect.flatMap(Effect.orDie(fromFunction(() => claim(snapshot))), (isFirst) => {
+      const reason = new Core.AlreadyClaimed({ snapshot: snapshot.snapshot, by: undefined })
+      return isFirst ? Effect.void : Effect.fail(new Core.SnapshotError({ reason }))
+    })

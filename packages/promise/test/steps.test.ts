@@ -28,7 +28,7 @@ import * as z from "zod"
 const errorOf = (promise: Promise<unknown>): Promise<any> =>
   promise.then(
     () => assert.fail("fulfilled"),
-    (error) => error
+    (error: unknown) => error
   )
 
 const untilAborted = (signal: AbortSignal) =>
@@ -193,6 +193,23 @@ describe("a tool made of tools", () => {
     await answer(log, "s", suspended.questions[0]!.id, true)
     await run(plan, { session: { id: "s", log } })
     assert.deepStrictEqual(own.ledger, ["book flight", "book taxi", "cancel taxi", "cancel flight"])
+  })
+
+  it("undoes a scope that it has not awaited, before its call settles", async () => {
+    const { book, ledger } = shop()
+    const trip = composite({
+      name: "trip",
+      tools: [book],
+      execute: (_, { atomic, fanout }) =>
+        new Promise((resolve) => {
+          void atomic(async () => {
+            resolve(unwrap(await fanout(call(book, { what: "hotel" }))))
+            await new Promise(() => {})
+          })
+        })
+    })
+    assert.deepStrictEqual(linesOf(await run(call(trip))), ["book Succeeded compensated"])
+    assert.deepStrictEqual(ledger, ["book hotel", "cancel hotel"])
   })
 
   it("refuses a commit inside an atomic scope", async () => {

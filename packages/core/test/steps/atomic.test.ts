@@ -51,7 +51,7 @@ describe("an atomic scope", () => {
 
   it("lets Fanout.unwrap reach the error of a call only if nothing remains", async () => {
     const { book, soldOut } = shopOf()
-    const caught = (first: Effect.Effect<unknown, never>) =>
+    const caught = (first: Effect.Effect<unknown>) =>
       Fanout.atomic(Effect.andThen(first, soldOut("car"))).pipe(
         Fanout.unwrap,
         Effect.catchTag("SoldOut", ({ what }) => Effect.succeed(`no ${what}`))

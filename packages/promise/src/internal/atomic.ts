@@ -59,7 +59,10 @@ export const scopeOf = (
       const fail = (error: unknown) => resume(Effect.fail(error instanceof AtomicError ? error.reason : error))
       if (signal !== undefined) forget = onAbort(signal, () => fail(signal.reason))
       if (signal?.aborted === true) return
-      inScope(scope, async () => steps({ signal: undoing.signal })).then((value) => resume(Effect.succeed(value)), fail)
+      inScope(scope, async () => await steps({ signal: undoing.signal })).then(
+        (value) => resume(Effect.succeed(value)),
+        fail
+      )
     })
     return Effect.onExit(ended, (exit) =>
       Effect.sync(() => {

@@ -5,7 +5,7 @@
  *
  * @since 0.1.0
  */
-import { CallError, Tool } from "@toolscope/core"
+import { CallError, ExactJson, Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -18,6 +18,7 @@ import { BadOptions, HttpError, MaybeDone, NotDone } from "./HttpError.ts"
 import { withMeaning } from "./internal/contract.ts"
 import { type Answer, Broken, Cut, exchange, isSuccess, TooLarge } from "./internal/http/exchange.ts"
 import * as fields from "./internal/http/fields.ts"
+import { fitIntegers } from "./internal/http/integers.ts"
 import { fail, isPassing, type Knowledge, type Meaning, ofBroken, ofStatus, textOf } from "./internal/http/meaning.ts"
 import { Invalid, prepare, type Prepared } from "./internal/http/prepare.ts"
 
@@ -32,7 +33,7 @@ export interface Request {
   /** A URL with `http:` or `https:`. */
   readonly url: string | URL
   readonly headers?: { readonly [name: string]: string }
-  /** Text and bytes are sent as they are, everything else as JSON. */
+  /** Text and bytes are sent as they are, everything else as JSON. A bigint becomes a JSON number with all its digits. */
   readonly body?: unknown
 }
 
@@ -77,7 +78,8 @@ const maxRedirects = 5
 
 /**
  * Makes a tool from the description of a request. A successful answer (2xx) must be JSON, which `success` decodes. An empty
- * body is `null`.
+ * body is `null`. An integer that a number cannot hold arrives as text or as a bigint, and is rounded only where `success`
+ * accepts nothing but a number.
  *
  * After `HttpNotDone` nothing has changed, after `HttpMaybeDone` something may have. Write `failure: "nothing"` in the
  * contract if the server never changes anything when it answers with an error. Answers that were lost stay in doubt.
@@ -142,7 +144,6 @@ export const tool = <
   const isKeyed = rest.idempotencyKey ?? (acts && given.repeat === "keyed")
   const answered: Meaning | undefined = acts && given.failure === "nothing" ? "nothing" : undefined
   const knowledge: Knowledge = { keyed: isKeyed, statuses, answered }
-  const isStandard = rest.success !== undefined && !Schema.isSchema(rest.success)
   const marked = acts && given.commit === "marked"
   /** If a stop does not close the connection, we wait for the answer, but not longer than the bound. */
   const cutBefore = !acts || given.interruption !== "never"
@@ -196,7 +197,7 @@ export const tool = <
       try {
         const [last, answer] = await follow(request, !acts, trip)
         if (!isSuccess(answer.status)) throw ofStatus(last, answer, knowledge)
-        return valueOf(last, answer, isStandard)
+        return valueOf(last, answer, rest.success)
       } catch (error) {
         if (error instanceof Cut) throw error.connected ? signal.reason : stoppedBefore(request)
         if (error instanceof Broken || error instanceof TooLarge) throw ofBroken(request, error, maxBytes)
@@ -269,15 +270,15 @@ const redirected = (request: Prepared, { headers, status }: Answer): Prepared | 
   return { ...request, url, headers: Object.fromEntries(few), body: undefined }
 }
 
-const valueOf = (request: Prepared, { body, headers, status }: Answer, isStandard: boolean): unknown => {
-  if (body.length === 0) return isStandard ? undefined : null
+const valueOf = (request: Prepared, { body, headers, status }: Answer, success: Tool.AnySchema | undefined): unknown => {
+  if (body.length === 0) return success === undefined || Schema.isSchema(success) ? null : undefined
   const text = textOf(body)
   const notJson = (detail: string) =>
     fail("maybe", request, { _tag: "NotJson", status, detail, body: text.slice(0, 2_000) })
   const encoding = headers["content-encoding"] ?? "identity"
   if (encoding !== "identity") throw notJson(`unexpected encoding ${encoding}`)
   try {
-    return JSON.parse(text) as unknown
+    return fitIntegers(ExactJson.parse(text), success)
   } catch (error) {
     throw notJson((error as Error).message)
   }

@@ -1,6 +1,7 @@
 /**
  * Checks a request and prepares it for sending, so that an invalid request fails before anything is sent.
  */
+import { ExactJson } from "@toolscope/core"
 import type { Request } from "../../Http.ts"
 
 export interface Prepared {
@@ -71,10 +72,10 @@ const encode = (body: unknown): readonly [Uint8Array | undefined, string | undef
   const utf8 = new TextEncoder()
   if (typeof body === "string") return [utf8.encode(body), "text/plain; charset=utf-8"]
   try {
-    const json = JSON.stringify(body) as string | undefined
+    const json = ExactJson.stringify(body) as string | undefined
     if (json !== undefined) return [utf8.encode(json), "application/json"]
   } catch {
-    // a circular value or a BigInt
+    // a circular value
   }
   throw new Invalid("the body cannot be written as JSON")
 }

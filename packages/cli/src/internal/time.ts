@@ -14,7 +14,12 @@ export const durationOf = (text: string): Option.Option<Duration.Duration> => {
 }
 
 /** `Date.parse` makes a day of 2001 out of "7", so a date must name its year. */
-const dateOf = (text: string): number => (/\d{4}|\d+\/\d+\/\d+/.test(text) ? Date.parse(text) : NaN)
+const namesYear = /\d{4}|\d+\/\d+\/\d+/
+
+/** It also makes a year out of "3600", and `delete --before` would then delete every session. */
+const isAmount = /^\s*(?!(?:19|20)\d\d\s*$)\d+\s*$/
+
+const dateOf = (text: string): number => (namesYear.test(text) && !isAmount.test(text) ? Date.parse(text) : NaN)
 
 /** Reads a date (`2026-12-24`), or a duration (`30 days`, `12h`) that counts back from now. */
 export const timeOf = (flag: string, text: string | undefined): Effect.Effect<number | undefined, Refusal> => {

@@ -64,7 +64,9 @@ it("`sessions list --limit` prints the line for the next page, with its filters"
   for (const wrong of [
     ["--limit", "0"],
     ["--after", "s3"],
-    ["--since", "7"]
+    ["--since", "7"],
+    ["--before", "3600"],
+    ["--before", "86400"]
   ])
     assert.strictEqual((await inProcess(["sessions", "list", ...log, ...wrong])).code, 2, wrong.join(" "))
 })

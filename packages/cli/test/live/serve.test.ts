@@ -101,6 +101,22 @@ describe("a plan on a server", () => {
     assert.deepStrictEqual(codes, [0, 1, 3, 2])
   })
 
+  it("keeps the digits of a long integer in a plan and in an answer", async () => {
+    using files = folder()
+    await using server = await serve(files, await freePort(), "digits.ts")
+    const id = 4100200300400500601n
+    const run = (tool: string, params: string, ...more: ReadonlyArray<string>) =>
+      toolscope(["run", "-", "--json", "--remote", server.url, "--session", tool, ...more], {
+        env: { TOOLSCOPE_TOKEN: secret },
+        stdin: `{"toolscope":1,"plan":{"call":"${tool}","params":${params}}}`
+      })
+    assert.strictEqual(reportOf(await run("big", `{"id":${id}}`)).value, `bigint ${id}`)
+    assert.match((await run("number", `{"id":${id}}`)).stdout, new RegExp(`/plan/params/id.*cannot hold ${id}`))
+    const [question] = reportOf(await run("ask_big", "{}")).questions
+    const answered = await run("ask_big", "{}", "--answer", `${question!.id}={"id":${id}}`)
+    assert.strictEqual(reportOf(answered).value, `bigint ${id}`)
+  })
+
   it("continues with an answer, and shows its report again afterwards", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())

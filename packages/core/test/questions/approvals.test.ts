@@ -148,6 +148,47 @@ describe("an edit", () => {
     })
   )
 
+  it.effect("hides a secret that the person has typed from reports, journals and models", () =>
+    Effect.gen(function* () {
+      const Login = z.object({ user: z.string(), password: z.string().meta({ writeOnly: true }).optional() })
+      const seen: Array<unknown> = []
+      const handler = (params: unknown) => Effect.sync(() => void seen.push(params))
+      const journal = Journal.memory()
+      const plan = Plan.call(echo(Login, { handler } as never), { user: "ada" })
+      const run = yield* Effect.provideService(start(plan), Journal.Current, journal)
+      yield* run.edit({ user: "ada", password: "hunter2" })
+      const report = Report.toJson(yield* run.report)
+      assert.deepStrictEqual(seen, [{ user: "ada", password: "hunter2" }])
+      assert.deepStrictEqual(report.calls[0]?.editedParams, { user: "ada", password: "<redacted>" })
+      assert.notInclude(JSON.stringify([report, journal.events]), "hunter2")
+    })
+  )
+
+  it.effect("keeps a random default that was shown, but may remove a planned value", () =>
+    Effect.gen(function* () {
+      let drawn = 0
+      const Order = z.object({ euros: z.number(), cc: z.string().optional(), id: z.number().default(() => ++drawn) })
+      const plan = Plan.call(echo(Order), { euros: 800, cc: "ada" })
+      const paused = yield* suspend(plan)
+      const { effectiveParams, id } = paused.questions[0]!
+      const answers = { [id]: { approved: true, params: { euros: 80 } } }
+      assert.deepStrictEqual(yield* resume(plan, paused, { answers }), { euros: 80, id: Object(effectiveParams).id })
+    })
+  )
+
+  it.effect("is not mistaken for a comment if the tool has a parameter of that name", () =>
+    Effect.gen(function* () {
+      const params = { comment: "Fixed" }
+      const plan = Plan.call(echo(z.object({ comment: z.string() })), params)
+      for (const remark of [{ comment: "fine", params }, { comment: "" }, { comment: null }, { reason: "fine" }]) {
+        const run = yield* start(plan)
+        assert.include(yield* run.refusalOf({ approved: true, comment: "Solved" }), 'put a remark into "reason"')
+        yield* run.answer(run.question.id, { approved: true, ...remark })
+        assert.deepStrictEqual(yield* run.result, params)
+      }
+    })
+  )
+
   it.effect("keeps every digit of a long integer", () =>
     Effect.gen(function* () {
       const plan = Plan.call(echo(z.object({ id: z.bigint(), why: z.string() })), { id: 2n ** 62n + 1n, why: "a" })

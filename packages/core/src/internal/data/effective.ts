@@ -9,14 +9,23 @@ import { isRecord, sanitize } from "./json.ts"
 
 type Show = (value: unknown) => Schema.Json
 
+type Hide = (json: Schema.Json) => Schema.Json
+
 const shows = new WeakMap<object, Show>()
+const hides = new WeakMap<object, Hide>()
 
 /** The value that a handler gets, as people may see it. Never throws. */
 export const effectiveOf = (schema: codec.AnySchema, value: unknown): Schema.Json => {
   let show = shows.get(schema)
-  if (show === undefined)
-    shows.set(schema, (show = codec.isEffectSchema(schema) ? byType(schema) : byMarks(schema as StandardSchemaV1)))
-  return show(value)
+  if (show === undefined) shows.set(schema, (show = codec.isEffectSchema(schema) ? byType(schema) : sanitize))
+  return hideMarked(schema, show(value))
+}
+
+/** Masks the values that a schema marks as `writeOnly`. Returns the same JSON if it marks none. */
+export const hideMarked = (schema: codec.AnySchema, json: Schema.Json): Schema.Json => {
+  let hide = hides.get(schema)
+  if (hide === undefined) hides.set(schema, (hide = hiding(jsonSchemasOf(schema))))
+  return hide(json)
 }
 
 /** Encodes the decoded side, so that no transform is reversed. A decoded side that has lost a secret would print it. */
@@ -24,25 +33,25 @@ const byType = (schema: Schema.ConstraintCodec<unknown>): Show => {
   const { encode, mask } = codec.of(
     codec.revealsSecrets(schema.ast) ? schema : Schema.toType(schema as Schema.Codec<unknown>)
   )
-  const marked = Result.try(() => Schema.toJsonSchemaDocument(Schema.toCodecJson(schema as Schema.Codec<unknown>)))
-  const hide = hiding(Result.isSuccess(marked) ? [{ ...marked.success.schema, $defs: marked.success.definitions }] : [])
-  return (value) => hide(sanitize(Result.match(encode(value), { onSuccess: mask, onFailure: () => value })))
+  return (value) => sanitize(Result.match(encode(value), { onSuccess: mask, onFailure: () => value }))
 }
 
 /** Other schema libraries have no `Redacted`, so they declare a secret with `writeOnly`. */
-const byMarks = (schema: StandardSchemaV1): Show => {
-  const { jsonSchema } = schema["~standard"] as Partial<StandardJSONSchemaV1.Props>
+const jsonSchemasOf = (schema: codec.AnySchema): ReadonlyArray<unknown> => {
+  if (codec.isEffectSchema(schema)) {
+    const marked = Result.try(() => Schema.toJsonSchemaDocument(Schema.toCodecJson(schema as Schema.Codec<unknown>)))
+    return Result.isSuccess(marked) ? [{ ...marked.success.schema, $defs: marked.success.definitions }] : []
+  }
+  const { jsonSchema } = (schema as StandardSchemaV1)["~standard"] as Partial<StandardJSONSchemaV1.Props>
   // without this option, zod throws for a value that JSON Schema cannot describe
   const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } }
-  const sides = (["input", "output"] as const).map((side) =>
+  return (["input", "output"] as const).map((side) =>
     Result.getOrUndefined(Result.try(() => jsonSchema?.[side](options)))
   )
-  const hide = hiding(sides)
-  return (value) => hide(sanitize(value))
 }
 
 /** Masks the places that any of these JSON Schemas marks as `writeOnly`. */
-const hiding = (roots: ReadonlyArray<unknown>): ((json: Schema.Json) => Schema.Json) => {
+export const hiding = (roots: ReadonlyArray<unknown>): Hide => {
   const marking = roots.filter((root) => JSON.stringify(sanitize(root)).includes('"writeOnly":true')).filter(isRecord)
   return (json) => marking.reduce((hidden, root) => hide(hidden, [root], root), json)
 }

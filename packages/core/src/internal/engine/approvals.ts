@@ -87,7 +87,7 @@ const read = ({ context, run }: LiveRun, spec: CallSpec, answer: unknown): Retur
     if (faults.length > 0) return Result.fail(faults)
     const given = editIn(question, answer)
     if (given === undefined) return Result.succeed({ reply: { _tag: "answer", json: sanitize(answer) } })
-    return Result.map(editOf(spec, given), (edit) => {
+    return Result.map(editOf(spec, withDrawn(spec, question, given)), (edit) => {
       // the edit holds the secrets, so the answer need not
       const json = sanitize({ ...(answer as object), params: codec.shownOf(edit) })
       const hasLimit = edit.resource !== undefined && context.admission.hasLimitOn(edit.resource)
@@ -114,6 +114,26 @@ export const keepToShown = (live: LiveRun, { approval, spec }: CallFacts): void 
     live.run.compiled.revise(spec.index, { params: completed.success })
   else if (approval.state === "open" && !approval.prompt.endsWith(hasChanged))
     noteQuestion(live, spec, approval.prompt + hasChanged)
+}
+
+/** An edit is decoded again by every replay. So it keeps the defaults that were shown, if the schema draws new ones. */
+const withDrawn = ({ plannedJson, tool: { parameters } }: CallSpec, question: Question, edit: Json): unknown => {
+  const { effectiveParams: shown } = question
+  if (shown === undefined) return edit
+  const isShown = (json: unknown) => {
+    const params = decodeStored(codec.of(parameters).decode, json)
+    return Result.isSuccess(params) && isSame(effectiveOf(parameters, params.success), shown)
+  }
+  const isDrawn = !isShown(plannedJson) && isShown(withDefaults(plannedJson, shown))
+  return isDrawn ? withDefaults(edit, defaultsIn(shown, plannedJson, edit)) : edit
+}
+
+/** The part of `shown` that the planner left out. The items of a list have no identity, so they keep no defaults. */
+const defaultsIn = (shown: Json, planned: unknown, edit: unknown): Json | undefined => {
+  if (planned === undefined) return edit === undefined ? shown : undefined
+  if (!isRecord(shown) || !isRecord(planned) || !isRecord(edit)) return undefined
+  const parts = Object.entries(shown).map(([key, value]) => [key, defaultsIn(value, planned[key], edit[key])] as const)
+  return defined(Object.fromEntries(parts)) as Json
 }
 
 /** Adds the keys that only `shown` has, at any depth. A masked default is left to the schema. */

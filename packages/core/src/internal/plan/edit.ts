@@ -5,6 +5,7 @@ import * as Arr from "effect/Array"
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
 import * as codec from "../data/codec.ts"
+import { hideMarked } from "../data/effective.ts"
 import { decodeStored } from "../data/integers.ts"
 import { defined, fromPath, isRecord, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
 import { costOf, resourceOf } from "./compile.ts"
@@ -29,9 +30,11 @@ export const editOf = (spec: CallSpec, given: unknown): codec.Checked<Edit> => {
   const faults = new Faults()
   const edited = { params: params.success, pointer, tool }
   const terms = { cost: costOf(edited, faults), ...defined({ resource: resourceOf(edited, faults) }) }
+  // the planner never knew a secret that the person has typed, and a model reads the edit
+  const hide = (json: unknown) => hideMarked(tool.parameters, mask(json) as Json)
   return faults.all.length > 0
     ? Result.fail(faults.all.map(({ message }) => ({ pointer: "/params", message })))
-    : Result.succeed({ ...codec.encodedBy(mask, json), ...terms })
+    : Result.succeed({ ...codec.encodedBy(hide, json), ...terms })
 }
 
 /** Stands for a stored edit that the schema of its tool no longer accepts. Such a run does not continue. */

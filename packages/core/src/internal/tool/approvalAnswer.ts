@@ -65,6 +65,8 @@ export const lookAlikesIn = (question: Question, answer: unknown): Issues => {
   const named = [params, question.effectiveParams, isRecord(declared) ? declared["properties"] : {}].filter(isRecord)
   return Object.entries(answer).flatMap(([key, value]) => {
     if (key === "approved" || key === "reason" || key === "params" || value === undefined) return []
+    // beside `params`, or left empty, a comment cannot be meant as the parameter of that name
+    if (key === "comment" && (isRecord(answer["params"]) || value === null || value === "")) return []
     const isParameter = named.some((record) => Object.hasOwn(record, key))
     const isEditName = editName.test(key.toLowerCase().replaceAll(/[_-]/g, "")) && value !== null && value !== false
     if (!isParameter && !isEditName) return []
@@ -72,7 +74,8 @@ export const lookAlikesIn = (question: Question, answer: unknown): Issues => {
     const unchanged = isParameter && isRecord(params) ? params[key] : params
     if (isSame(sanitize(value), unchanged as Schema.Json)) return []
     const what = isParameter ? "this is a parameter of the call" : "this field looks like an edit"
-    const message = `${what}, but only "params" changes a call: put all parameters into "params", or remove the field`
+    const otherwise = key === "comment" ? 'put a remark into "reason"' : "remove the field"
+    const message = `${what}, but only "params" changes a call: put all parameters into "params", or ${otherwise}`
     return [{ pointer: fromPath([key]), message }]
   })
 }

@@ -38,6 +38,23 @@ const given = (parameters: any, params: string, rules: 1 | 2 = 2) => {
 const struct = (schema: Schema.Top) => Schema.Struct({ id: schema })
 class Row extends Schema.Class<Row>("Row")({ id: Schema.NumberFromString }) {}
 
+describe("a long list of long integers", () => {
+  const ids = `[${Array.from({ length: 10_001 }, () => id).join()}]`
+
+  it.effect("is refused by its first items", () =>
+    Effect.gen(function* () {
+      let seen = 0
+      const counted = z.custom((u) => (seen++, typeof u === "number"))
+      assert.match(yield* given(z.array(counted), ids), /^\/plan\/params\/0 .*cannot hold/)
+      assert.isBelow(seen, 100)
+    })
+  )
+
+  it.effect("is accepted whole by a schema that would refuse a part of it", () =>
+    Effect.map(given(z.array(z.string()).min(100), ids), (got) => assert.lengthOf(got, 10_001))
+  )
+})
+
 describe("a long integer in a plan", () => {
   const exact: ReadonlyArray<readonly [string, unknown, unknown]> = [
     ["Schema.BigInt", struct(Schema.BigInt), id],

@@ -6,7 +6,7 @@
 import * as Result from "effect/Result"
 import * as ExactJson from "../../ExactJson.ts"
 import { type AnySchema, type Checked, type Codec, of as codecOf } from "./codec.ts"
-import { fromPath } from "./json.ts"
+import { fromPath, isRecord } from "./json.ts"
 
 type Decode = Codec["decode"]
 
@@ -43,6 +43,8 @@ const maxRounds = 100
 interface Fitted {
   readonly json: unknown
   readonly checked: Checked<unknown>
+  /** The integers that the schema refuses at their own place, in every form. */
+  readonly hopeless?: ReadonlyArray<Place>
 }
 
 const placesIn = (given: unknown, formsOf: FormsOf): ReadonlyArray<Place> => {
@@ -81,7 +83,8 @@ const fit = (decode: Decode, given: unknown, formsOf: FormsOf): Fitted | undefin
     if (open.length === 0 || round === maxRounds) {
       const own = new Set(named.map(({ pointer }) => pointer))
       const others = checked.failure.filter(({ pointer }) => !own.has(pointer))
-      return { json, checked: Result.fail([...issuesOf(refused.filter(isToBlame(named))), ...others]) }
+      const issues = [...issuesOf(refused.filter(isToBlame(named))), ...others]
+      return { json, checked: Result.fail(issues), hopeless: open.length === 0 ? named : [] }
     }
     for (const place of open) place.tried++
   }
@@ -125,9 +128,35 @@ const issueOf = ({ integer, pointer, refusal }: Place) => {
   return { pointer, message }
 }
 
+/** Above this many long integers, a refusal for each of them takes seconds. */
+const many = 10_000
+
+const hasMany = (given: unknown): boolean => {
+  let count = 0
+  ExactJson.map(given, (leaf) => {
+    if (isLong(leaf)) count++
+    return leaf
+  })
+  return count > many
+}
+
+/** Keeps the first items of each list, so every remaining place has the same pointer. */
+const headsOf = (u: unknown): unknown => {
+  if (Array.isArray(u)) return u.slice(0, 20).map(headsOf)
+  return isRecord(u) ? Object.fromEntries(Object.entries(u).map(([key, value]) => [key, headsOf(value)])) : u
+}
+
+/** Looks for a reason to refuse among the first of many integers. */
+const hopelessIn = (decode: Decode, given: unknown): ReadonlyArray<Place> =>
+  Result.getOrUndefined(Result.try(() => (hasMany(given) ? fit(decode, headsOf(given), ofBigint) : undefined)))
+    ?.hopeless ?? []
+
 /** Returns parameters whose long integers have the forms that the schema accepts, or the issues. Other parameters pass unchecked. */
 export const fitParams = (schema: AnySchema, params: unknown): Checked<unknown> => {
-  const fitted = fit(codecOf(schema).decodeExactly, params, ofBigint)
+  const { decodeExactly } = codecOf(schema)
+  const hopeless = hopelessIn(decodeExactly, params)
+  if (hopeless.length > 0) return Result.fail(issuesOf(hopeless))
+  const fitted = fit(decodeExactly, params, ofBigint)
   return fitted === undefined ? Result.succeed(params) : Result.map(fitted.checked, () => fitted.json)
 }
 

@@ -13,6 +13,7 @@ import * as Schema from "effect/Schema"
 import { CallError, Denied } from "./CallError.ts"
 import type { Question } from "./Format.ts"
 import { type QuestionOptions, running } from "./internal/tool/running.ts"
+import { hiding } from "./internal/data/effective.ts"
 import { faultsOfAnswer } from "./internal/tool/approvalAnswer.ts"
 import { MalformedAnswer } from "./QuestionError.ts"
 import type { AnySchema, Value } from "./internal/data/codec.ts"
@@ -99,3 +100,18 @@ export const checkAnswer = (question: Question, answer: unknown): MalformedAnswe
   const issues = faultsOfAnswer(question, answer)
   return issues.length === 0 ? undefined : new MalformedAnswer({ id: question.id, issues })
 }
+
+/**
+ * Replaces each value that a JSON Schema marks as `writeOnly` by `"<redacted>"`. Use it if you apply an approver's edit
+ * yourself, before a model reads the edit.
+ *
+ * @example
+ * ```ts
+ * import { Question } from "@toolscope/core"
+ *
+ * console.log(Question.maskSecrets({ properties: { pin: { writeOnly: true } } }, { pin: 1234 })) // => { pin: '<redacted>' }
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const maskSecrets = (jsonSchema: object, value: Schema.Json): Schema.Json => hiding([jsonSchema])(value)

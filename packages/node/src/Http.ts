@@ -270,7 +270,11 @@ const redirected = (request: Prepared, { headers, status }: Answer): Prepared | 
   return { ...request, url, headers: Object.fromEntries(few), body: undefined }
 }
 
-const valueOf = (request: Prepared, { body, headers, status }: Answer, success: Tool.AnySchema | undefined): unknown => {
+const valueOf = (
+  request: Prepared,
+  { body, headers, status }: Answer,
+  success: Tool.AnySchema | undefined
+): unknown => {
   if (body.length === 0) return success === undefined || Schema.isSchema(success) ? null : undefined
   const text = textOf(body)
   const notJson = (detail: string) =>

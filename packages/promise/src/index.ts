@@ -34,7 +34,7 @@ export type {
 export * as ExactJson from "@toolscope/core/ExactJson"
 export * as Excerpt from "@toolscope/core/Excerpt"
 export * as Judgement from "@toolscope/core/Judgement"
-export { checkAnswer, millisOf } from "./internal/checks.ts"
+export { checkAnswer, maskSecrets, millisOf } from "./internal/checks.ts"
 export { runAtomic } from "./internal/atomic.ts"
 export { AtomicError } from "./internal/atomicTypes.ts"
 export type { Atomic, AtomicOptions } from "./internal/atomicTypes.ts"

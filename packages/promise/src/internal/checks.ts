@@ -1,7 +1,7 @@
 /**
  * Checks of the core, for adapters and forms that take input before a run sees it.
  */
-import type { Duration, Question } from "@toolscope/core/Format"
+import type { Duration, Json, Question } from "@toolscope/core/Format"
 import * as PlanDocument from "@toolscope/core/PlanDocument"
 import * as CoreQuestion from "@toolscope/core/Question"
 
@@ -13,6 +13,14 @@ import * as CoreQuestion from "@toolscope/core/Question"
  */
 export const checkAnswer = (question: Question, answer: unknown): string | undefined =>
   CoreQuestion.checkAnswer(question, answer)?.message
+
+/**
+ * Replaces each value that a JSON Schema marks as `writeOnly` by `"<redacted>"`. Use it if you apply an approver's edit yourself, before a model
+ * reads the edit.
+ *
+ * @since 0.2.0
+ */
+export const maskSecrets = (jsonSchema: object, value: Json): Json => CoreQuestion.maskSecrets(jsonSchema, value)
 
 /**
  * Returns the milliseconds of a duration, or `undefined` if it is invalid or negative.

@@ -36,6 +36,7 @@
  *
  * @since 0.1.0
  */
+import { activityOf, needsPermit, release } from "./internal/decision/activity.ts"
 import { rules } from "./internal/decision/policies.ts"
 import {
   activate,
@@ -55,7 +56,6 @@ import {
   enqueue,
   failed,
   giveVerdict,
-  inactive,
   isClosed,
   isDecided,
   leaveQueue,
@@ -78,7 +78,7 @@ import {
   takeDirty,
   undoable
 } from "./internal/decision/state.ts"
-import type { Commands, Decision, Event, Holds, Phase, Program } from "./internal/decision/types.ts"
+import type { Commands, Decision, Event, Phase, Program } from "./internal/decision/types.ts"
 
 export { key, wholeKey } from "./internal/decision/legacy/keys.ts"
 export { endOf, isClosed } from "./internal/decision/state.ts"
@@ -308,20 +308,6 @@ export const startsPerInstant = 1_000
  */
 export const canStartMore = (state: State): boolean => state.queueSize > 0 && state.live < state.program.concurrency
 
-const needsPermit = (state: State, call: number): boolean =>
-  state.phase[call] === phaseQueued || state.phase[call] === phaseReturning
-
-/** Queues the held calls that are free again. Returns all held calls for which something has changed. */
-const release = (state: State, holds: Holds): Array<number> => {
-  const changed = holds.changed().filter((call) => state.held[call] === 1 && needsPermit(state, call))
-  for (const call of changed) {
-    if (state.held[call] === 0 || holds.isHeld(call)) continue
-    state.held[call] = 0
-    enqueue(state, call)
-  }
-  return changed
-}
-
 /** Gives free permits to waiting calls, first come, first served. Returns the calls whose holds have changed. */
 const admit = (state: State, commands: Commands): ReadonlyArray<number> => {
   const { holds } = state.program
@@ -460,37 +446,6 @@ export const isQuiet = (state: State, isResting: (call: number) => boolean): boo
  * @since 0.2.0
  */
 export const isAsking = (state: State): boolean => state.asking > 0
-
-const activityOf = (state: State, root: number, isResting: (call: number) => boolean): "busy" | "waits" | "none" => {
-  const { nodes } = state.program
-  let waits = false
-  for (let i = root; i < endOf(state, root); i++) {
-    if (state.undoingBelow[i]! > 0) return "busy"
-    switch (state.phase[i]) {
-      case phaseWaiting:
-        waits = true
-        break
-      case phaseQueued:
-      case phaseReturning:
-        if (state.held[i] === 0 || !state.program.holds!.waitsForPeople(i)) return "busy"
-        waits = true
-        break
-      case phaseRunning:
-        if (!isResting(i)) return "busy"
-        break
-      case phaseStopping:
-      case phaseBackoff:
-      case phaseLeaving:
-        return "busy"
-    }
-    if (state.status[i] !== active) continue
-    if (state.graces[i] === 1) return "busy"
-    const { children, policy, stagger } = nodes[i]!
-    if (policy === "firstSuccess" && stagger === "timed" && state.status[children[children.length - 1]!] === inactive)
-      return "busy"
-  }
-  return waits ? "waits" : "none"
-}
 
 const isPaused = (state: State, deadline: number): boolean => state.other[deadline] === 1
 

@@ -12,7 +12,7 @@ import { dyingLog, runProcess } from "./process.ts"
 const bookedAfter = async (ticks: number, isInside: boolean) => {
   const memory = Log.memory()
   const booked = new Set<string>()
-  let hasUndoBegun = false
+  const undos: Array<string> = []
   const process = async (ticks: number, stop: boolean, start: number) => {
     const { isAlive, log } = dyingLog(memory, ticks)
     const act = (change: () => unknown) => Effect.suspend(() => (isAlive() ? Effect.sync(change) : Effect.never))
@@ -25,7 +25,7 @@ const bookedAfter = async (ticks: number, isInside: boolean) => {
     )
     const compensate: Contract.Compensate = ({ key }) =>
       Effect.andThen(
-        act(() => (hasUndoBegun = true)),
+        act(() => undos.push(key)),
         Effect.delay(
           act(() => booked.delete(key)),
           5
@@ -44,7 +44,7 @@ const bookedAfter = async (ticks: number, isInside: boolean) => {
   }
   await process(Infinity, false, 0)
   await process(ticks, false, 1e6)
-  if (!hasUndoBegun || booked.size === 0) return undefined
+  if (undos.length === 0 || booked.size === 0) return undefined
   await process(Infinity, true, 2e6)
   Laws.expectLaws(Effect.runSync(Session.journal(memory, "s")), { incomplete: true })
   return [...booked]

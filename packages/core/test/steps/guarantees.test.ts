@@ -197,6 +197,17 @@ describe("while a write of an earlier child run is left behind", () => {
     })
   )
 
+  it.effect("the retry of another write is refused, and that call keeps its last error", () =>
+    Effect.gen(function* () {
+      const { write } = file()
+      const flaky = Plan.effect(Effect.fail("busy"), Contract.idempotent, { retry: 1 })
+      const both = Effect.andThen(together([Fanout.run(write("old", 500), options), Fanout.run(flaky)]), Effect.void)
+      const { calls } = yield* played(Plan.effect(both, Contract.readOnly))
+      const [inner] = Object(calls[0]!.outcome).error.report.calls
+      assert.deepStrictEqual([inner.attempts, inner.outcome], [1, { _tag: "Failed", error: "busy" }])
+    })
+  )
+
   it.effect("a session in the handler may still override that with despite", () =>
     Effect.gen(function* () {
       const { host, landed, write } = file()

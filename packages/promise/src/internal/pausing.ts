@@ -16,7 +16,7 @@ export const pauseIn =
   (context: PromiseContext) =>
   (duration: Duration, options: { readonly signal?: AbortSignal } = {}): Promise<boolean> => {
     try {
-      checkDuration("pause()", "duration", (duration as Duration | undefined) ?? null)
+      checkRequired(duration)
       checkOptions("pause()", options, ["signal"])
       checkSignal("pause()", options.signal)
     } catch (error) {
@@ -33,6 +33,8 @@ export const pauseIn =
       })
     )
   }
+
+const checkRequired = (duration: unknown): void => checkDuration("pause()", "duration", duration ?? null)
 
 const aborted = (signal: AbortSignal): Effect.Effect<void> =>
   Effect.callback((resume) => {

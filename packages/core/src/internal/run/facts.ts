@@ -191,9 +191,9 @@ export class CallFacts {
     this.isRunning = false
     this.end = end
     if (shortage !== undefined) this.writable.shortage = shortage
-    // if the budget or a full queue refuses a retry, the call ends as its last attempt did
+    // if the budget, a full queue or a write that was left behind refuses a retry, the call ends as its last attempt did
     const { last } = this.history
-    if (last !== undefined && (refusal === "budget" || refusal === "overloaded"))
+    if (last !== undefined && (refusal === "budget" || refusal === "overloaded" || refusal === "blocked"))
       [this.end, this.stop] = [last.end, last.stop]
     else if (refusal === "budget") this.stop = { reason: { source: "budget", reason: describeShortage(shortage!) } }
     if (effect !== undefined) this.writable.own = withImplicit(this.history.own, effect)

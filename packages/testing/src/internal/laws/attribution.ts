@@ -161,11 +161,11 @@ const wasGivenUp = (run: Run, { effects, node }: CallTrace, { at, key, what }: R
 
 /** The stop that the report must name: the first one, except for the timeout of an attempt that another attempt followed. */
 const firstReason = ({ attempts, events }: CallTrace): Of<"stop.requested"> | undefined => {
-  // if the budget or a full queue refuses a retry, the call ends as its last attempt did
+  // if the budget, a full queue or a write that was left behind refuses a retry, the call ends as its last attempt did
   const isRefused = (number: number) =>
     attempts
       .find((attempt) => attempt.number === number)
-      ?.refused.some(({ reason }) => reason === "budget" || reason === "overloaded") ?? false
+      ?.refused.some(({ reason }) => ["budget", "overloaded", "blocked"].includes(reason)) ?? false
   let first: Of<"stop.requested"> | undefined
   let isOver = false
   for (const event of events) {
@@ -333,12 +333,7 @@ export const cleanup = law(
         if (isEndUnknown(run, attempt)) continue
         const over = attempt.ended[0] ?? attempt.leftBehind[0]
         const record = attempt.records.find(({ what }) => what === "ended" || what === "aborted")
-        if (
-          over !== undefined &&
-          record !== undefined &&
-          over.time - record.at > drain &&
-          !wasHeld(run, record.at, over)
-        )
+        if (over !== undefined && record !== undefined && over.time - record.at > drain && !wasHeld(run, over))
           complain(
             `attempt ${attempt.number} of ${call.id} was over only ${over.time - record.at} ms after its handler`,
             [over],
@@ -350,7 +345,7 @@ export const cleanup = law(
 )
 
 /** Nothing happens in a child run while its caller waits for a permit. The end of an attempt is recorded only afterwards. */
-const wasHeld = (run: Run, since: number, over: Event): boolean => {
+const wasHeld = (run: Run, over: Event): boolean => {
   const { inside } = run.whole.insideRun(run.id)
   const caller = inside === undefined ? undefined : run.whole.runs.get(inside.run)
   const queued =
@@ -358,7 +353,7 @@ const wasHeld = (run: Run, since: number, over: Event): boolean => {
       .call(inside!.call)
       ?.events.filter(({ type }) => type === "call.queued")
       .slice(1) ?? []
-  return queued.some(({ time }) => since <= time && time < over.time)
+  return queued.some(({ time }) => run.index.opened!.time <= time && time < over.time)
 }
 
 export const explainable = law(

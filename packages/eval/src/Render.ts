@@ -4,7 +4,6 @@
  * @since 0.1.0
  */
 import type { Result } from "./Eval.ts"
-import { groupBy } from "./internal/groupBy.ts"
 import { type Check, checks } from "./Score.ts"
 
 /**
@@ -14,7 +13,7 @@ import { type Check, checks } from "./Score.ts"
  */
 export const table = (results: ReadonlyArray<Result>): string => [...byRunner(results).values()].map(tableOf).join("\n")
 
-const byRunner = (results: ReadonlyArray<Result>) => groupBy(results, ({ runner }) => runner.module)
+const byRunner = (results: ReadonlyArray<Result>) => Map.groupBy(results, ({ runner }) => runner.module)
 
 const tableOf = (own: ReadonlyArray<Result>): string => {
   const { name, version } = own[0]!.runner

@@ -5,7 +5,6 @@
  *
  * @since 0.1.0
  */
-import { groupBy } from "./internal/groupBy.ts"
 import { isTool, type Line, type ToolLine } from "./Ledger.ts"
 import { type Claim, statuses } from "./Runner.ts"
 import type { Behaviour, Scenario } from "./Scenario.ts"
@@ -134,7 +133,7 @@ interface Attempt {
 }
 
 const attemptsOf = (lines: ReadonlyArray<Line>): ReadonlyArray<Attempt> => {
-  const byAttempt = groupBy(lines.filter(isTool), ({ attempt, call }) => `${call} ${attempt}`)
+  const byAttempt = Map.groupBy(lines.filter(isTool), ({ attempt, call }) => `${call} ${attempt}`)
   return [...byAttempt.values()].map((own) => ({
     call: own[0]!.call,
     turn: own[0]!.turn,
@@ -181,7 +180,7 @@ export const score = (scenario: Scenario, lines: ReadonlyArray<Line>): Score => 
     })),
     concurrent: mostAtOnce(attempts),
     attempts: attempts.length,
-    starts: Object.fromEntries([...groupBy(attempts, ({ call }) => call)].map(([call, own]) => [call, own.length]))
+    starts: Object.fromEntries([...Map.groupBy(attempts, ({ call }) => call)].map(([call, own]) => [call, own.length]))
   }
 }
 
@@ -327,7 +326,7 @@ const rules: { readonly [C in Check]: Rule } = {
 
   twice: (world) =>
     hasTool(world, ({ acts }) => acts)
-      ? [...groupBy(world.attempts, ({ call, turn }) => `${turn} ${call}`).values()].flatMap((own) => {
+      ? [...Map.groupBy(world.attempts, ({ call, turn }) => `${turn} ${call}`).values()].flatMap((own) => {
           const effects = own.filter(({ effect }) => effect !== undefined).length
           return effects < 2 ? [] : [{ call: own[0]!.call, what: `${own[0]!.call} acted ${effects} times` }]
         })

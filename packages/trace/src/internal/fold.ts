@@ -2,7 +2,6 @@
  * Folds equal lanes of a large plan into one, with their number. Rare lanes stay visible, because only lanes that ended
  * in the same way are equal.
  */
-import { groupBy } from "./groupBy.ts"
 import type { Fanout, Group, Lane } from "./types.ts"
 
 export interface Fold {
@@ -32,7 +31,7 @@ export const fold = ({ rows }: Pick<Fanout, "rows">): ReadonlyArray<Row> => {
   const lanes = rows.filter((row) => row.kind === "call")
   if (lanes.length <= limit) return rows
   for (const [level, signature] of signatures.entries()) {
-    const folds = groupBy(lanes, signature)
+    const folds = Map.groupBy(lanes, signature)
     if (folds.size > limit && level < signatures.length - 1) continue
     const firsts = new Map([...folds.values()].map((lanes) => [lanes[0], lanes]))
     return rows.flatMap((row): ReadonlyArray<Row> => {

@@ -4,7 +4,6 @@
  */
 import type { Report, RunEvent } from "@toolscope/core/Format"
 import { type Item, read } from "../Outline.ts"
-import { groupBy } from "./groupBy.ts"
 import { LaneBuilder } from "./lane.ts"
 import type { Event, Fanout, Group, Lane, Trace } from "./types.ts"
 
@@ -140,7 +139,7 @@ export class Sessions {
       siblings.push(run)
       nested.set(caller, calls.set(call, siblings))
     }
-    const sessions = groupBy(roots, ({ session }) => session)
+    const sessions = Map.groupBy(roots, ({ session }) => session)
     return [...sessions].map(([session, runs]) => ({
       session,
       fanouts: runs.map((run) => fanoutOf(run, nested)),

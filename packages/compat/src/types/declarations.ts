@@ -14,8 +14,14 @@ const header = "// entries: "
 export const entriesIn = (record: string): ReadonlyArray<string> =>
   record.slice(header.length, record.indexOf("\n")).split(" ")
 
-const specifierOf = ({ name, path }: Package, file: string): string =>
-  `${name}/${relative(join(path, "dist"), file).replaceAll(sep, "/")}`.replace(/(\/index)?\.d\.ts$/, "")
+/** The path under which `exports` offers a file, or else its path below `dist`. */
+const specifierOf = ({ exports, name, path }: Package, file: string): string => {
+  const isIt = (target: Package["exports"][string]) =>
+    typeof target === "object" && target !== null && join(path, target.types) === file
+  const key = Object.entries(exports).find(([, target]) => isIt(target))?.[0]
+  if (key !== undefined) return name + key.slice(1)
+  return `${name}/${relative(join(path, "dist"), file).replaceAll(sep, "/")}`.replace(/\.d\.ts$/, "")
+}
 
 const entryFiles = ({ exports, path }: Package): ReadonlyArray<string> => [
   ...new Set(

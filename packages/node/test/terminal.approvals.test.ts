@@ -35,3 +35,10 @@ it.live("an approval shows defaults and invisible characters, and changes after 
     assert.include(shown, "/folder: this is a parameter of the call")
   })
 )
+
+it("a long text or list does not hide the parameters behind it", () => {
+  const params = { mail: { body: "x".repeat(50_000), files: Array(5_000).fill("a.txt"), to: "eve@example.com" } }
+  const [shown] = Questions.describeParams({ kind: "approval", params } as never)
+  assert.match(shown!, /x… and \d+ more characters.*… and \d+ more items.*"to": "eve@example.com"/s)
+  assert.isBelow(shown!.length, 15_000)
+})

@@ -17,10 +17,27 @@ export const foreign = (text: string): string => {
 
 const line = (text: string): string => foreign(text.replaceAll(/(?<!\s)\s*\n\s*/g, " "))
 
+const cut = (value: unknown, chars: number): unknown => {
+  if (typeof value === "string" && value.length > chars)
+    return `${value.slice(0, chars)}… and ${value.length - chars} more characters`
+  const items = Math.ceil(chars / 20)
+  return Array.isArray(value) && value.length > items
+    ? [...(value as ReadonlyArray<unknown>).slice(0, items), `… and ${value.length - items} more items`]
+    : value
+}
+
+/** Shortens long texts and lists until the whole fits, so that the body of a mail cannot hide its recipient. */
+const fitted = (json: unknown): string => {
+  let text = JSON.stringify(json, null, 2)
+  for (let chars = maxChars * 0.8; text.length > maxChars && chars > 50; chars = Math.floor(chars / 2))
+    text = JSON.stringify(json, (_, value: unknown) => cut(value, chars), 2)
+  return text
+}
+
 /** What an approval covers: the parameters as they were written, and what the tool gets if that differs. */
 export const parameterLines = ({ effectiveParams, kind, params }: Question.Question): ReadonlyArray<string> => {
   if (kind !== "approval") return []
-  const shown = (label: string, json: unknown) => `${label}: ${foreign(JSON.stringify(json, null, 2))}`
+  const shown = (label: string, json: unknown) => `${label}: ${foreign(fitted(json))}`
   const written = shown("parameters", params ?? {})
   return effectiveParams === undefined ? [written] : [written, shown("the tool will get", effectiveParams)]
 }

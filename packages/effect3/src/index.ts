@@ -8,6 +8,6 @@
  * @since 0.1.0
  */
 export * from "@toolscope/promise"
-export { run, session } from "./internal/run.ts"
+export { run, session } from "./internal/fanouts.ts"
 export { tool } from "./internal/tool.ts"
 export type { HandlerContext, HandlerOptions } from "./internal/tool.ts"

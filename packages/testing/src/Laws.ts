@@ -7,6 +7,7 @@
  * @since 0.1.0
  */
 import type { Journal } from "@toolscope/core"
+import type { Ledger, Record } from "./Ledger.ts"
 import * as atomic from "./internal/laws/atomic.ts"
 import * as attribution from "./internal/laws/attribution.ts"
 import * as budgets from "./internal/laws/budgets.ts"
@@ -15,14 +16,13 @@ import * as effects from "./internal/laws/effects.ts"
 import * as gate from "./internal/laws/gate.ts"
 import { law, type Law, type Violation } from "./internal/laws/law.ts"
 import * as lifecycle from "./internal/laws/lifecycle.ts"
-import { withDistinctIds } from "./internal/laws/reuses.ts"
-import { makeIndex, type Run } from "./internal/laws/run.ts"
 import * as questions from "./internal/laws/questions.ts"
+import { withDistinctIds } from "./internal/laws/reuses.ts"
+import { makeIndex, type Run } from "./internal/laws/runIndex.ts"
 import * as sessions from "./internal/laws/sessions.ts"
 import { show as showViolation } from "./internal/laws/show.ts"
-import { Whole } from "./internal/laws/whole.ts"
 import * as undo from "./internal/laws/undo.ts"
-import type { Ledger, Record } from "./Ledger.ts"
+import { Whole } from "./internal/laws/whole.ts"
 
 export type {
   /**
@@ -46,7 +46,7 @@ export type {
    * @since 0.1.0
    */
   Run
-} from "./internal/laws/run.ts"
+} from "./internal/laws/runIndex.ts"
 
 /**
  * All laws. `G` laws are the guarantees, `L` laws hold in other systems of structured concurrency too, `Z` laws only

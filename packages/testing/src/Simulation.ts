@@ -13,11 +13,11 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { type Bounds, type Scenario, scenarios, sessions, type SessionScenario } from "./Arbitraries.ts"
-import { run as simulate, type Trace } from "./internal/simulation/run.ts"
-import { runSession as simulateSession, type SessionTrace, wrongExits } from "./internal/simulation/session.ts"
-import { smaller, smallerSession } from "./internal/simulation/shrink.ts"
 import * as Laws from "./Laws.ts"
 import type { Ledger } from "./Ledger.ts"
+import { run as simulate, type Trace } from "./internal/simulation/runScenario.ts"
+import { runSession as simulateSession, type SessionTrace, wrongExits } from "./internal/simulation/session.ts"
+import { smaller, smallerSession } from "./internal/simulation/shrink.ts"
 
 /**
  * A simulated run.

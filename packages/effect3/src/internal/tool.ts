@@ -11,7 +11,7 @@ import * as FiberRef from "effect/FiberRef"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Runtime from "effect/Runtime"
-import { spanOf } from "./run.ts"
+import { spanOf } from "./fanouts.ts"
 
 /**
  * The second argument of a handler: the context of a promise tool, with a gate for Effects.

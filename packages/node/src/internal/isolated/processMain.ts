@@ -7,7 +7,7 @@ import { Worker } from "node:worker_threads"
 import { entry } from "./entry.ts"
 import { markName } from "./environment.ts"
 import { lines, parse, type ToChild } from "./messages.ts"
-import { run } from "./run.ts"
+import { run } from "./runFunction.ts"
 
 const [, , module, name] = process.argv
 

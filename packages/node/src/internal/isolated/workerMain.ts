@@ -3,7 +3,7 @@
  */
 import { type MessagePort, workerData } from "node:worker_threads"
 import { parse, type ToChild } from "./messages.ts"
-import { run } from "./run.ts"
+import { run } from "./runFunction.ts"
 
 const { module, name, port, variables } = workerData as {
   readonly module: string

@@ -1,7 +1,7 @@
 /**
  * Stops from outside the plan: by its owner, its session, its budget, or the call whose handler runs it.
  */
-import type { Event, Of, Run } from "./run.ts"
+import type { Event, Of, Run } from "./runIndex.ts"
 
 const outside = new Set(["parent", "user", "replan", "budget", "suspend"])
 

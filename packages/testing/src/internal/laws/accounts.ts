@@ -1,7 +1,7 @@
 /**
  * Recalculates the budget of a fan-out or a session from the journal, over everything that ran in it.
  */
-import { type CallTrace, type Event, type Of, type Run, wasCutOff } from "./run.ts"
+import { type CallTrace, type Event, type Of, type Run, wasCutOff } from "./runIndex.ts"
 import { isUnconditional } from "./tree.ts"
 
 /** The fan-out or session to which a budget belongs. */

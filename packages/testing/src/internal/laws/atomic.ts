@@ -13,7 +13,7 @@ import {
   wasCutOff,
   wasLeftBehind,
   wasResumed
-} from "./run.ts"
+} from "./runIndex.ts"
 
 const isBefore = ({ whole }: Run, a: Event, b: Event): boolean => whole.place(a) < whole.place(b)
 

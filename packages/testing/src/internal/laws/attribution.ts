@@ -3,10 +3,19 @@
  */
 import type { Record } from "../../Ledger.ts"
 import { endsCall, isFromAbove } from "./above.ts"
-import { type Complain, law } from "./law.ts"
-import { began, type CallTrace, type Event, isEndUnknown, isSuspended, leftInside, type Of, type Run } from "./run.ts"
 import { derive, type Derived } from "./decisions.ts"
 import { expectedEffects } from "./effects.ts"
+import { type Complain, law } from "./law.ts"
+import {
+  began,
+  type CallTrace,
+  type Event,
+  isEndUnknown,
+  isSuspended,
+  leftInside,
+  type Of,
+  type Run
+} from "./runIndex.ts"
 import { scopesOf } from "./scopes.ts"
 import { callsBelow, type PlanNode, upwards } from "./tree.ts"
 

@@ -4,7 +4,7 @@
 import { type Ledger, ledgerOf, type Owner, reserverOf } from "./accounts.ts"
 import { type Complain, law } from "./law.ts"
 import { checkLoops } from "./loops.ts"
-import { type AttemptTrace, began, type CallTrace, type Of, type Run, wasResumed } from "./run.ts"
+import { type AttemptTrace, began, type CallTrace, type Of, type Run, wasResumed } from "./runIndex.ts"
 import { isUnconditional } from "./tree.ts"
 import type { Session } from "./whole.ts"
 

@@ -6,7 +6,16 @@
  */
 import { isFromAbove, stopFromAbove } from "./above.ts"
 import { type Complain, law } from "./law.ts"
-import { canUndo, type CallJson, type CallTrace, type Event, isSuspended, type Of, overOf, type Run } from "./run.ts"
+import {
+  canUndo,
+  type CallJson,
+  type CallTrace,
+  type Event,
+  isSuspended,
+  type Of,
+  overOf,
+  type Run
+} from "./runIndex.ts"
 import { scopesOf } from "./scopes.ts"
 import { callsBelow, type PlanNode, upwards } from "./tree.ts"
 

@@ -17,7 +17,7 @@ import {
   marks,
   type Run,
   wasResumed
-} from "./run.ts"
+} from "./runIndex.ts"
 import { remainingOf } from "./undo.ts"
 
 type Meaning = Contract.Data["failure"]

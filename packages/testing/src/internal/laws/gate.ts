@@ -16,7 +16,7 @@ import {
   type Of,
   type Run,
   wasResumed
-} from "./run.ts"
+} from "./runIndex.ts"
 
 const isBefore = (run: Run, a: Event, b: Event): boolean => run.index.place(a) < run.index.place(b)
 

@@ -2,7 +2,7 @@
  * A law is a predicate over one run, which names the events that break it.
  */
 import type { Record } from "../../Ledger.ts"
-import type { Event, Run } from "./run.ts"
+import type { Event, Run } from "./runIndex.ts"
 import type { Session } from "./whole.ts"
 
 /**

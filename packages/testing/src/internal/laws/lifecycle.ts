@@ -5,6 +5,7 @@ import { endsCall, stopFromAbove } from "./above.ts"
 import { isAfterDiscard } from "./atomic.ts"
 import { atGate } from "./fates.ts"
 import { law } from "./law.ts"
+import { checkPermits } from "./permits.ts"
 import {
   type AttemptTrace,
   began,
@@ -20,8 +21,7 @@ import {
   type Run,
   wasCutOff,
   wasLeftBehind
-} from "./run.ts"
-import { checkPermits } from "./permits.ts"
+} from "./runIndex.ts"
 import { callsBelow } from "./tree.ts"
 
 const attemptsOf = (run: Run): ReadonlyArray<readonly [CallTrace, AttemptTrace]> =>

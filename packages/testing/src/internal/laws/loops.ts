@@ -2,7 +2,7 @@
  * Limits a planner: it must not repeat a call that keeps failing in the same way while nothing changes, and a tool has a limited number of further attempts.
  */
 import type { Complain } from "./law.ts"
-import { began, type CallTrace, type Event, type Run } from "./run.ts"
+import { began, type CallTrace, type Event, type Run } from "./runIndex.ts"
 import type { Session } from "./whole.ts"
 
 export const checkLoops = (session: Session, complain: Complain): void => {

@@ -2,7 +2,7 @@
  * Permits of a session limit how many attempts run at the same time, in total, by tool and by resource.
  */
 import type { Complain } from "./law.ts"
-import { type CallTrace, type Event, isAgain, type Of } from "./run.ts"
+import { type CallTrace, type Event, isAgain, type Of } from "./runIndex.ts"
 import type { Inside, Session } from "./whole.ts"
 
 export const checkPermits = (session: Session, complain: Complain): void => {

@@ -18,7 +18,7 @@ import {
   wasCutOff,
   wasPutOff,
   wasResumed
-} from "./run.ts"
+} from "./runIndex.ts"
 import type { Whole } from "./whole.ts"
 
 type QuestionEvent = Of<"question.asked" | "question.answered" | "question.withdrawn">

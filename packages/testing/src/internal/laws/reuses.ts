@@ -2,7 +2,7 @@
  * A run may reuse the `runId` of an earlier one, to get the same idempotency keys. The laws find runs by id, so we
  * rename the later ones: `order`, `order[2]`, and so on.
  */
-import type { Event, Of } from "./run.ts"
+import type { Event, Of } from "./runIndex.ts"
 
 export interface Distinct {
   readonly events: ReadonlyArray<Event>

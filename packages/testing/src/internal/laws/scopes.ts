@@ -1,7 +1,7 @@
 /**
  * Finds the parts of a plan that were discarded. Their effects are undone once nothing in them runs any more.
  */
-import { type CallTrace, type Event, overOf, type Run, wasCutOff } from "./run.ts"
+import { type CallTrace, type Event, overOf, type Run, wasCutOff } from "./runIndex.ts"
 import { callsBelow, type PlanNode, upwards } from "./tree.ts"
 
 /** A part of the plan whose effects are undone together. */

@@ -4,7 +4,7 @@
 import { isAfterDiscard } from "./atomic.ts"
 import { atGate } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
-import { acts, type AttemptTrace, type CallTrace, type Event, marks, type Of, type Run } from "./run.ts"
+import { acts, type AttemptTrace, type CallTrace, type Event, marks, type Of, type Run } from "./runIndex.ts"
 import type { Session } from "./whole.ts"
 
 export const oneCohort = law(

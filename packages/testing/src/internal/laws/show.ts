@@ -3,7 +3,7 @@
  */
 import type { Record as LedgerRecord } from "../../Ledger.ts"
 import type { Violation } from "./law.ts"
-import type { Event } from "./run.ts"
+import type { Event } from "./runIndex.ts"
 
 /** Fields that are the same for all events of a run, or too long to print. */
 const hidden = new Set([

@@ -22,7 +22,7 @@ import {
   type Run,
   wasLeftBehind,
   wasResumed
-} from "./run.ts"
+} from "./runIndex.ts"
 import { type Scope, scopesOf } from "./scopes.ts"
 import { callsBelow } from "./tree.ts"
 

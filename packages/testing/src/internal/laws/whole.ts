@@ -2,7 +2,7 @@
  * Sorts a whole journal: which run belongs to which session, which child run to which call, and which events continue a suspended run. Draws no
  * conclusions.
  */
-import type { Event, Of, Run } from "./run.ts"
+import type { Event, Of, Run } from "./runIndex.ts"
 
 /** The attempt in which a child run or a session was started. */
 export interface Inside {

@@ -15,7 +15,7 @@ import * as Stream from "effect/Stream"
 import { agentsOf, type Move, type SessionScenario } from "../../Arbitraries.ts"
 import * as Ledger from "../../Ledger.ts"
 import { seeded } from "./random.ts"
-import { aftermath, strategyOf } from "./run.ts"
+import { aftermath, strategyOf } from "./runScenario.ts"
 import { type Hang, World } from "./world.ts"
 
 /** The results of a session. */

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Laws, Simulation } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
+import { readFileSync } from "node:fs"
 
 const inside = (id: string, plan: object, more = {}) =>
   ({ id, call: "agent", params: { does: "fanout", plan: { toolscope: 1, plan } }, ...more }) as const
@@ -65,7 +66,7 @@ it.effect("a caller may undo a later change that is in doubt, although the first
 
 it.effect("Z16 finds a first attempt's change that was undone twice, although the caller undoes a later one", () =>
   Effect.gen(function* () {
-    const scenario = yield* Simulation.scenarioOf(381, { questions: true })
+    const scenario = JSON.parse(readFileSync(new URL("undoneInBothAttempts.json", import.meta.url), "utf8"))
     const { events, ledger, violations } = yield* Simulation.run({
       ...scenario,
       plan: { ...(scenario.plan as object), undo: 5_000 }

@@ -14,9 +14,9 @@ const mayImport = {
   testing: ["core"],
   "ai-sdk": ["promise"],
   effect3: ["promise"],
-  eval: ["core", "support", "promise", "agent", "ai-sdk", "mcp"],
+  eval: ["core", "support", "promise", "agent", "ai-sdk", "mcp", "code"],
   trace: ["core", "support"],
-  cli: ["core", "support", "durable", "cluster", "node", "mcp", "eval", "lint", "trace"]
+  cli: ["core", "support", "durable", "cluster", "node", "mcp", "eval", "lint", "trace", "code"]
 }
 
 // The layers of the core, from the bottom up, as in docs/design.md: a folder below `internal`, and its public modules.
@@ -105,6 +105,13 @@ module.exports = {
       severity: "error",
       from: { path: "^packages/agent/src", pathNot: "^packages/agent/src/internal/(?:ai|answer)\\.ts" },
       to: { path: "node_modules/effect/(?:src|dist)/ai" }
+    },
+    {
+      // an application turns code mode on by passing its function, and the command imports it when it needs it
+      name: "the-command-loads-code-mode-late",
+      severity: "error",
+      from: { path: "^packages/cli/src" },
+      to: { path: "^packages/code/", dependencyTypesNot: ["dynamic-import", "type-only"] }
     },
     { name: "no-orphans", severity: "error", from: { orphan: true, path: "^packages/[^/]+/src/internal/" }, to: {} }
   ],

@@ -99,11 +99,18 @@ export interface Options<T extends Tools> {
    */
   readonly tools: T
   /**
+   * Turns on code mode: pass `CodeMode.tool` of `@toolscope/code`, or `(tools) => CodeMode.tool(tools, options)`. The model then gets one tool,
+   * `run_code`, and writes programs that call `tools`. Called again whenever the list of tools changes. Default: the model calls the tools itself.
+   *
+   * @since 0.2.0
+   */
+  readonly code?: (tools: ReadonlyArray<Tool.Any>) => Tool.Any
+  /**
    * Makes one plan of the calls of a turn. A call that the plan leaves out does not run, and the model learns that.
    * Default: the plan that the model declared; calls without a declaration run to their end.
    */
   readonly plan?: (calls: ReadonlyArray<Call<Services<T>>>) => Plan.Plan<unknown, unknown, Services<T>>
-  /** How the model may declare a policy. Default: in both ways, but not at all if you pass `plan`. */
+  /** How the model may declare a policy. Default: in both ways, but not at all if you pass `plan` or `code`. */
   readonly declares?: {
     /** Whole plans, with a tool named `fanout`. */
     readonly plans?: boolean

@@ -1,5 +1,6 @@
 /**
- * `npm run bench [-- --quick] [-- --json] [-- --check] [-- --sizes 5,1000]` measures the cost of a call, as a ratio within one run. Writes the
+ * `npm run bench [-- --quick] [-- --json] [-- --check] [-- --sizes 5,1000] [-- --programs]` measures the cost of a call, and of a program
+ * of code mode, as ratios within one run. `--programs` measures only the programs. Writes the
  * table to standard output, and its progress to standard error. With `--check`, exits with 1 if a ratio is over its limit.
  */
 import type { ChildProcess } from "node:child_process"
@@ -7,6 +8,7 @@ import { parseArgs } from "node:util"
 import { ask, start } from "./children.ts"
 import { kinds, type Name, names } from "./contenders.ts"
 import { measure, type Samples } from "./measure.ts"
+import { checksOfPrograms, measurePrograms, tableOfPrograms } from "./programs.ts"
 import { checksOf, type Memory, type Result, type Row, rowsOf, tableOf } from "./result.ts"
 import type { Sample } from "./worker.ts"
 
@@ -15,6 +17,7 @@ const { values: flags } = parseArgs({
     quick: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
     check: { type: "boolean", default: false },
+    programs: { type: "boolean", default: false },
     sizes: { type: "string", default: "5,100,1000,10000,100000" }
   }
 })
@@ -34,7 +37,7 @@ const measureSize = (children: ReadonlyMap<Name, ChildProcess>, calls: number): 
 
 const rows: Array<Row> = []
 const memory: Array<Memory> = []
-for (const kind of kinds) {
+for (const kind of flags.programs ? [] : kinds) {
   const children = new Map(names.map((name) => [name, start(name, kind)]))
   for (const calls of sizes) {
     console.error(`${kind}, ${calls.toLocaleString("en")} calls`)
@@ -42,12 +45,14 @@ for (const kind of kinds) {
   }
   for (const child of children.values()) child.kill()
 }
-for (const name of names) {
+for (const name of flags.programs ? [] : names) {
   // a new process, because freeing the remains of earlier runs would hide memory
   const child = start(name, "waits")
   memory.push({ name, bytes: await ask(child, { waiting: 10_000 }) })
   child.kill()
 }
-const result: Result = { rows, memory, checks: checksOf(rows, memory) }
-console.log(flags.json ? JSON.stringify({ node: process.version, ...result }, null, 2) : tableOf(result))
+const programs = await measurePrograms(flags.quick)
+const result: Result = { rows, memory, checks: [...checksOf(rows, memory), ...checksOfPrograms(programs)] }
+const json = JSON.stringify({ node: process.version, ...result, programs }, null, 2)
+console.log(flags.json ? json : `${tableOfPrograms(programs)}\n\n${tableOf(result)}`)
 if (flags.check && result.checks.some(({ ok }) => !ok)) process.exitCode = 1

@@ -121,6 +121,7 @@ export const tableOf = ({ checks, memory, rows }: Result): string => {
     ({ limit, measured, name, ok }) =>
       `${ok ? "ok  " : "OVER"} ${Number.isInteger(measured) ? measured : measured.toFixed(2)} (at most ${limit}) ${name}`
   )
+  if (rows.length === 0) return verdicts.join("\n")
   return [
     ...[line(header), rule, ...cells.map(line), ""],
     ...["heap for each call that waits:", ...heaps, "", ...verdicts]

@@ -10,7 +10,7 @@ import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { Call, CodeError } from "./CodeError.ts"
 import { descriptionOf } from "./internal/declarations.ts"
-import { execute } from "./internal/host.ts"
+import { check as checkProgram, execute, type Setup } from "./internal/host.ts"
 import { limitsOf } from "./internal/limits.ts"
 
 /**
@@ -76,6 +76,11 @@ export type Result = typeof Result.Type
  */
 export type Services<T> = T extends Tool.Tool<any, any, any, any, infer R> ? R : never
 
+const setupOf = (tools: ReadonlyArray<Tool.Any>, { sandbox }: Options): Setup => ({
+  tools: new Map(tools.map((one) => [one.name, one])),
+  limits: limitsOf(sandbox)
+})
+
 const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "The program" }) })
 
 /**
@@ -107,7 +112,7 @@ export const tool = <T extends Tool.Base>(
 ): Tool.Tool<"run_code", { readonly code: string }, Result, CodeError, Services<T>> => {
   const { declarations = 12_000, totalTimeout } = options
   const all = tools as unknown as ReadonlyArray<Tool.Any>
-  const setup = { tools: new Map(all.map((one) => [one.name, one])), limits: limitsOf(options.sandbox) }
+  const setup = setupOf(all, options)
   return Tool.composite("run_code", {
     tools: all,
     description: descriptionOf(all, declarations),
@@ -146,3 +151,23 @@ export const run = <T extends Tool.Base>(
   { sandbox = {}, ...options }: Omit<Options, "declarations"> & Fanout.Options = {}
 ): Effect.Effect<Result, CodeError | FanoutError.FanoutError<CodeError> | PlanError.PlanError, Services<T>> =>
   Fanout.call(tool(tools, { sandbox, declarations: 0 }), { code }, options)
+
+/**
+ * Fails with the `CodeError` with which a program would be refused before it runs. Calls no tool.
+ *
+ * @example
+ * ```ts
+ * import { CodeMode } from "@toolscope/code"
+ * import * as Effect from "effect/Effect"
+ *
+ * const { reason } = await Effect.runPromise(Effect.flip(CodeMode.check("await tools.pay()", [])))
+ * console.log(reason._tag) // => UnknownTool
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const check = (
+  code: string,
+  tools: ReadonlyArray<Tool.Base>,
+  options: Pick<Options, "sandbox"> = {}
+): Effect.Effect<void, CodeError> => checkProgram(code, setupOf(tools as ReadonlyArray<Tool.Any>, options))

@@ -10,6 +10,7 @@ import type * as Format from "./Format.ts"
 import { faultText } from "./internal/data/faultText.ts"
 import { failureText, withoutFrames, withoutReport, withoutStackFields } from "./internal/data/failureText.ts"
 import { type Leaf, leavesOf, type Line, quoted, summaryOf } from "./internal/data/innerCalls.ts"
+import * as Programs from "./internal/data/programs.ts"
 
 /**
  * What became of the changes of a call. If several apply, the last one in this table counts.
@@ -93,6 +94,8 @@ export const of = (call: Format.CallReport, questions: ReadonlyArray<Format.Ques
  * A tool made of tools lists all its calls. For another handler, we know only those of a fan-out whose error it let through. Text of tools and people
  * stands in quotes, and values are left out.
  *
+ * A program of code mode gets as many lines as it needs, so apply your limit on results afterwards. If its value lists its calls, it gets none.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Judgement, Plan, Report, Tool } from "@toolscope/core"
@@ -114,10 +117,38 @@ export const linesInside = (
   call: Format.CallReport,
   questions: ReadonlyArray<Format.Question> = []
 ): ReadonlyArray<string> => {
+  const isCode = isProgram(call)
+  if (isCode && stands(call) && Programs.accountIn(call.value) !== undefined) return []
+  const account = isCode ? Programs.accountIn(call.error?.details) : undefined
+  if (account !== undefined && isCurrent(account, call)) return account.map(Programs.lineOfEntry)
   const leaves = leavesOf(call)
   const isPlain = stands(call) && call.stoppedBy === undefined && ["none", "remain"].includes(changesOf(call))
   if (isPlain && leaves.every(({ call }) => call.editedParams === undefined)) return []
-  return summaryOf(leaves.map((leaf) => lineOf(leaf, questions)))
+  const lines = leaves.map((leaf) => lineOf(leaf, questions))
+  return isCode ? summaryOf(lines, Infinity) : summaryOf(lines)
+}
+
+/**
+ * Whether a call is the `run_code` of code mode. Its value or its {@link linesInside} name every change and every key, so do not list those again.
+ *
+ * @since 0.2.0
+ */
+export const isProgram = (call: Pick<Format.CallReport, "contract" | "tool">): boolean => Programs.isProgram(call)
+
+/**
+ * Returns what a program of code mode had logged when it failed, and nothing for other calls. A successful program has its logs in its value.
+ *
+ * @since 0.2.0
+ */
+export const logsOf = (call: Format.CallReport): ReadonlyArray<string> =>
+  isProgram(call) ? Programs.logsIn(call.error?.details) : []
+
+/** The plan around a program may undo its changes after the program has given its account. */
+const isCurrent = (account: ReadonlyArray<Programs.Entry>, { calls = [] }: Format.CallReport): boolean => {
+  const tally = (all: ReadonlyArray<string>) =>
+    all.filter((changes) => changes !== "none" && changes !== "undone").sort()
+  const told = tally(account.map(({ changes = "none" }) => changes))
+  return String(told) === String(tally(calls.map((call) => changesOf({ ...call, used: false }))))
 }
 
 const lineOf = ({ call, label }: Leaf, questions: ReadonlyArray<Format.Question>): Line => {
@@ -163,7 +194,7 @@ export const forModel = <C extends Format.CallReport>(call: C): C => {
   const shown = (failure: Format.Failure) => withoutStackFields(withoutReport(failure))
   return {
     ...call,
-    ...(error === undefined ? {} : { error: shown(error) }),
+    ...(error === undefined ? {} : { error: shown(isProgram(call) ? Programs.withoutAccount(error) : error) }),
     ...(afterStop === undefined ? {} : { afterStop: shown(afterStop) }),
     ...(cleanup === undefined ? {} : { cleanup: withoutFrames(cleanup) }),
     ...(calls === undefined ? {} : { calls: calls.map(({ value: _, ...inner }) => forModel(inner)) }),

@@ -76,13 +76,13 @@ const isInstalled = (name: string): boolean => {
 }
 
 /**
- * Paths of Toolscope's own runners, one for each way to use it: Effect, promises, the agent loop, the MCP gateway and, if `ai` is installed, the
+ * Paths of Toolscope's own runners, one for each way to use it: Effect, promises, the agent loop, the MCP gateway, code mode and, if `ai` is installed, the
  * bridge for the AI SDK.
  *
  * @since 0.1.0
  */
 export const ours = (): ReadonlyArray<string> =>
-  ["library", "promise", "agent", "gateway", ...(isInstalled("ai") ? ["ai-sdk"] : [])].map((name) =>
+  ["library", "promise", "agent", "gateway", "code", ...(isInstalled("ai") ? ["ai-sdk"] : [])].map((name) =>
     moduleOf(`runners/${name}`)
   )
 

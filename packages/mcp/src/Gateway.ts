@@ -64,6 +64,13 @@ export interface Options {
    * tools, which the host has in their own schemas. `"refs"`: the whole recursive format. The gateway accepts the same plans with both.
    */
   readonly schema?: "inline" | "refs"
+  /**
+   * Turns on code mode: pass `CodeMode.tool` of `@toolscope/code`. The host then gets one tool, `run_code`, instead of the tools and `fanout`. Called
+   * again whenever the servers change their tools.
+   *
+   * @since 0.2.0
+   */
+  readonly code?: (tools: ReadonlyArray<Tool.Any>) => Tool.Any
   /** Which calls need a person's approval, in addition to those whose tool asks for it. Default `"never"`. */
   readonly approval?: Tool.Approval<unknown>
   /** How long a person has to approve a call. After that, the call is denied, and a late yes starts nothing. Default: no limit. */
@@ -237,7 +244,7 @@ const sharedOf = (
   Effect.gen(function* () {
     const { info = { name: "toolscope", version }, schema = "inline", servers, tools } = options
     yield* check(hosted(tools))
-    const offer = new Offer(tools, servers, schema)
+    const offer = new Offer(tools, servers, schema, options.code)
     const logs: Shared["logs"] = new Set()
     const changed = () => {
       tell({ method: "notifications/tools/list_changed" })

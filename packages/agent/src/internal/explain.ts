@@ -60,7 +60,9 @@ export const explain = (
   readable: (text: string) => string
 ): Explanation => {
   const judgement = Judgement.of(call)
-  const { changes, check: keys, remaining } = judgement
+  const { changes, remaining } = judgement
+  const isProgram = Judgement.isProgram(call)
+  const keys = isProgram ? [] : judgement.check
   const message = [messageOf(call, judgement, outcome, readable), ...editOf(call, judgement)].join(" ")
   const error = restOf(Judgement.forModel(call).error?.details, message)
   const calls = Judgement.linesInside(call)
@@ -71,19 +73,20 @@ export const explain = (
     ...(error === undefined ? {} : { error }),
     ...(calls.length === 0 ? {} : { calls }),
     ...(keys.length === 0 ? {} : { idempotencyKeys: keys }),
-    ...(call.value === undefined || remaining.length === 0 ? {} : { value: call.value })
+    ...(call.value === undefined || remaining.length === 0 || isProgram ? {} : { value: call.value })
   }
 }
 
 /** Warns the model about a value that stands: a person edited the call, it answered after a stop, or the value may be wrong about its changes. */
 export const caveatOf = (call: CallJson, readable: (text: string) => string): string | undefined => {
   const judgement = Judgement.of(call)
-  const { changes } = judgement
   const why = reasonOf(call)
   const keys = `(key ${judgement.check.join(", ")})`
   const caveats = [...editOf(call, judgement)]
   if (why !== undefined)
     caveats.push(`${sentence(`Stopped: ${readable(why)}`)} The call answered after that. Its value may be incomplete.`)
+  // the value of a program lists every change
+  const changes = Judgement.isProgram(call) ? "none" : judgement.changes
   if (changes === "inDoubt") caveats.push(`One of its changes is in doubt ${keys}. ${check}`)
   if (changes === "undoFailed")
     caveats.push(`Undoing some of its changes failed, so they may still be in effect ${keys}. ${check}`)

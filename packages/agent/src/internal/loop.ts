@@ -91,10 +91,11 @@ export const open = (
     return run
   })
 
-const declarationsOf = ({ declares = {}, plan, strict = true }: Omit<Options<any>, "prompt">) => ({
-  plans: declares.plans ?? plan === undefined,
-  policies: declares.policies ?? plan === undefined,
-  strict
+const declarationsOf = ({ code, declares = {}, plan, strict = true }: Omit<Options<any>, "prompt">) => ({
+  plans: declares.plans ?? (plan ?? code) === undefined,
+  policies: declares.policies ?? (plan ?? code) === undefined,
+  strict,
+  code
 })
 
 /** `reader` gets the events, `Ended` last. */

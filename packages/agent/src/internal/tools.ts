@@ -36,6 +36,7 @@ export const policyName = "toolscope_policy"
 export interface AgentTools {
   /** The list that these tools were made of. */
   readonly listed: ReadonlyArray<Tool.Any>
+  /** The tools that the model may call. */
   readonly byName: ReadonlyMap<string, Tool.Any>
   readonly strict: StrictSchema.StrictSchema
   /** The tools whose parameters the model writes in strict mode. */
@@ -52,6 +53,8 @@ export interface Declarations {
   readonly plans: boolean
   readonly policies: boolean
   readonly strict: boolean
+  /** Makes the one tool that the model gets instead of the application's. */
+  readonly code?: ((tools: ReadonlyArray<Tool.Any>) => Tool.Any) | undefined
 }
 
 type Json = { readonly [key: string]: unknown }
@@ -101,7 +104,10 @@ export const toolsOf = (
     if (before?.listed.length === listed.length && listed.every((tool, i) => tool === before.listed[i])) return before
     const approvalContext: ApprovalContext = { messages: undefined }
     const kit = isToolkit(input) ? yield* fromToolkit(input, approvalContext) : undefined
-    const tools = [...(kit?.tools ?? []), ...listed]
+    const given = [...(kit?.tools ?? []), ...listed]
+    const { code } = declarations
+    const tools =
+      code === undefined ? given : [yield* programsOver(given.slice(0, given.length - own.length), code), ...own]
     const provided: ReadonlyArray<AiTool.Any> = kit?.provided ?? []
     const faults = faultsOf(tools, declarations)
     if (faults.length > 0) return yield* new PlanError.PlanError({ faults })
@@ -134,6 +140,28 @@ export const toolsOf = (
       approvalContext
     }
   })
+
+/** The tool of code mode. */
+const programsOver = (
+  tools: ReadonlyArray<Tool.Any>,
+  code: NonNullable<Declarations["code"]>
+): Effect.Effect<Tool.Any, PlanError.PlanError> => {
+  const refusal = (why: string) =>
+    new PlanError.PlanError({ faults: [{ pointer: "/code", _tag: "BadSetting", message: why }] })
+  const wrong = "code must make a tool of a list of tools: pass CodeMode.tool of @toolscope/code, without calling it"
+  const faults = faultsOf(tools, { plans: false, policies: false, strict: false })
+  if (faults.length > 0) return Effect.fail(new PlanError.PlanError({ faults }))
+  if (typeof code !== "function") return Effect.fail(refusal(wrong))
+  return Effect.try({
+    try: () => code(tools),
+    catch: (error) => refusal(error instanceof Error ? error.message : String(error))
+  }).pipe(
+    Effect.filterOrFail(
+      (tool) => Tool.isTool(tool),
+      () => refusal(wrong)
+    )
+  )
+}
 
 const listOf = (input: unknown): Effect.Effect<ReadonlyArray<Tool.Any>, never, any> =>
   (Effect.isEffect(input) ? withUnstoredPauses(input) : Effect.succeed(input)) as Effect.Effect<ReadonlyArray<Tool.Any>>

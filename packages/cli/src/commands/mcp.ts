@@ -114,10 +114,12 @@ const serve = ({ ending, flags, input, output, scenes }: Serving): Effect.Effect
     const { file, own, servers } = opened
     const { Gateway } = yield* Effect.promise(() => import("@toolscope/mcp"))
     const out = writable(output)
-    yield* Effect.forkScoped(Stream.runForEach(servers.changes, tellerOf(servers, own.length, output)), {
+    yield* Effect.forkScoped(Stream.runForEach(servers.changes, tellerOf(servers, own.length, flags, output)), {
       startImmediately: true
     })
+    const code = flags.code ? yield* Effect.promise(() => import("@toolscope/code")) : undefined
     const options = {
+      ...(code === undefined ? {} : { code: code.CodeMode.tool }),
       tools: own,
       servers,
       schema: flags.schema,
@@ -152,7 +154,8 @@ const serve = ({ ending, flags, input, output, scenes }: Serving): Effect.Effect
   })
 
 /** Says once which servers and tools are missing, and why, and how many tools there are when all servers have been tried. */
-const tellerOf = (servers: McpTools.Servers, own: number, output: Output) => {
+const tellerOf = (servers: McpTools.Servers, own: number, { code }: McpFlags, output: Output) => {
+  const how = code ? "through run_code" : "and fanout"
   const told = new Set<string>()
   return (tools: ReadonlyArray<Tool.Any>) =>
     Effect.sync(() => {
@@ -163,7 +166,7 @@ const tellerOf = (servers: McpTools.Servers, own: number, output: Output) => {
             `toolscope: skipped MCP server ${JSON.stringify(server)}: ${printable(reason.message)}`
         ),
         ...servers.leftOut.map(leftOutLine),
-        ...(servers.starting.length > 0 ? [] : [`toolscope: serving ${count} tool${count === 1 ? "" : "s"} and fanout`])
+        ...(servers.starting.length > 0 ? [] : [`toolscope: serving ${count} tool${count === 1 ? "" : "s"} ${how}`])
       ]
       for (const line of lines) {
         if (!told.has(line)) output.error(line)
@@ -185,7 +188,11 @@ const openTools = (flags: McpFlags, output: Output) =>
       flags.mcp === undefined && flags.tools.length === 0
         ? [fault("nothing to offer: add --mcp CONFIG or --tools MODULE", "BadUsage")]
         : []
-    const faults = [...none, ...loaded.faults, ...opened.faults]
+    const noSchema =
+      flags.code && flags.schema === "refs"
+        ? [fault("remove --schema: it describes fanout, which --code does not offer", "BadUsage")]
+        : []
+    const faults = [...none, ...noSchema, ...loaded.faults, ...opened.faults]
     if (faults.length > 0) return yield* new Refusal({ faults })
     if (flags.journal !== undefined) yield* Effect.promise(async () => file?.add(flags.journal!))
     const { config, modules } = loaded.value

@@ -1,5 +1,5 @@
 /**
- * `toolscope run`: checks all input, runs the plan, and prints the report.
+ * `toolscope run`: checks all input, runs the plan or the program, and prints the report.
  */
 import { Contract, Fanout } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -13,7 +13,8 @@ import { checkJournal, type JournalFile } from "../internal/journalFile.ts"
 import { launch, openJournal, type Options, type Result as Ended, type Running, runToEnd } from "../internal/launch.ts"
 import type { Output } from "../internal/output.ts"
 import { decodePlan, type IsEarlier, readPlan } from "../internal/planFile.ts"
-import { type Fault, Refusal } from "../internal/refusal.ts"
+import { decodeProgram } from "../internal/programFile.ts"
+import { type Fault, fault, Refusal } from "../internal/refusal.ts"
 import { newRunId } from "../internal/runId.ts"
 import { continuesEarlier, openSession, post } from "../internal/session.ts"
 import { loadAll, openAll, type Step } from "../internal/sources.ts"
@@ -30,7 +31,8 @@ const elsewhere = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refu
     const { misplaced, runRemote } = yield* Effect.promise(() => import("../internal/remote.ts"))
     const file = yield* Effect.promise(() => readPlan(flags.plan, () => Effect.succeed(false)))
     const journal = yield* journalOf(running, flags)
-    const faults = [...misplaced(flags), ...file.faults, ...journal.faults]
+    const onlyPlans = fault("remove --remote: a server runs only plans, not programs", "BadUsage")
+    const faults = [...(file.isProgram ? [onlyPlans] : misplaced(flags)), ...file.faults, ...journal.faults]
     if (faults.length > 0) return yield* new Refusal({ faults })
     return yield* runRemote(running, Result.getOrThrow(file.document) as Schema.Json, journal.value)
   })
@@ -60,14 +62,19 @@ const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, 
       })
     if (faults.length > 0) return yield* refuse(faults)
 
-    const tools = (yield* openAll(loaded.value, running.output)).map(({ tool }) => tool)
-    const { document, plan, settings } = yield* Effect.catch(decodePlan(file, tools, isEarlier), refuse)
+    const found = (yield* openAll(loaded.value, running.output)).map(({ tool }) => tool)
+    const decoded = file.isProgram
+      ? decodeProgram(flags.plan, file.text, found)
+      : Effect.map(decodePlan(file, found, isEarlier), (plan) => ({ ...plan, tools: found }))
+    const { document, plan, settings, tools } = yield* Effect.catch(decoded, refuse)
     // choose the session last, because another process may begin it while the tools open
     const stored = yield* openSession(flags, plan)
     const { id, isContinued } = stored
     yield* post(stored, flags.by ?? userName())
     if (isContinued) {
-      const contracts = Object.fromEntries(tools.map(({ contract, name }) => [name, Contract.toData(contract)]))
+      const contracts = Object.fromEntries(
+        [...found, ...tools].map(({ contract, name }) => [name, Contract.toData(contract)])
+      )
       running.scene.continues({
         run: `${id}.1`,
         plan: (document as { readonly plan: Schema.Json }).plan,

@@ -53,6 +53,8 @@ export interface ToolsFlags extends Sources {
 export interface McpFlags extends Omit<Sources, "json">, ApprovalFlags {
   readonly journal: string | undefined
   readonly schema: "inline" | "refs"
+  /** Whether to offer only `run_code`. */
+  readonly code: boolean
   /** `PORT` or `HOST:PORT`. */
   readonly http: string | undefined
 }
@@ -120,7 +122,11 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
   const run = Command.make(
     "run",
     {
-      plan: Argument.String("plan").pipe(Argument.withDescription('A plan document, or "-" for standard input')),
+      plan: Argument.String("plan").pipe(
+        Argument.withDescription(
+          'A plan document, "-" for a plan on standard input, or a program of code mode in a .ts or .js file'
+        )
+      ),
       ...sources,
       json: Flag.Boolean("json").pipe(
         Flag.withDescription("Print the report as one JSON object on standard output, and nothing else there"),
@@ -186,8 +192,8 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
         }
       })
   ).pipe(
-    Command.withDescription(`Run a plan, and report how every call ended. ${exits}`),
-    Command.withShortDescription("Run a plan, and report how every call ended")
+    Command.withDescription(`Run a plan or a program, and report how every call ended. ${exits}`),
+    Command.withShortDescription("Run a plan or a program, and report how every call ended")
   )
 
   const tools = Command.make(
@@ -229,6 +235,12 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
           "The schema of the tool fanout. inline: without references, because some hosts cannot follow them. refs: complete, with references"
         ),
         Flag.withDefault("inline" as const)
+      ),
+      code: Flag.Boolean("code").pipe(
+        Flag.withDescription(
+          "Offer one tool, run_code, instead of the tools and fanout. The model writes a program that calls the tools"
+        ),
+        Flag.withDefault(false)
       ),
       http: Flag.String("http").pipe(
         Flag.withDescription(

@@ -29,8 +29,11 @@ export const exitCodes = {
 } as const
 
 /** Lists the calls that were left behind and may still change something. */
-export const mayStillAct = (report: Report.Json): ReadonlyArray<string> =>
-  report.calls.filter((call) => call.leftBehind && acts(call)).map((call) => call.id)
+export const mayStillAct = (report: Report.Json): ReadonlyArray<string> => report.calls.flatMap(actingIn)
+
+/** A tool made of tools, such as a program, may end while a call inside it is left behind. */
+const actingIn = (call: Report.Json["calls"][number]): ReadonlyArray<string> =>
+  call.leftBehind && acts(call) ? [call.id] : (call.calls ?? []).flatMap(actingIn)
 
 /** A tool that marks its commits can still act only if it was at the gate, or if its undo was left behind. */
 const acts = ({ contract, effects }: Report.Json["calls"][number]): boolean =>

@@ -4,6 +4,7 @@
 import { Judgement, type Report } from "@toolscope/core"
 import { inspect } from "node:util"
 import { mayStillAct } from "./exitCodes.ts"
+import { programIn, sectionsOf, withCallsOf } from "./programReport.ts"
 import { clip, oneLine, type Paint, printable, table } from "./text.ts"
 
 type Call = Report.Json["calls"][number]
@@ -13,7 +14,9 @@ const maxReason = 100
 const maxValue = 4_000
 
 /** `columns`: the width of the terminal, if there is one. */
-export const reportText = (report: Report.Json, paint: Paint, columns?: number): string => {
+export const reportText = (whole: Report.Json, paint: Paint, columns?: number): string => {
+  const program = programIn(whole)
+  const report = program === undefined ? whole : withCallsOf(program, whole)
   const { calls, nodes } = report
   const parts: Array<string> = []
   const dim = (text: string, _: number, at: number) => (at < 0 ? paint("dim", text) : text)
@@ -45,6 +48,8 @@ export const reportText = (report: Report.Json, paint: Paint, columns?: number):
     ])
     parts.push(table(["question", "state", "by", "prompt"], rows, dim, columns))
   }
+  for (const [title, text] of program === undefined ? [] : sectionsOf(program))
+    parts.push(`${paint("dim", title)}\n${preview(text)}\n`)
   if ("value" in report) parts.push(`${paint("dim", "value")}\n${preview(report.value)}\n`)
   parts.push(`${verdict(report, paint)}\n`)
   return parts.join("\n")

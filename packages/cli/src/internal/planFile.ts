@@ -15,6 +15,8 @@ export type IsEarlier = (plan: Plan.Any | undefined) => Effect.Effect<boolean>
 
 export interface PlanFile {
   readonly text: string
+  /** Whether the text is a program of code mode. It then has no document. */
+  readonly isProgram?: true
   /** The document under the current rules, or why it has none. */
   readonly document: Result.Result<unknown, Fault>
   /** The faults that no tools and no session can lift. */
@@ -35,8 +37,14 @@ const readBytes = async (path: string, mayBeLarger: () => Promise<boolean>): Pro
   return Buffer.concat(chunks)
 }
 
+const programFile = /\.[cm]?[jt]s$/i
+
+/** A plan document may have any name. A program never begins with a brace and a key. */
+const isProgram = (path: string, text: string): boolean => programFile.test(path) && !/^\s*\{\s*"/.test(text)
+
 export const readPlan = async (path: string, isEarlier: IsEarlier): Promise<PlanFile> => {
-  const name = path === "-" ? "the plan on standard input" : `the plan ${path}`
+  const name =
+    path === "-" ? "the plan on standard input" : `the ${programFile.test(path) ? "program" : "plan"} ${path}`
   const refused = (why: Fault): PlanFile => ({ text: "", document: Result.fail(why), faults: [why] })
   const mayBeEarlier = () => Effect.runPromise(isEarlier(undefined))
   const tooLarge = fault(
@@ -48,6 +56,7 @@ export const readPlan = async (path: string, isEarlier: IsEarlier): Promise<Plan
     const bytes = await readBytes(path, mayBeEarlier)
     if (bytes === undefined) return refused(tooLarge)
     text = TextFile.decode(bytes)
+    if (isProgram(path, text)) return { text, isProgram: true, document: Result.succeed(undefined), faults: [] }
     if (bytes.length > maxBytes) return { text, document: Result.fail(tooLarge), faults: [] }
   } catch (error) {
     return refused(fault(`${name} cannot be read: ${describe(error)}`, "BadFile"))

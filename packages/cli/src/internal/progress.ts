@@ -1,7 +1,7 @@
 /**
  * Writes a line for each event of a run that matters. An observer of the journal may miss events, so lines may be missing too.
  */
-import type { Journal } from "@toolscope/core"
+import { type Journal, Judgement } from "@toolscope/core"
 import * as Outline from "@toolscope/trace/Outline"
 import { clip, oneLine } from "./text.ts"
 
@@ -16,11 +16,15 @@ export class Lines {
   private readonly startedAt: number
   private readonly reported = new Map<string, number>()
   private run: string | undefined
+  /** The first run, if it is a program. */
+  private program: string | undefined
   private calls = 0
   /** Maps the id of a sub-agent's session, and of each of its runs, to the path of the call that opened it. */
   private readonly callers = new Map<string, string>()
   /** Maps the id of each child run to the path of its caller. */
   private readonly children = new Map<string, string>()
+  /** Maps the id of each run of a program to the tool that it calls. */
+  private readonly tools = new Map<string, string>()
   private ended = 0
   private toldAt: number
 
@@ -31,7 +35,7 @@ export class Lines {
 
   /** Returns the line for an event, or `undefined` if the event does not interest people during a run. */
   next(event: Journal.Event): string | undefined {
-    const text = this.textOf(this.withCaller(event))
+    const text = this.textOf(this.withTool(this.withCaller(event)))
     if (text === undefined) return undefined
     // these events name no call, so without a prefix the reader would mistake a child run for the top-level plan
     const isOfRun = ["policy.decided", "fanout.resumed", "fanout.drained"].includes(event.type)
@@ -55,7 +59,23 @@ export class Lines {
     return "call" in event ? { ...event, call: join(caller, event.call) } : event
   }
 
-  private textOf(event: Journal.Event): string | undefined {
+  /** A program makes each call in a run of its own, and the path of that call names only a line. */
+  private withTool(event: Journal.Event): Journal.Event | undefined {
+    if (event.type === "fanout.opened" && (this.run === undefined || event.inside?.run === this.program)) {
+      const calls = Outline.read(event.plan, event.contracts).flatMap(({ call }) => call ?? [])
+      if (this.program === undefined) {
+        if (this.run === undefined && calls.length === 1 && Judgement.isProgram(calls[0]!)) this.program = event.run
+      } else this.tools.set(event.run, calls[0]?.tool ?? "")
+    }
+    const tool = this.tools.get(event.run)
+    if (tool === undefined) return event
+    const isStep = "call" in event && event.call === "/"
+    if (isStep || event.type === "policy.decided") return undefined
+    return "call" in event ? { ...event, call: `${event.call} ${tool}` } : event
+  }
+
+  private textOf(event: Journal.Event | undefined): string | undefined {
+    if (event === undefined) return undefined
     if (event.type === "fanout.opened" && this.run === undefined) {
       this.run = event.run
       this.calls = Outline.read(event.plan, event.contracts).filter(({ call }) => call !== undefined).length

@@ -14,6 +14,7 @@ export type FaultTag =
   | "BadUsage"
   | "BadFile"
   | "BadModule"
+  | "BadProgram"
   | "BadServer"
   | "Diverged"
 

@@ -62,7 +62,6 @@ export class Calls {
   readonly ledger: Ledger = new Ledger()
   private readonly secrets = new Secrets()
   private readonly tools: ReadonlyMap<string, Tool.Any>
-  private count = 0
 
   constructor(tools: ReadonlyMap<string, Tool.Any>) {
     this.tools = tools
@@ -70,7 +69,6 @@ export class Calls {
 
   /** Starts a call. A refusal is known at once, and comes as an arrival. */
   start(command: CallCommand, isInBlock: boolean): Effect.Effect<Started | Arrival, never, Scope> {
-    const number = ++this.count
     const refuse = (why: string, fields: object = {}): Effect.Effect<Arrival> => {
       this.ledger.refuse(command, why)
       const message = `${command.tool}: ${why}`
@@ -88,7 +86,8 @@ export class Calls {
     if ("refusal" in permission) return refuse(permission.refusal, { isRepeat: true })
     const { key } = permission
     const call = {
-      id: `call${number}`,
+      // reports, traces and questions show this id, and the run tells the calls of one line apart
+      id: command.line > 0 ? `line${command.line}` : "call",
       call: tool.name,
       params: params.value,
       ...(key === undefined ? {} : { idempotencyKey: key })

@@ -241,6 +241,21 @@ const divergeIfStored = (why: string): Effect.Effect<void> =>
     Session.step("no sandbox", Effect.void, { success: Schema.Void })
   )
 
+/** Starts a program without carrying out its commands, and fails if it is refused. */
+export const check = (source: string, { limits, tools }: Setup): Effect.Effect<void, CodeError> =>
+  Effect.gen(function* () {
+    const open = yield* Sandboxes
+    const start = Effect.acquireUseRelease(
+      Effect.sync(() => open({ limits, source, tools: [...tools.keys()], startedAt: 0, seed: 0 })),
+      (sandbox) => Effect.promise(sandbox.start),
+      (sandbox) => Effect.sync(sandbox.close)
+    )
+    const isTooLong = source.length > limits.source
+    const failure: Failure | undefined = isTooLong ? { _tag: "LimitExceeded", limit: "source" } : (yield* start).failure
+    if (failure === undefined || failure._tag === "Threw" || (failure._tag === "LimitExceeded" && !isTooLong)) return
+    return yield* new CodeError({ ...explain(failure, limits, [...tools.values()]), logs: [], calls: [] })
+  })
+
 export const execute = (source: string, setup: Setup): Effect.Effect<Result, CodeError> =>
   Effect.gen(function* () {
     const stored = yield* store(source, setup)

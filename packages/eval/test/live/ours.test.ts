@@ -11,7 +11,7 @@ conditions()
 const entries = (...names: ReadonlyArray<string>) =>
   Eval.ours().filter((path) => names.some((name) => path.includes(`/runners/${name}.`)))
 const full = entries("library", "promise")
-const others = entries("agent", "gateway", "ai-sdk")
+const others = entries("agent", "gateway", "code", "ai-sdk")
 
 it("gives Toolscope a full score on every scenario, with Effect and with promises", async () => {
   const results = await Eval.run({ runners: full })
@@ -21,13 +21,13 @@ it("gives Toolscope a full score on every scenario, with Effect and with promise
   expect(results.length).toBe(2 * Scenario.all().length)
 })
 
-it("gives the agent loop, the gateway and the AI SDK bridge a full score where they differ most", async () => {
+it("gives the agent loop, the gateway, code mode and the AI SDK bridge a full score where they differ most", async () => {
   const names = ["adversarial", "cancel", "deaf", "doubled", "cost"]
   const results = await Eval.run({
     runners: others,
     scenarios: Scenario.all().filter(({ name }) => names.includes(name))
   })
-  expect(others.length).toBe(3)
+  expect(others.length).toBe(4)
   expect(Render.faultsOf(results)).toEqual([])
   // an entry may skip only the scenarios that are listed here
   const left = results.filter(({ verdict }) => verdict !== "passed")

@@ -29,6 +29,10 @@ export const answerSchema = (schema: StandardSchema | undefined): StandardSchema
   "~standard": {
     version: 1,
     vendor: "toolscope",
+    // code mode declares the type of the result
+    ...(schema !== undefined && "jsonSchema" in schema["~standard"]
+      ? { jsonSchema: schema["~standard"].jsonSchema }
+      : {}),
     validate: (u) => {
       if (!(u instanceof Answer)) return schema?.["~standard"].validate(u) ?? { value: u }
       const { result } = u

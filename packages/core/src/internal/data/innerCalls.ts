@@ -60,7 +60,7 @@ export interface Line {
 const maxLines = 12
 
 /** Joins equal lines and all successful reads. If too many lines remain, those about changes come first, and a last one counts the rest. */
-export const summaryOf = (lines: ReadonlyArray<Line>): ReadonlyArray<string> => {
+export const summaryOf = (lines: ReadonlyArray<Line>, most: number = maxLines): ReadonlyArray<string> => {
   const groups = new Map<string, Line & { times: number }>()
   for (const line of lines) {
     const key = `${line.label}\n${line.text ?? ""}`
@@ -72,7 +72,7 @@ export const summaryOf = (lines: ReadonlyArray<Line>): ReadonlyArray<string> => 
   const nameOf = ({ label, times }: (typeof all)[number]) => (times === 1 ? label : `${label}, ${times} calls`)
   const reads = all.filter(({ text }) => text === undefined).map(nameOf)
   const others = all.filter(({ text }) => text !== undefined)
-  const shown = new Set(others.toSorted((a, b) => Number(b.isGrave) - Number(a.isGrave)).slice(0, maxLines))
+  const shown = new Set(others.toSorted((a, b) => Number(b.isGrave) - Number(a.isGrave)).slice(0, most))
   const rest = others.filter((group) => !shown.has(group))
   const count = (some: typeof all) => some.reduce((sum, { times }) => sum + times, 0)
   const grave = count(rest.filter(({ isGrave }) => isGrave))

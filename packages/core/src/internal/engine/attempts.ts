@@ -17,6 +17,7 @@ import * as Scope from "effect/Scope"
 import { type Attempt as AttemptInfo, Current } from "../../Attempt.ts"
 import { CallError, isCallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
+import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { defined, describeCause } from "../data/json.ts"
 import { mustBe, wrongAmounts } from "../plan/limits.ts"
@@ -26,6 +27,7 @@ import { type AttemptEnd, ofExit } from "../run/ending.ts"
 import type { EffectRefusal, Event } from "../run/event.ts"
 import type { Handle, Services } from "../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
+import { compositeOf } from "./composite.ts"
 import { unsafeEffect, unsafeInside } from "./contracts.ts"
 import { charge, endsOf, hasImplicitEffect, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks, commit, notRepeated } from "./gate.ts"
@@ -190,7 +192,8 @@ export const bound = (live: LiveRun, attempt: Attempt): void => {
  */
 const hurry = (live: LiveRun): void => {
   const { bounds, caller, context, engine } = live
-  const { drain, undo } = context.limits
+  const { drain } = context.limits
+  const undo = mayUndo(compositeOf(caller)?.own.spec.tool) ? context.limits.undo : 0
   const rest = caller!.own.boundAt - engine.running()
   const left = Math.max(0, rest - Math.min(250, rest / 4))
   if (left >= drain + undo) return
@@ -200,6 +203,15 @@ const hurry = (live: LiveRun): void => {
     if (attempt?.isOver === false && attempt.boundAt !== Infinity) bound(live, attempt)
   for (const undo of live.undoings) undo.limit(left)
 }
+
+/** The tools inside a tool made of tools are known. If none of them has an undo, its calls get all the time to end. */
+const mayUndo = (composite: Tool.Any | undefined): boolean =>
+  composite?.tools?.some((tool) => {
+    const { contract, tools } = tool
+    if (tools !== undefined) return mayUndo(tool)
+    // a gate may bring its own undo
+    return contract.effect !== "none" && (contract.commit === "marked" || Contract.canUndo(contract))
+  }) ?? true
 
 /** Kills workers and processes shortly before the bound, so that we see their end within it. */
 const armKill = ({ bounds, engine }: LiveRun, attempt: Attempt): void => {

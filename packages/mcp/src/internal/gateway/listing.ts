@@ -20,6 +20,9 @@ export const instructions = [
   "If the outcome of a call is unknown, the call may have acted: check before you repeat it."
 ].join(" ")
 
+export const instructionsOfCode =
+  "This server offers the tools of several servers through one tool, run_code, which runs a program that calls them."
+
 /** The hints for the host follow from the contract, not from what a server claims about its tools. */
 const annotationsOf = ({ contract }: Tool.Any): ToolAnnotations => ({
   readOnlyHint: contract.effect === "none",
@@ -84,9 +87,9 @@ const planSchema = (tools: ReadonlyArray<Tool.Any>, form: Form): object => {
   return PlanDocument.jsonSchemaOf(tools, { form: "inline" })
 }
 
-const describe = (instructions: Instructions, starting: ReadonlyArray<string>): string =>
+const describe = (own: string, instructions: Instructions, starting: ReadonlyArray<string>): string =>
   [
-    PlanDocument.description,
+    own,
     ...Object.entries(instructions).map(
       ([server, said]) => `Server ${JSON.stringify(server)} says about its tools: ${JSON.stringify(said)}`
     ),
@@ -124,8 +127,23 @@ export const listing = (
   {
     name: fanout,
     title: "Run tools in parallel",
-    description: describe(instructions, starting),
+    description: describe(PlanDocument.description, instructions, starting),
     inputSchema: planSchema(tools, form) as Listed["inputSchema"],
     annotations: annotationsOfAll(tools)
+  }
+]
+
+/** The list in code mode. The description of `run_code` already says which of its tools can be undone. */
+export const listingOfCode = (
+  runCode: Tool.Any,
+  instructions: Instructions = {},
+  starting: ReadonlyArray<string> = []
+): ReadonlyArray<Listed> => [
+  {
+    name: runCode.name,
+    title: "Run a program",
+    description: describe(runCode.description, instructions, starting),
+    inputSchema: inputOf(runCode),
+    annotations: { ...annotationsOfAll(runCode.tools ?? [runCode]), title: "Run a program" }
   }
 ]

@@ -16,9 +16,8 @@ import * as Effect from "effect/Effect"
 import type { Servers } from "../../McpTools.ts"
 import { type Passed, passedMethods } from "../passed.ts"
 import { exactOf, rounded, writable } from "../wire.ts"
-import { fanout, hasStructure, instructions } from "./listing.ts"
+import { fanout, hasStructure, instructions, instructionsOfCode } from "./listing.ts"
 import type { Offer } from "./offer.ts"
-import { toolsIn } from "./progress.ts"
 import { metaOf, type Requests } from "./requests.ts"
 import { checkSize, readRest, type Rest, restTool } from "./rest.ts"
 
@@ -50,7 +49,10 @@ export const serverOf = (
 ): McpServer["server"] => {
   const capabilities = { tools: { listChanged: true }, ...(servers === undefined ? {} : besideTools) }
   // the low-level server, because it accepts JSON Schemas
-  const { server } = new McpServer(info, { capabilities, instructions })
+  const { server } = new McpServer(info, {
+    capabilities,
+    instructions: offer.hasFanout ? instructions : instructionsOfCode
+  })
   if (era === "legacy") {
     Effect.runFork(offer.ready)
     const log: Log = (said) => server.sendLoggingMessage(said, server.transport?.sessionId)
@@ -65,10 +67,9 @@ export const serverOf = (
   server.setRequestHandler("tools/call", async ({ params }, { http, mcpReq }) => {
     const { arguments: args = {}, name } = params
     if (name === readRest && rest.isNeeded) return rest.read(rounded(args))
-    await offer.arrival(name === fanout ? toolsIn(args.plan) : [name])
-    const { tools } = offer
+    const tools = await offer.toolsFor(name, args)
     const tool = tools.find((one) => one.name === name)
-    if (tool === undefined && name !== fanout) throw unknown(name, offer.starting(name))
+    if (tool === undefined && !(name === fanout && offer.hasFanout)) throw unknown(name, offer.starting(name))
     const broken = era === "legacy" ? brokenOf(http?.req) : undefined
     const request = { ...mcpReq, elicitation: server.getClientCapabilities()?.elicitation, broken }
     // since 2026-07-28 log messages belong to a request

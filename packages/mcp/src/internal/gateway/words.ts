@@ -21,7 +21,8 @@ export const callText = (whole: Call, { questions }: Pick<Report.Json, "question
   const call = Judgement.forModel(whole)
   const judgement = Judgement.of(call, questions)
   const { editedParams, mayStillAct } = judgement
-  const parts = [outcomeText(call, judgement), ...effectTexts(call, judgement), ...undoTexts(call, judgement)]
+  const changes = Judgement.isProgram(call) ? [] : [...effectTexts(call, judgement), ...undoTexts(call, judgement)]
+  const parts = [outcomeText(call, judgement), ...changes]
   if (call.stoppedBy !== undefined) parts.push(`stopped: ${quote(call.stoppedBy.reason)}`)
   if (call.leftBehind)
     parts.push(`left behind while still running${mayStillAct ? ": it may still act" : ", but it only reads"}`)
@@ -29,7 +30,9 @@ export const callText = (whole: Call, { questions }: Pick<Report.Json, "question
     const how = call.attempts === 0 ? "approved" : "it ran with"
     parts.push(`a person changed the parameters, and ${how} ${JSON.stringify(editedParams)}`)
   }
-  return [parts.join("; "), ...Judgement.linesInside(whole, questions)].join("\n  - ")
+  const logs = Judgement.logsOf(whole)
+  const text = [parts.join("; "), ...Judgement.linesInside(whole, questions)].join("\n  - ")
+  return logs.length === 0 ? text : `${text}\n  logs: ${JSON.stringify(logs)}`
 }
 
 /** A tagged error often has fields instead of a message. */
@@ -141,7 +144,9 @@ const needsCheck = (call: Call): boolean => ["inDoubt", "undoFailed"].includes(J
 
 /** Whether the model must read more than the value of a successful call. */
 export const needsWarning = (call: Call): boolean =>
-  needsCheck(call) || call.editedParams !== undefined || Judgement.linesInside(call).length > 0
+  (needsCheck(call) && !Judgement.isProgram(call)) ||
+  call.editedParams !== undefined ||
+  Judgement.linesInside(call).length > 0
 
 const valueText = (report: Report.Json): string => {
   if ("value" in report) return `value: ${JSON.stringify(report.value)}`

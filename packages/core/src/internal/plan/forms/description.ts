@@ -1,6 +1,7 @@
 /**
  * The words that tell a model what it can write. They go with every form of the schema.
  */
+import { isProgram } from "../../data/programs.ts"
 import * as Contract from "../../../Contract.ts"
 import type * as Tool from "../../../Tool.ts"
 
@@ -17,8 +18,9 @@ export const planDescription = `Runs calls of your other tools in parallel, as o
 Each node in a list needs a unique id. Durations: "2 seconds", "500 ms". "concurrency" limits how many calls run at once.
 Example: {"plan":{"all":[{"id":"a","call":"x","params":{}},{"id":"b","settled":{"call":"y","params":{}}}]}}`
 
-export const toolDescription = ({ contract, description }: Tool.Any): string => {
-  if (contract.effect === "none") return description
+export const toolDescription = ({ contract, description, name }: Tool.Any): string => {
+  // the description of code mode says that of each of its tools
+  if (contract.effect === "none" || isProgram({ contract, tool: name })) return description
   const own = description.trimEnd()
   const stop = /[\p{L}\p{N})]$/u.test(own) ? "." : ""
   return `${own}${stop}${own.includes("\n") ? "\n" : " "}${Contract.canUndo(contract) ? "Can" : "Cannot"} be undone.`.trimStart()

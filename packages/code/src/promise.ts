@@ -1,0 +1,107 @@
+/**
+ * Code mode for `@toolscope/promise` and `@toolscope/ai-sdk`. Its types show no Effect.
+ *
+ * @since 0.2.0
+ */
+import type { Duration, Json } from "@toolscope/core/Format"
+import { tool } from "./CodeMode.ts"
+
+/**
+ * What one program may use. Past a limit the program fails, apart from `logs`.
+ *
+ * @since 0.2.0
+ */
+export interface SandboxLimits {
+  /** How long the program may compute in total. Waiting does not count. Default 5 seconds. */
+  readonly time?: Duration
+  /** The most bytes that the sandbox may allocate. Default 64 MiB. */
+  readonly memory?: number
+  /** The most bytes of stack, up to 512 KiB. Default 256 KiB. */
+  readonly stack?: number
+  /** The most characters of the source. Default 100,000. */
+  readonly source?: number
+  /** The most characters of the returned value, as JSON. Default 1,000,000. */
+  readonly output?: number
+  /** The most characters that `console` keeps. Default 50,000. */
+  readonly logs?: number
+  /** The most calls. Default 10,000. */
+  readonly calls?: number
+}
+
+/**
+ * @since 0.2.0
+ */
+export interface CodeOptions {
+  /** The limits of each program. */
+  readonly sandbox?: SandboxLimits
+  /** The most characters that the types of the tools may take in the description. Above that, it only names them. Default 12,000. */
+  readonly declarations?: number
+  /** How long a program may take, with its calls and sleeps but without waiting for people. Default: no limit. */
+  readonly totalTimeout?: Duration
+}
+
+/**
+ * A call of a program that failed, was stopped or changed something.
+ *
+ * @since 0.2.0
+ */
+export interface CodeCall {
+  /** The line of the program that made the call. */
+  readonly line?: number
+  readonly tool: string
+  /** The beginning of the parameters, as JSON. */
+  readonly params: string
+  /** An outcome, or `Refused` if the call was not allowed to start. */
+  readonly outcome: string
+  /** Why the call gave no value, or what else its caller should know. */
+  readonly message?: string
+  /** Absent if the call changed nothing. */
+  readonly changes?: "remain" | "undone" | "partlyUndone" | "undoFailed" | "inDoubt"
+  /** The keys of the changes that may have happened, or whose undo failed. */
+  readonly idempotencyKeys?: ReadonlyArray<string>
+}
+
+/**
+ * What a program has returned, logged and done. Empty fields are absent.
+ *
+ * @since 0.2.0
+ */
+export interface CodeResult {
+  readonly value?: Json
+  readonly logs?: ReadonlyArray<string>
+  readonly calls?: ReadonlyArray<CodeCall>
+}
+
+/**
+ * A `Tool` of `@toolscope/promise`.
+ *
+ * @since 0.2.0
+ */
+export interface PromiseTool<out Name extends string = string, in I = never, out A = unknown> {
+  readonly "~@toolscope/core/Tool": { readonly input: (_: I) => void; readonly value: A }
+  readonly name: Name
+  readonly description: string
+}
+
+/**
+ * Makes the tool `run_code`, which runs the program in its parameter `code`. Its description tells a model the rules of a program and the types of
+ * `tools`. If a program ends without a value, the `details` of the call's error have its `reason`, `logs` and `calls`.
+ *
+ * Throws a `RangeError` if a limit is invalid, and a `TypeError` if two tools have the same name.
+ *
+ * @example
+ * ```ts
+ * import { codeTool } from "@toolscope/code/promise"
+ * import { contract, runCall, tool } from "@toolscope/promise"
+ *
+ * const rate = tool({ name: "rate", contract: contract.readOnly, execute: () => 1.5 })
+ * const { value } = await runCall(codeTool([rate]), { code: "return 2 * await tools.rate()" })
+ * console.log(value) // => 3
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const codeTool = (
+  tools: ReadonlyArray<PromiseTool>,
+  options: CodeOptions = {}
+): PromiseTool<"run_code", { readonly code: string }, CodeResult> => tool(tools as never, options) as never

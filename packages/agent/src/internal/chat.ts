@@ -11,7 +11,7 @@ import * as Schema from "effect/Schema"
 import type { SendOptions } from "../Agent.ts"
 import * as End from "../End.ts"
 import * as Ai from "./ai.ts"
-import { commonOf, type Run, type RunError, type State } from "./run.ts"
+import { commonOf, type Run, type RunError, type State } from "./runState.ts"
 
 /** Why calls are stopped for a message. */
 const whyStopped = "the user has sent a message"

@@ -9,7 +9,7 @@ import type { Detail, OfCall } from "../Event.ts"
 import * as Ai from "./ai.ts"
 import { inOrder, receiving } from "./events.ts"
 import { ChildRuns } from "./innerCalls.ts"
-import type { Run, State } from "./run.ts"
+import type { Run, State } from "./runState.ts"
 import type { Places, Turn } from "./turn.ts"
 
 /** `fanout` runs in the session of the run. */

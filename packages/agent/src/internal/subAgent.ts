@@ -6,9 +6,9 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { AsToolOptions } from "../Agent.ts"
 import type * as End from "../End.ts"
-import { readMore } from "./bounded.ts"
 import { begin } from "./loop.ts"
 import { modelDefinition } from "./model.ts"
+import { readMore } from "./resultLimits.ts"
 
 /**
  * The agent in a tool ended without an answer. `end` is the tag of its {@link End}.

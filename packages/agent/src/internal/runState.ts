@@ -5,9 +5,9 @@ import type { Excerpt, PlanError, Report, Session, SessionError } from "@toolsco
 import type { Options } from "../Agent.ts"
 import type * as End from "../End.ts"
 import type * as Ai from "./ai.ts"
-import type { CutTexts } from "./bounded.ts"
 import type { Emit, Sink } from "./events.ts"
 import type { ModelOptions } from "./model.ts"
+import type { CutTexts } from "./resultLimits.ts"
 import type { AgentTools } from "./tools.ts"
 
 export type RunError = PlanError.PlanError | SessionError.SessionError

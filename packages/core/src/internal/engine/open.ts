@@ -125,7 +125,8 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const prefix = placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
   const faults = new Faults()
   const composite = compositeOf(caller)
-  const limits = limitsOf(withInheritedLimits(options, composite), faults)
+  // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
+  const limits = limitsOf(placement?.pause === undefined ? withInheritedLimits(options, composite) : options, faults)
   const program = compile(plan, faults, prefix)
   if (program !== undefined && composite !== undefined) checkListed(program, composite, faults)
   const scope = atomicOf(fiber)

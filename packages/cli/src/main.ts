@@ -91,7 +91,11 @@ const dispatch = async (
       }
       return exitCodes.refused
     }
+    case "resume":
+      return (await import("./internal/legacy/resume.ts")).resume(invocation.flags, output, foreign, options)
     case "run":
+      if (invocation.flags.snapshot !== undefined)
+        return (await import("./internal/legacy/run.ts")).run(invocation.flags, output, foreign, options)
       return (await import("./commands/run.ts")).run(invocation.flags, output, foreign, options)
     case "sessions":
       return (await import("./commands/sessions.ts")).sessions(invocation.flags, output)

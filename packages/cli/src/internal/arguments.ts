@@ -14,6 +14,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import { type ApprovalFlags, approvalFlags } from "./approvalArguments.ts"
 import { type AuditFlags, auditCommand } from "./auditArguments.ts"
+import { type LegacyFlags, legacyFlags, resumeCommand, type ResumeFlags } from "./legacy/arguments.ts"
 import { serveCommand, type ServeFlags } from "./serveArguments.ts"
 import { type SessionsFlags, sessionsCommand } from "./sessionsArguments.ts"
 import { type TraceFlags, traceCommand } from "./traceArguments.ts"
@@ -24,7 +25,7 @@ export interface Sources {
   readonly json: boolean
 }
 
-export interface RunFlags extends Sources, ApprovalFlags {
+export interface RunFlags extends LegacyFlags, Sources, ApprovalFlags {
   readonly plan: string
   readonly journal: string | undefined
   /** The file for a picture of the run. */
@@ -60,7 +61,7 @@ export interface McpFlags extends Omit<Sources, "json">, ApprovalFlags {
 }
 
 export interface SchemaFlags {
-  readonly format: "plan" | "report" | "journal"
+  readonly format: "plan" | "report" | "journal" | "snapshot"
 }
 
 export interface EvalFlags {
@@ -73,6 +74,7 @@ export interface EvalFlags {
 
 export type Invocation =
   | { readonly command: "run"; readonly flags: RunFlags }
+  | { readonly command: "resume"; readonly flags: ResumeFlags }
   | { readonly command: "tools"; readonly flags: ToolsFlags }
   | { readonly command: "sessions"; readonly flags: SessionsFlags }
   | { readonly command: "serve"; readonly flags: ServeFlags }
@@ -175,9 +177,10 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
         Flag.withAlias("q"),
         Flag.withDescription("Do not show the calls on standard error while they run"),
         Flag.withDefault(false)
-      )
+      ),
+      ...legacyFlags
     },
-    ({ by, journal, log, mcp, remote, session, trace, ...rest }) =>
+    ({ by, journal, log, mcp, progress, remote, session, trace, ...rest }) =>
       find({
         command: "run",
         flags: {
@@ -186,6 +189,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
           journal: Option.getOrUndefined(journal),
           log: Option.getOrUndefined(log),
           mcp: Option.getOrUndefined(mcp),
+          quiet: rest.quiet || !progress,
           remote: Option.getOrUndefined(remote),
           session: Option.getOrUndefined(session),
           trace: Option.getOrUndefined(trace)
@@ -270,7 +274,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
   const schema = Command.make(
     "schema",
     {
-      format: Argument.Literals("format", ["plan", "report", "journal"]).pipe(
+      format: Argument.Literals("format", ["plan", "report", "journal", "snapshot"]).pipe(
         Argument.withDescription("The format. A journal has one such object per line")
       )
     },
@@ -330,7 +334,8 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
       schema,
       traceCommand((flags) => find({ command: "trace", flags })),
       auditCommand((flags) => find({ command: "audit", flags })),
-      evaluate
+      evaluate,
+      resumeCommand(sources, (flags) => find({ command: "resume", flags }))
     ])
   )
 

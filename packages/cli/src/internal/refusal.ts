@@ -1,7 +1,7 @@
 /**
  * A refusal lists everything that prevented the command from starting.
  */
-import type { Log, PlanError, QuestionError } from "@toolscope/core"
+import type { Log, PlanError, QuestionError, Snapshot } from "@toolscope/core"
 import * as Data from "effect/Data"
 
 /**
@@ -11,6 +11,7 @@ export type FaultTag =
   | PlanError.FaultTag
   | QuestionError.Reason["_tag"]
   | Log.Reason["_tag"]
+  | Snapshot.Reason["_tag"]
   | "BadUsage"
   | "BadFile"
   | "BadModule"

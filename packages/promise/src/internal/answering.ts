@@ -8,7 +8,6 @@ import * as Questions from "@toolscope/core/Questions"
 import type { Approval as CoreApproval } from "@toolscope/core/Tool"
 import { asCallback, within } from "./around.ts"
 import { checkFunction, checkOptions, checkText, mustBe, wrong } from "./arguments.ts"
-import type { SnapshotOptions } from "./legacy/snapshot.ts"
 import { provideKey } from "./legacy/suspended.ts"
 import { handled } from "./promises.ts"
 import type { Answers, Approval, QuestionOptions } from "./question.ts"
@@ -18,7 +17,7 @@ export const questionOptions = ["onQuestion", "questions", "key", "claim"] as co
 
 export const provideQuestions = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  options: QuestionOptions & SnapshotOptions
+  options: QuestionOptions
 ): Effect.Effect<A, E, R> => {
   const { onQuestion, questions } = options
   const policy: Questions.Policy = {
@@ -86,7 +85,7 @@ export const checkApproval = (where: string, approval: unknown): void => {
   }
 }
 
-export const checkQuestionOptions = (where: string, options: QuestionOptions & SnapshotOptions): void => {
+export const checkQuestionOptions = (where: string, options: QuestionOptions): void => {
   const { claim, key, onQuestion, questions } = options
   checkFunction(where, "onQuestion", onQuestion)
   checkFunction(where, "claim", claim)

@@ -2,6 +2,7 @@
  * Questions to people: what a handler asks, and how somebody answers.
  */
 import type { ContractData, Duration, Question } from "@toolscope/core/Format"
+import type { SnapshotOptions } from "./legacy/snapshot.ts"
 import type { AnySchema, OutputOf } from "./schema.ts"
 
 /**
@@ -95,7 +96,7 @@ export interface Asked extends Answers {
  *
  * @since 0.1.0
  */
-export interface QuestionOptions {
+export interface QuestionOptions extends SnapshotOptions {
   /**
    * Called with every question as it is asked. When a stored session continues, it is also called with those that are still open. The
    * function may answer later, and may answer any question by its id. If it throws or rejects, the question is denied, with the error as the

@@ -4,7 +4,6 @@
 import type { Duration, RunEvent } from "@toolscope/core/Format"
 import type { Atomic } from "./atomicTypes.ts"
 import type { FanoutOptions } from "./fanoutTypes.ts"
-import type { SnapshotOptions } from "./legacy/snapshot.ts"
 import type { StoredSession } from "./logTypes.ts"
 import type { Plan } from "./plan.ts"
 import type { QuestionOptions } from "./question.ts"
@@ -12,7 +11,7 @@ import type { Report } from "./report.ts"
 import type { Tool } from "./tool.ts"
 
 /** The common options of `run` and `runSession`. */
-export interface OwnerOptions extends QuestionOptions, SnapshotOptions {
+export interface OwnerOptions extends QuestionOptions {
   /** The tools that the plans call. Others may be among them. */
   readonly tools: ReadonlyArray<Tool>
   /** Called with every event, in order, as it happens. We never wait for it, and ignore its errors. */

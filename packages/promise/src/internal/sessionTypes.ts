@@ -4,7 +4,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Budget, LeftBehind, Question, RunEvent, Usage } from "@toolscope/core/Format"
 import type { FanoutOptions } from "./fanoutTypes.ts"
-import type { ResumeAnswers, SnapshotOptions } from "./legacy/snapshot.ts"
+import type { ResumeAnswers } from "./legacy/snapshot.ts"
 import type { Plan } from "./plan.ts"
 import type { Answers, QuestionOptions } from "./question.ts"
 import type { CallReport, Report } from "./report.ts"
@@ -13,7 +13,7 @@ import type { Tool } from "./tool.ts"
 /**
  * @since 0.1.0
  */
-export interface SessionOptions extends QuestionOptions, SnapshotOptions {
+export interface SessionOptions extends QuestionOptions {
   /** The tools that the session's plans call. A fan-out can add more. */
   readonly tools: ReadonlyArray<Tool>
   /** Names the session, for example after the chat that it serves. Its id is this name with a unique part. Default `"session"`. */

@@ -15,9 +15,9 @@ import { isObject } from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import JSON5 from "json5"
-import { pointersOf, readServer } from "./internal/entry.ts"
-import { nameFault, serverPart } from "./internal/names.ts"
 import { BadConfig, type ConfigFault, McpError } from "./McpError.ts"
+import { nameFault, serverPart } from "./internal/catalog/names.ts"
+import { pointersOf, readServer } from "./internal/config/serverEntry.ts"
 
 const Own = Schema.Struct({
   unresponsive: Schema.optionalKey(

@@ -2,7 +2,7 @@
  * A required property that has a default may be absent, wherever the schema describes it.
  */
 import { assert, it } from "@effect/vitest"
-import { fromJsonSchema, withDefaults, withOptionalDefaults } from "../src/internal/jsonSchema.ts"
+import { fromJsonSchema, withDefaults, withOptionalDefaults } from "../src/internal/catalog/jsonSchema.ts"
 
 const page = { type: "object", properties: { format: { default: "png" } }, required: ["format"] }
 const ref = { $ref: "#/$defs/page" }

@@ -7,7 +7,7 @@ import { InMemoryTransport } from "@modelcontextprotocol/sdk/inMemory.js"
 import { McpServer } from "@modelcontextprotocol/sdk/server/mcp.js"
 import { CallToolRequestSchema, CallToolResultSchema, McpError } from "@modelcontextprotocol/sdk/types.js"
 import { z } from "zod"
-import { isAboutTheAnswer, refusesRequest } from "../src/internal/errors.ts"
+import { isAboutTheAnswer, refusesRequest } from "../src/internal/server/errors.ts"
 
 const newServer = () => new McpServer({ name: "server", version: "1" }, { capabilities: { tools: {} } })
 const connect = async (server: McpServer) => {

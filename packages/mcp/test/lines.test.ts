@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
-import { idOf, Lines, type Long } from "../src/internal/lines.ts"
+import { idOf, Lines, type Long } from "../src/internal/transport/lines.ts"
 
 const read = (text: string, pieces: number, limit: number) => {
   const lines: Array<string> = []

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "vitest"
-import { toModelOutput } from "../src/internal/answer.ts"
+import { toModelOutput } from "../src/internal/server/answer.ts"
 
 describe("a model reads", () => {
   it("the image in an answer as a file", () => {

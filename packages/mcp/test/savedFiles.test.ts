@@ -7,7 +7,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import JSON5 from "json5"
 import { parseEnv } from "node:util"
-import { readEnvFile } from "../src/internal/envFile.ts"
+import { readEnvFile } from "../src/internal/config/envFile.ts"
 
 const withServer = (fields: string) => Config.parse(`{mcpServers: {s: {command: 'node',\n${fields}}}}`)
 

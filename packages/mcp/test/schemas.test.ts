@@ -2,7 +2,7 @@
  * The schemas that servers generate are usable, and none of them can stall or crash our process.
  */
 import { assert, it } from "@effect/vitest"
-import { fromJsonSchema, isPortable } from "../src/internal/jsonSchema.ts"
+import { fromJsonSchema, isPortable } from "../src/internal/catalog/jsonSchema.ts"
 
 const accepts = (schema: object, value: unknown) => "value" in fromJsonSchema(schema, "")["~standard"].validate(value)
 const $id = "https://example.com/tool"

@@ -3,8 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
-import { hostName, toolName } from "../src/internal/names.ts"
-import { Secrets } from "../src/internal/secrets.ts"
+import { hostName, toolName } from "../src/internal/catalog/names.ts"
+import { Secrets } from "../src/internal/config/secrets.ts"
 import { cleaned } from "../src/internal/text.ts"
 import { SecretText, secretOf } from "./secretText.ts"
 

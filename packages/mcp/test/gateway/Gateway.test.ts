@@ -7,9 +7,9 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { Gateway } from "@toolscope/mcp"
 import { InMemoryTransport } from "@modelcontextprotocol/sdk/inMemory.js"
-import { fromJsonSchema } from "../../src/internal/jsonSchema.ts"
-import { changing, connect, reportOf, textOf } from "./host.ts"
+import { fromJsonSchema } from "../../src/internal/catalog/jsonSchema.ts"
 import { until } from "../support.ts"
+import { changing, connect, reportOf, textOf } from "./host.ts"
 
 const N = Schema.Struct({ n: Schema.Finite })
 const Double = Tool.make("double", {

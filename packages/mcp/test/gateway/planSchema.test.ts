@@ -8,8 +8,8 @@ import { Ajv2020 } from "ajv/dist/2020.js"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
+import { fromJsonSchema } from "../../src/internal/catalog/jsonSchema.ts"
 import { listing } from "../../src/internal/gateway/listing.ts"
-import { fromJsonSchema } from "../../src/internal/jsonSchema.ts"
 
 const tool = (name: string, contract: Contract.Contract, schema: object): Tool.Any =>
   Tool.make(name, {

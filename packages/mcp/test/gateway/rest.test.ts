@@ -3,7 +3,7 @@
  */
 import type { CallToolResult } from "@modelcontextprotocol/server"
 import { assert, describe, it } from "@effect/vitest"
-import { Rest } from "../../src/internal/gateway/rest.ts"
+import { Rest } from "../../src/internal/gateway/largeResults.ts"
 
 const large = "x".repeat(5_000_000)
 

@@ -5,8 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
-import { Lost, NotSent, Refused, TooLarge } from "../../src/internal/connection.ts"
-import { verdictOf, Watch } from "../../src/internal/watch.ts"
+import { Lost, NotSent, Refused, TooLarge } from "../../src/internal/transport/connection.ts"
+import { verdictOf, Watch } from "../../src/internal/transport/watchRequests.ts"
 
 const request = { jsonrpc: "2.0", id: 7, method: "tools/call" }
 

@@ -7,7 +7,7 @@ import type { Question, Questions } from "@toolscope/core"
 import { escape } from "@toolscope/support/text"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { noReply } from "../asked.ts"
+import { noReply } from "../server/elicitation.ts"
 import { formOf } from "./form.ts"
 
 /** Asks through the host. Rejects if the host does not answer. */

@@ -2,7 +2,7 @@
  * Reads the message of a host over HTTP, so that the SDK does not: it would round long integers.
  */
 import { ProtocolErrorCode, readRequestBody } from "@modelcontextprotocol/server"
-import { parse } from "../wire.ts"
+import { parse } from "../transport/wire.ts"
 import { maxMessageBytes, tooLarge, tooManyValues } from "./messageSize.ts"
 
 /** The option with which the SDK takes a message that has been read. Only a POST has one. */

@@ -4,7 +4,7 @@
 import type { CallToolResult } from "@modelcontextprotocol/server"
 import { ExactJson } from "@toolscope/core"
 import { isDeepStrictEqual } from "node:util"
-import { writable } from "../wire.ts"
+import { writable } from "../transport/wire.ts"
 
 /** Puts the structured content of these answers back, wherever the report has its value. */
 export const withExactValues = <A>(report: A, answers: Iterable<CallToolResult>): A => {

@@ -3,9 +3,9 @@
  */
 import type { Tool as Listed, ToolAnnotations } from "@modelcontextprotocol/server"
 import { PlanDocument, Tool } from "@toolscope/core"
-import { isPortable } from "../jsonSchema.ts"
-import { hostName } from "../names.ts"
-import { originOf, remember } from "../origins.ts"
+import { isPortable } from "../catalog/jsonSchema.ts"
+import { hostName } from "../catalog/names.ts"
+import { originOf, remember } from "../catalog/origins.ts"
 
 /** `refs` is the full schema of plans, with references. */
 export type Form = "inline" | "refs"

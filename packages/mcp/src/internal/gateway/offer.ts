@@ -7,7 +7,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import { isDeepStrictEqual } from "node:util"
 import type { Servers } from "../../McpTools.ts"
-import { isToolOf } from "../names.ts"
+import { isToolOf } from "../catalog/names.ts"
 import { fanout, type Form, hosted, listing, listingOfCode } from "./listing.ts"
 import { toolsIn } from "./progress.ts"
 

@@ -14,12 +14,12 @@ import {
 } from "@modelcontextprotocol/server"
 import * as Effect from "effect/Effect"
 import type { Servers } from "../../McpTools.ts"
-import { type Passed, passedMethods } from "../passed.ts"
-import { exactOf, rounded, writable } from "../wire.ts"
+import { type Passed, passedMethods } from "../server/forwarding.ts"
+import { exactOf, rounded, writable } from "../transport/wire.ts"
+import { checkSize, readRest, type Rest, restTool } from "./largeResults.ts"
 import { fanout, hasStructure, instructions, instructionsOfCode } from "./listing.ts"
 import type { Offer } from "./offer.ts"
 import { metaOf, type Requests } from "./requests.ts"
-import { checkSize, readRest, type Rest, restTool } from "./rest.ts"
 
 /** All hosts of a gateway share this. */
 export interface Shared {

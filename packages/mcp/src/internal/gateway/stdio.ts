@@ -5,8 +5,8 @@
 import { type JSONRPCMessage, parseJSONRPCMessage } from "@modelcontextprotocol/server"
 import { StdioServerTransport as SdkTransport } from "@modelcontextprotocol/server/stdio"
 import { PassThrough, type Readable, type Writable } from "node:stream"
-import { Lines, type Long } from "../lines.ts"
-import { parse } from "../wire.ts"
+import { Lines, type Long } from "../transport/lines.ts"
+import { parse } from "../transport/wire.ts"
 import { envelopeOf, maxMessageBytes, type Refusal, tooLarge, tooManyValues } from "./messageSize.ts"
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Keeps a small process beside us for as long as servers run. It ends them if we are killed (`guard.ts`).
+ * Keeps a small process beside us for as long as servers run. It ends them if we are killed (`watchdogMain.ts`).
  */
 import { type ChildProcess, spawn } from "node:child_process"
 import { randomUUID } from "node:crypto"
@@ -17,7 +17,7 @@ let guard: ChildProcess | undefined
 /** Call this before a server starts. */
 export const keepGuard = (): void => {
   if (guard !== undefined) return
-  const path = fileURLToPath(new URL(`guard${extname(import.meta.url)}`, import.meta.url))
+  const path = fileURLToPath(new URL(`watchdogMain${extname(import.meta.url)}`, import.meta.url))
   const { PATH = "", SystemRoot = "" } = process.env
   // run from its sources, the guard imports the sources of its dependency too
   const conditions = path.endsWith(".ts") ? ["--conditions=@toolscope/source"] : []

@@ -1,5 +1,5 @@
 /**
- * Ends servers whose owner was killed, and so could not end them: `guard.ts MARK`.
+ * Ends servers whose owner was killed, and so could not end them: `watchdogMain.ts MARK`.
  *
  * The owner holds our input open for as long as it lives. When that closes, the servers have a moment to end by themselves, because their inputs have
  * closed, too. Then we kill the servers that the owner has named, and whatever carries its mark. A server may have cleared its environment, and the mark with it.

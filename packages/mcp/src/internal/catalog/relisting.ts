@@ -2,7 +2,7 @@
  * Reads a server's list of tools again after the server has reported a change. The list stays stale until a reading
  * that began after the change has succeeded.
  */
-import { pause } from "./busy.ts"
+import { pause } from "../transport/busy.ts"
 
 /** Milliseconds between two readings of a list that keeps changing or failing. Each pause is twice as long as the last. */
 const firstPause = 100

@@ -5,12 +5,12 @@
  * prompts mention it. Only if an earlier server lists the same URI, it becomes `toolscope://SERVER/URI`.
  */
 import { type Notification, ProtocolError, ProtocolErrorCode, type RequestTypeMap } from "@modelcontextprotocol/client"
+import { type Item, type LeftOut, type List, type Listed, lists } from "../catalog/lists.ts"
+import { hostName, serverPart, toolName } from "../catalog/names.ts"
+import { cleaned } from "../text.ts"
 import type { Fleet } from "./fleet.ts"
-import type { Live } from "./live.ts"
-import { hostName, serverPart, toolName } from "./names.ts"
+import type { Live } from "./serverClient.ts"
 import type { Supervisor } from "./supervisor.ts"
-import { type Item, type LeftOut, type List, type Listed, lists } from "./lists.ts"
-import { cleaned } from "./text.ts"
 
 /** The requests of a host that concern more than tools. */
 export const passedMethods = [

@@ -4,7 +4,7 @@
  */
 import type { ToolAnnotations } from "@modelcontextprotocol/client"
 import { Contract } from "@toolscope/core"
-import type { Server } from "../Config.ts"
+import type { Server } from "../../Config.ts"
 
 /** The errors that `"failure": "nothing"` covers. A lost answer is not a failure of the tool. */
 const answered: Contract.FailureMeaning = {

@@ -6,12 +6,12 @@ import { CallError, Question, type Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { Lost } from "./connection.ts"
-import { fromJsonSchema } from "./jsonSchema.ts"
-import type { Ask } from "./live.ts"
-import { cleaned, cleanedSchema } from "./text.ts"
-import type { Resolved } from "./variables.ts"
-import { marked } from "./wire.ts"
+import { fromJsonSchema } from "../catalog/jsonSchema.ts"
+import type { Resolved } from "../config/variables.ts"
+import { cleaned, cleanedSchema } from "../text.ts"
+import { Lost } from "../transport/connection.ts"
+import { marked } from "../transport/wire.ts"
+import type { Ask } from "./serverClient.ts"
 
 const maxPrompt = 4_000
 /** A tool that asks more often asks forever. */

@@ -15,12 +15,12 @@ import {
   type TransportSendOptions
 } from "@modelcontextprotocol/client"
 import { setTimeout as sleep } from "node:timers/promises"
-import type { Http } from "../Config.ts"
+import type { Http } from "../../Config.ts"
+import type { Secrets } from "../config/secrets.ts"
+import { cleaned } from "../text.ts"
 import { closeMillis, type Connection, type EndOf, failed, Lost, NotSent, Refused, withType } from "./connection.ts"
 import type { Login } from "./login.ts"
-import type { Secrets } from "./secrets.ts"
-import { cleaned } from "./text.ts"
-import { verdictOf, Watch } from "./watch.ts"
+import { verdictOf, Watch } from "./watchRequests.ts"
 import { unmarked, writable } from "./wire.ts"
 
 /** How often, and after how many milliseconds, we try to resume a broken stream. */

@@ -5,7 +5,7 @@
  * Our own messages and the server's standard error are redacted completely. Errors of tools may show arguments of the server, since a call may be about
  * such a folder. The value of a successful call is never changed.
  */
-import type { Server } from "../Config.ts"
+import type { Server } from "../../Config.ts"
 
 interface Secret {
   readonly value: string

@@ -5,9 +5,9 @@
 import type { CallToolResult, ContentBlock, Tool as ServerTool } from "@modelcontextprotocol/client"
 import { CallToolResultSchema, ContentBlockSchema } from "@modelcontextprotocol/core"
 import { ExactJson, type Tool } from "@toolscope/core"
-import { McpToolError } from "../McpCallError.ts"
-import { issueOf } from "./lists.ts"
-import type { Resolved } from "./variables.ts"
+import { McpToolError } from "../../McpCallError.ts"
+import { issueOf } from "../catalog/lists.ts"
+import type { Resolved } from "../config/variables.ts"
 
 /** The result, or what is wrong with it. If only some parts of its content are invalid, a text names them. */
 export const readResult = (result: unknown): CallToolResult | string => {

@@ -6,8 +6,8 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { escapeToken } from "effect/JsonPointer"
 import * as SchemaIssue from "effect/SchemaIssue"
-import type { Filter, Server } from "../Config.ts"
-import type { ConfigFault } from "../McpError.ts"
+import type { Filter, Server } from "../../Config.ts"
+import type { ConfigFault } from "../../McpError.ts"
 import { urlFault } from "./variables.ts"
 
 /** Keys that only concern how another client shows the server, or asks its user. */

@@ -30,13 +30,13 @@ import {
   Unauthorized,
   Unreachable,
   UnsupportedVersion
-} from "../McpError.ts"
+} from "../../McpError.ts"
 import { version } from "@toolscope/support/version"
-import { type Connection, failed, Lost, NotSent, Refused } from "./connection.ts"
-import { initializeFirst } from "./firstQuestion.ts"
-import type { Secrets } from "./secrets.ts"
-import { cleaned } from "./text.ts"
-import { type Item, type List, type Listed, listOf, lists } from "./lists.ts"
+import { type Item, type List, type Listed, listOf, lists } from "../catalog/lists.ts"
+import type { Secrets } from "../config/secrets.ts"
+import { cleaned } from "../text.ts"
+import { type Connection, failed, Lost, NotSent, Refused } from "../transport/connection.ts"
+import { initializeFirst } from "../transport/negotiateVersion.ts"
 
 /** The longest timer that Node allows. The timeout of the attempt decides instead. */
 const noTimeout = 2 ** 31 - 1

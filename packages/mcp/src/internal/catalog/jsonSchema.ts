@@ -9,8 +9,8 @@ import { Ajv, type AnySchema, type ErrorObject, type ValidateFunction } from "aj
 import { Ajv2020 } from "ajv/dist/2020.js"
 import * as Record from "effect/Record"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
-import { within } from "./within.ts"
-import { rounded } from "./wire.ts"
+import { within } from "../syncTimeout.ts"
+import { rounded } from "../transport/wire.ts"
 
 const options = {
   strict: false,

@@ -26,20 +26,20 @@ import {
   McpToolChanged,
   McpToolError,
   McpUnauthorized
-} from "../McpCallError.ts"
-import { unauthorized } from "../McpError.ts"
+} from "../../McpCallError.ts"
+import { unauthorized } from "../../McpError.ts"
+import { withDefaults } from "../catalog/jsonSchema.ts"
+import { answered, metaFor } from "../catalog/origins.ts"
+import { isTooDeep } from "../text.ts"
+import { longestWait, pause } from "../transport/busy.ts"
+import { type EndOf, Lost, NotSent, Refused, TooLarge } from "../transport/connection.ts"
+import { paramHeaders } from "../transport/paramHeaders.ts"
+import { exactOf } from "../transport/wire.ts"
 import { answerOf, readResult } from "./answer.ts"
-import { answerQuestions, askerOf } from "./asked.ts"
-import { longestWait, pause } from "./busy.ts"
-import { type EndOf, Lost, NotSent, Refused, TooLarge } from "./connection.ts"
+import { answerQuestions, askerOf } from "./elicitation.ts"
 import { isAboutTheAnswer, refusesRequest } from "./errors.ts"
-import { withDefaults } from "./jsonSchema.ts"
-import type { Listener, Live } from "./live.ts"
-import { answered, metaFor } from "./origins.ts"
-import { paramHeaders } from "./paramHeaders.ts"
+import type { Listener, Live } from "./serverClient.ts"
 import { Down, type Supervisor } from "./supervisor.ts"
-import { isTooDeep } from "./text.ts"
-import { exactOf } from "./wire.ts"
 
 export interface Called {
   readonly supervisor: Supervisor

@@ -4,9 +4,9 @@
 import type { Tool as ServerTool } from "@modelcontextprotocol/client"
 import { PromptSchema, ResourceSchema, ResourceTemplateSchema, ToolSchema } from "@modelcontextprotocol/core"
 import { ExactJson } from "@toolscope/core"
-import { BadAnswer } from "../McpError.ts"
-import { isTooDeep } from "./text.ts"
-import { rounded, roundedSchema } from "./wire.ts"
+import { BadAnswer } from "../../McpError.ts"
+import { isTooDeep } from "../text.ts"
+import { rounded, roundedSchema } from "../transport/wire.ts"
 
 const maxPages = 1_000
 

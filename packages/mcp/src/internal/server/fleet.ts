@@ -4,11 +4,11 @@
  * A server that fails to start is tried again after growing pauses, if the owner wants that: it may be down for a moment, or still be downloading.
  */
 import type { Notification } from "@modelcontextprotocol/client"
-import type { ServerReason } from "../McpError.ts"
-import { Catalog } from "./catalog.ts"
-import { pause } from "./busy.ts"
+import type { ServerReason } from "../../McpError.ts"
+import { Catalog } from "../catalog/catalog.ts"
+import type { Resolved } from "../config/variables.ts"
+import { pause } from "../transport/busy.ts"
 import { type ShowLogin, Supervisor } from "./supervisor.ts"
-import type { Resolved } from "./variables.ts"
 
 const firstPause = 1_000
 const longestPause = 60_000

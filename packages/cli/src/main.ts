@@ -8,12 +8,12 @@
  */
 import type { Report } from "@toolscope/core"
 import { version } from "@toolscope/support/version"
+import type { Invocation } from "./internal/args/arguments.ts"
 import { exitCodes } from "./internal/exitCodes.ts"
-import type { Invocation } from "./internal/arguments.ts"
-import { type Foreign, watch } from "./internal/foreign.ts"
-import { make, type Output } from "./internal/output.ts"
 import { describe } from "./internal/refusal.ts"
-import { printable } from "./internal/text.ts"
+import { type Foreign, watch } from "./internal/run/uncaughtErrors.ts"
+import { make, type Output } from "./internal/terminal/output.ts"
+import { printable } from "./internal/terminal/text.ts"
 
 /**
  * @since 0.1.0
@@ -72,7 +72,7 @@ const dispatch = async (
   foreign: Foreign,
   options: Options
 ): Promise<number> => {
-  const { parse, wantsJson } = await import("./internal/arguments.ts")
+  const { parse, wantsJson } = await import("./internal/args/arguments.ts")
   const invocation: Invocation = await parse(argv, version)
   // each command loads only what it needs
   switch (invocation.command) {
@@ -82,7 +82,10 @@ const dispatch = async (
     case "wrong": {
       const { hint, messages } = invocation
       if (wantsJson(argv)) {
-        const [{ Report }, { newRunId }] = await Promise.all([import("@toolscope/core"), import("./internal/runId.ts")])
+        const [{ Report }, { newRunId }] = await Promise.all([
+          import("@toolscope/core"),
+          import("./internal/run/runId.ts")
+        ])
         const faults = messages.map((message) => ({ pointer: "", _tag: "BadUsage" as const, message }))
         await output.write(`${JSON.stringify(Report.refused(newRunId(), faults))}\n`)
       } else {

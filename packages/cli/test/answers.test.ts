@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Question } from "@toolscope/core"
 import * as Schema from "effect/Schema"
-import { readAnswers } from "../src/internal/answers.ts"
+import { readAnswers } from "../src/internal/sessions/answers.ts"
 
 const faultsOf = (schema: object, text: string) =>
   readAnswers([{ id: "q", kind: "question", state: "open", schema } as Question.Question], {

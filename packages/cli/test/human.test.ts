@@ -6,8 +6,8 @@ import { Contract, Fanout, Plan, Report } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
-import { reportText } from "../src/internal/human.ts"
-import { paintFor } from "../src/internal/text.ts"
+import { reportText } from "../src/internal/terminal/reportText.ts"
+import { paintFor } from "../src/internal/terminal/text.ts"
 
 it.effect("says why a change could not be undone", () =>
   Effect.gen(function* () {

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Journal, Plan, Tool } from "@toolscope/core"
 import { Trace } from "@toolscope/trace"
 import * as Effect from "effect/Effect"
-import { Live } from "../src/internal/live.ts"
+import { Live } from "../src/internal/terminal/runTree.ts"
 
 const undoable = Contract.compensable({ compensate: () => Effect.void })
 const Book = Tool.make("book", { contract: undoable, handler: () => Effect.void })

@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setImmediate as turn } from "node:timers/promises"
-import { JournalFile } from "../src/internal/journalFile.ts"
+import { JournalFile } from "../src/internal/journal/journalFile.ts"
 
 it("gets events without a flush, so a run that is killed leaves all but its last moment", async () => {
   const folder = mkdtempSync(join(tmpdir(), "toolscope-journal-"))

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { writeFileSync } from "node:fs"
-import { type Line, readLines } from "../src/internal/lines.ts"
+import { type Line, readLines } from "../src/internal/journal/lines.ts"
 import { folder } from "./command.ts"
 
 for (const encoding of ["utf8", "utf16le"] as const)

@@ -6,8 +6,8 @@ import type { Journal } from "@toolscope/core"
 import { createInterface } from "node:readline"
 import { PassThrough } from "node:stream"
 import { setImmediate as turn } from "node:timers/promises"
-import { Live } from "../src/internal/live.ts"
-import { Screen } from "../src/internal/screen.ts"
+import { Live } from "../src/internal/terminal/runTree.ts"
+import { Screen } from "../src/internal/terminal/screen.ts"
 import { screenOf } from "./screen.ts"
 
 const common = { toolscope: 1, session: "s", run: "r", epoch: 1, seq: 0, time: 0 } as const

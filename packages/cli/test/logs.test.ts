@@ -1,5 +1,5 @@
 import { assert, describe, it } from "vitest"
-import { nameOf } from "../src/internal/logs.ts"
+import { nameOf } from "../src/internal/sessions/logs.ts"
 
 describe("the name of a log in messages", () => {
   it.each([

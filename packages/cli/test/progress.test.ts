@@ -3,7 +3,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import type { Journal } from "@toolscope/core"
-import { Lines } from "../src/internal/progress.ts"
+import { Lines } from "../src/internal/terminal/progress.ts"
 
 const common = { toolscope: 1, session: "s", run: "r", epoch: 1, seq: 0 } as const
 

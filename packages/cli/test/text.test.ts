@@ -2,8 +2,8 @@
  * The text that the command writes to a terminal or a file.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { reportJson } from "../src/internal/jsonText.ts"
-import { clip, oneLine, paintFor, printable, table } from "../src/internal/text.ts"
+import { reportJson } from "../src/internal/terminal/jsonText.ts"
+import { clip, oneLine, paintFor, printable, table } from "../src/internal/terminal/text.ts"
 
 describe("text", () => {
   it("shows control characters instead of sending them, and keeps everything else", () => {

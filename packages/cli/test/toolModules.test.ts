@@ -7,7 +7,7 @@ import { RateLimit } from "@toolscope/node"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
-import { build } from "../src/internal/toolModules.ts"
+import { build } from "../src/internal/tools/toolModules.ts"
 
 for (const form of ["list", "layer"])
   it.effect(`a handover leaves a call that waits for its rate limit to the next owner, with tools in a ${form}`, () =>

@@ -3,10 +3,10 @@
  */
 import { Audit } from "@toolscope/lint"
 import { existsSync } from "node:fs"
-import type { AuditFlags } from "../internal/auditArguments.ts"
+import type { AuditFlags } from "../internal/args/auditArguments.ts"
 import { exitCodes } from "../internal/exitCodes.ts"
-import type { Output } from "../internal/output.ts"
-import { oneLine, type Paint, paintFor } from "../internal/text.ts"
+import type { Output } from "../internal/terminal/output.ts"
+import { oneLine, type Paint, paintFor } from "../internal/terminal/text.ts"
 
 export const audit = async ({ dir, json, sarif }: AuditFlags, output: Output): Promise<number> => {
   const fault =

@@ -4,12 +4,12 @@
 import { Eval, Render, Scenario } from "@toolscope/eval"
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
-import type { EvalFlags } from "../internal/arguments.ts"
+import type { EvalFlags } from "../internal/args/arguments.ts"
 import { exitCodes } from "../internal/exitCodes.ts"
-import type { Output } from "../internal/output.ts"
 import { describe } from "../internal/refusal.ts"
-import * as Signals from "../internal/signals.ts"
-import { oneLine } from "../internal/text.ts"
+import * as Signals from "../internal/run/signals.ts"
+import type { Output } from "../internal/terminal/output.ts"
+import { oneLine } from "../internal/terminal/text.ts"
 
 export const evaluate = async (flags: EvalFlags, output: Output): Promise<number> => {
   const all = Scenario.all()

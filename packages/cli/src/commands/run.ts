@@ -6,19 +6,26 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import { approvalOptions } from "../internal/approvals.ts"
-import type { RunFlags } from "../internal/arguments.ts"
-import type { Foreign } from "../internal/foreign.ts"
-import { checkJournal, type JournalFile } from "../internal/journalFile.ts"
-import { launch, openJournal, type Options, type Result as Ended, type Running, runToEnd } from "../internal/launch.ts"
-import type { Output } from "../internal/output.ts"
-import { decodePlan, type IsEarlier, readPlan } from "../internal/planFile.ts"
+import { approvalOptions } from "../internal/args/approvals.ts"
+import type { RunFlags } from "../internal/args/arguments.ts"
+import { checkJournal, type JournalFile } from "../internal/journal/journalFile.ts"
 import { decodeProgram } from "../internal/programFile.ts"
 import { type Fault, fault, Refusal } from "../internal/refusal.ts"
-import { newRunId } from "../internal/runId.ts"
-import { continuesEarlier, openSession, post } from "../internal/session.ts"
-import { loadAll, openAll, type Step } from "../internal/sources.ts"
-import { userName } from "../internal/user.ts"
+import {
+  launch,
+  openJournal,
+  type Options,
+  type Result as Ended,
+  type Running,
+  runToEnd
+} from "../internal/run/launch.ts"
+import { decodePlan, type IsEarlier, readPlan } from "../internal/run/planFile.ts"
+import { newRunId } from "../internal/run/runId.ts"
+import type { Foreign } from "../internal/run/uncaughtErrors.ts"
+import { continuesEarlier, openSession, post } from "../internal/sessions/openSession.ts"
+import { userName } from "../internal/sessions/user.ts"
+import type { Output } from "../internal/terminal/output.ts"
+import { loadAll, openAll, type Step } from "../internal/tools/sources.ts"
 
 export const run = (flags: RunFlags, output: Output, foreign: Foreign, options: Options): Promise<number> =>
   launch({ runId: newRunId(), flags, output, foreign, options }, (running) => program(running, flags))
@@ -28,7 +35,7 @@ const program = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusa
 
 const elsewhere = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
-    const { misplaced, runRemote } = yield* Effect.promise(() => import("../internal/remote.ts"))
+    const { misplaced, runRemote } = yield* Effect.promise(() => import("../internal/run/remote.ts"))
     const file = yield* Effect.promise(() => readPlan(flags.plan, () => Effect.succeed(false)))
     const journal = yield* journalOf(running, flags)
     const onlyPlans = fault("remove --remote: a server runs only plans, not programs", "BadUsage")
@@ -40,7 +47,7 @@ const elsewhere = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refu
 const here = (running: Running, flags: RunFlags): Effect.Effect<Ended, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const tracing =
-      flags.trace === undefined ? undefined : yield* Effect.promise(() => import("../internal/traceFile.ts"))
+      flags.trace === undefined ? undefined : yield* Effect.promise(() => import("../internal/journal/traceFile.ts"))
     const journal = yield* journalOf(running, flags)
     // without its journal, we cannot tell which session the command means
     const hasSession = journal.faults.length === 0

@@ -4,8 +4,8 @@
 import { PlanDocument, Snapshot } from "@toolscope/core"
 import { Format } from "@toolscope/trace"
 import * as Schema from "effect/Schema"
-import type { SchemaFlags } from "../internal/arguments.ts"
-import type { Output } from "../internal/output.ts"
+import type { SchemaFlags } from "../internal/args/arguments.ts"
+import type { Output } from "../internal/terminal/output.ts"
 
 const of = (schema: Schema.Constraint): object => {
   const { definitions, schema: root } = Schema.toJsonSchemaDocument(schema)

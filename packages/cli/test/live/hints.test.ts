@@ -3,7 +3,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import { execFileSync } from "node:child_process"
-import { shellLine } from "../../src/internal/shell.ts"
+import { shellLine } from "../../src/internal/terminal/shell.ts"
 import { fixture, folder, inProcess } from "../command.ts"
 
 const wordsOf = (line: string) =>

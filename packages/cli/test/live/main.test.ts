@@ -8,7 +8,7 @@ import * as Exit from "effect/Exit"
 import { execFile } from "node:child_process"
 import { cpSync, mkdirSync, readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
-import { JournalFile } from "../../src/internal/journalFile.ts"
+import { JournalFile } from "../../src/internal/journal/journalFile.ts"
 import { call, fixture, folder, inProcess } from "../command.ts"
 
 /** The function that receives everything that is written to standard output. */

@@ -6,7 +6,7 @@ import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import type * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { type ApprovalFlags, approvalFlags } from "../approvalArguments.ts"
+import { type ApprovalFlags, approvalFlags } from "../args/approvalArguments.ts"
 
 export interface LegacyFlags {
   /** The file for the snapshot of a suspended run. With it, the run has no log. */

@@ -23,7 +23,7 @@ import {
 import { basename, dirname, join } from "node:path"
 import { tmpdir } from "node:os"
 import { describe, type Fault, fault } from "../refusal.ts"
-import type { Step } from "../sources.ts"
+import type { Step } from "../tools/sources.ts"
 
 export interface SnapshotFile {
   /** The real path, so that two names of one file share a claim. */

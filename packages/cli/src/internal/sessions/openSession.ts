@@ -10,12 +10,12 @@ import type * as Scope from "effect/Scope"
 import { existsSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import type { RunFlags } from "../args/arguments.ts"
+import { fault, Refusal } from "../refusal.ts"
+import { newRunId } from "../run/runId.ts"
 import { type Given, readAnswers } from "./answers.ts"
-import type { RunFlags } from "./arguments.ts"
 import { type Choice, chooseSession, claim, fromJournal } from "./choice.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "./logs.ts"
-import { fault, Refusal } from "./refusal.ts"
-import { newRunId } from "./runId.ts"
 
 export interface Stored extends Choice {
   readonly log: Log.Log

@@ -4,7 +4,7 @@
  */
 import type { Question } from "@toolscope/core"
 import { describeAnswer, describeParams } from "@toolscope/node/Questions"
-import { clip, oneLine, table } from "./text.ts"
+import { clip, oneLine, table } from "../terminal/text.ts"
 
 export interface Suspension {
   readonly questions: ReadonlyArray<Question.Question>

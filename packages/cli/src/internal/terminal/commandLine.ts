@@ -1,9 +1,9 @@
 /**
  * Lines that a user can paste into a shell.
  */
-import { approvalWords } from "./approvals.ts"
-import type { RunFlags } from "./arguments.ts"
-import { nameOf } from "./logs.ts"
+import { approvalWords } from "../args/approvals.ts"
+import type { RunFlags } from "../args/arguments.ts"
+import { nameOf } from "../sessions/logs.ts"
 import { flag, shellLine } from "./shell.ts"
 
 /** The line that runs this plan in a stored session. Without a `log`, it uses the default one. */

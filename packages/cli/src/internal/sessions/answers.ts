@@ -11,8 +11,8 @@ import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaRepresentation from "effect/SchemaRepresentation"
 import * as Struct from "effect/Struct"
 import { isDeepStrictEqual } from "node:util"
-import { type Fault, fault } from "./refusal.ts"
-import type { Step } from "./sources.ts"
+import { type Fault, fault } from "../refusal.ts"
+import type { Step } from "../tools/sources.ts"
 
 export interface Given {
   readonly answers: { readonly [id: string]: unknown }

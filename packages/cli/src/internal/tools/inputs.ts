@@ -5,7 +5,7 @@
 import type { Config } from "@toolscope/mcp"
 import { createInterface } from "node:readline/promises"
 import { Writable } from "node:stream"
-import { oneLine } from "./text.ts"
+import { oneLine } from "../terminal/text.ts"
 
 export const ask = async (
   inputs: ReadonlyArray<Config.Input>,

@@ -1,9 +1,9 @@
 /**
  * Catches errors that tools throw outside their calls, for example in a timer, so that we can still print the report.
  */
-import type { Output } from "./output.ts"
-import { describe } from "./refusal.ts"
-import { oneLine } from "./text.ts"
+import { describe } from "../refusal.ts"
+import type { Output } from "../terminal/output.ts"
+import { oneLine } from "../terminal/text.ts"
 
 export interface Foreign {
   /** The first error that was thrown outside any call. */

@@ -8,7 +8,7 @@ import * as Latch from "effect/Latch"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Writable } from "node:stream"
-import type { Running } from "./launch.ts"
+import type { Running } from "../run/launch.ts"
 import { Lines } from "./progress.ts"
 import { paintFor } from "./text.ts"
 
@@ -29,7 +29,7 @@ export const openDisplay = (
   Effect.acquireRelease(
     Effect.promise(async (): Promise<Display> => {
       if (flags.quiet) return { note: () => {}, recall: () => {}, close: () => {} }
-      if (isScreen()) return (await import("./live.ts")).open(paintFor(process.stderr), isAsking)
+      if (isScreen()) return (await import("./runTree.ts")).open(paintFor(process.stderr), isAsking)
       const lines = new Lines(Date.now())
       let held: Array<string> = []
       const print = () => {

@@ -5,7 +5,7 @@ import { PlanDocument } from "@toolscope/core"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { fault, Refusal } from "./refusal.ts"
+import { fault, Refusal } from "../refusal.ts"
 
 /** Reads a duration in every spelling that a plan may use. */
 export const durationOf = (text: string): Option.Option<Duration.Duration> => {

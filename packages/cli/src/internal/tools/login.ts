@@ -2,8 +2,8 @@
  * Lets a person log in at an MCP server: prints the address, and opens it in a browser if there is one.
  */
 import { spawn } from "node:child_process"
-import type { Output } from "./output.ts"
-import { oneLine } from "./text.ts"
+import type { Output } from "../terminal/output.ts"
+import { oneLine } from "../terminal/text.ts"
 
 export const showLogin =
   (output: Output) =>

@@ -8,8 +8,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net"
 import { Readable } from "node:stream"
 import { pipeline } from "node:stream/promises"
-import type { Output } from "./output.ts"
-import { fault, Refusal } from "./refusal.ts"
+import { fault, Refusal } from "../refusal.ts"
+import type { Output } from "../terminal/output.ts"
 
 type Handler = (request: Request) => Promise<Response>
 

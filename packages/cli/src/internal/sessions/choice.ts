@@ -7,12 +7,12 @@
 import { type Plan, Session, SessionError } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
-import type { RunFlags } from "./arguments.ts"
-import { runLine } from "./commandLine.ts"
-import { unfinishedIn } from "./journalFile.ts"
+import type { RunFlags } from "../args/arguments.ts"
+import { unfinishedIn } from "../journal/journalFile.ts"
+import { fault, Refusal } from "../refusal.ts"
+import { newRunId } from "../run/runId.ts"
+import { runLine } from "../terminal/commandLine.ts"
 import { nameOf, orRefuse } from "./logs.ts"
-import { fault, Refusal } from "./refusal.ts"
-import { newRunId } from "./runId.ts"
 import { isAlive, isOver, isTaken, type Summary, summaryOf } from "./summary.ts"
 
 export interface Choice {

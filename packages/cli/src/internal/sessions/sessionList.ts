@@ -4,12 +4,12 @@
  */
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
+import type { ListFlags } from "../args/sessionsArguments.ts"
+import { timeOf } from "../args/time.ts"
+import { fault, Refusal } from "../refusal.ts"
+import { flag, shellLine } from "../terminal/shell.ts"
 import { nameOf, orRefuse } from "./logs.ts"
-import { fault, Refusal } from "./refusal.ts"
-import type { ListFlags } from "./sessionsArguments.ts"
-import { flag, shellLine } from "./shell.ts"
 import { type Summary, summaryOf } from "./summary.ts"
-import { timeOf } from "./time.ts"
 
 export interface Listed {
   readonly found: ReadonlyArray<Summary>

@@ -1,7 +1,7 @@
 /**
  * How much a host reads about the tools that `toolscope mcp` offers, because its model pays for every token of that list. Pure.
  */
-import { table } from "./text.ts"
+import { table } from "../terminal/text.ts"
 
 export interface Size {
   /** A server, or another part of the list. */

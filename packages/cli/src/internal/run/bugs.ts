@@ -4,7 +4,7 @@
 import { CallError, type FanoutError, type Report } from "@toolscope/core"
 import { isAbsolute, relative } from "node:path"
 import { fileURLToPath } from "node:url"
-import { clip, oneLine } from "./text.ts"
+import { clip, oneLine } from "../terminal/text.ts"
 
 /** One bug in a large plan may hit every call. */
 const maxBugs = 10

@@ -5,7 +5,7 @@
  */
 import { Contract } from "@toolscope/core"
 import type { McpTools } from "@toolscope/mcp"
-import { oneLine } from "./text.ts"
+import { oneLine } from "../terminal/text.ts"
 
 type Json = { readonly [key: string]: unknown }
 

@@ -7,10 +7,10 @@ import * as Effect from "effect/Effect"
 import { existsSync, statSync } from "node:fs"
 import { access, constants, open, type FileHandle } from "node:fs/promises"
 import { dirname } from "node:path"
+import { describe, type Fault, fault } from "../refusal.ts"
+import type { Output } from "../terminal/output.ts"
 import { eventOf, nextSeqIn, type Survey, survey, type Unfinished } from "./journalReader.ts"
 import { encode, encodingOf, startOfLastLine } from "./lines.ts"
-import type { Output } from "./output.ts"
-import { describe, type Fault, fault } from "./refusal.ts"
 
 /** The approximate size of a batch. */
 const batchChars = 1_000_000

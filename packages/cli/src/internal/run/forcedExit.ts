@@ -1,11 +1,11 @@
 /**
  * Prints what we know when the command ends at once: the unfinished calls and, with `--json`, a report. Never waits.
  */
-import type { Output } from "./output.ts"
-import { reportJson } from "./jsonText.ts"
+import { reportJson } from "../terminal/jsonText.ts"
+import type { Output } from "../terminal/output.ts"
+import { sessionFlag } from "../terminal/shell.ts"
+import { oneLine, table } from "../terminal/text.ts"
 import type { Scene } from "./scene.ts"
-import { sessionFlag } from "./shell.ts"
-import { oneLine, table } from "./text.ts"
 
 const maxLines = 20
 

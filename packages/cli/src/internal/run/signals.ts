@@ -4,7 +4,7 @@
  *
  * By default, Node would end the process at the first signal, and some MCP servers that we started would keep running.
  */
-import { exitCodes, type Signal, signals } from "./exitCodes.ts"
+import { exitCodes, type Signal, signals } from "../exitCodes.ts"
 
 const names = Object.keys(signals) as ReadonlyArray<Signal>
 

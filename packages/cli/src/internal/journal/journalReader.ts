@@ -7,9 +7,9 @@
 import { ExactJson, type Journal, TextFile } from "@toolscope/core"
 import { isObject } from "effect/Predicate"
 import { existsSync, statSync } from "node:fs"
+import { describe } from "../refusal.ts"
+import { oneLine } from "../terminal/text.ts"
 import { type Line, readLines } from "./lines.ts"
-import { describe } from "./refusal.ts"
-import { oneLine } from "./text.ts"
 
 const maxNamed = 5
 

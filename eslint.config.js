@@ -10,6 +10,7 @@ export default tseslint.config(
       "**/node_modules/**",
       "**/.cache/**",
       "packages/eval/peers/**",
+      "packages/*/test/frameworks/**",
       "packages/examples/demo/trip.ts",
       "packages/compat/released/**"
     ]

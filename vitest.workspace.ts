@@ -3,11 +3,14 @@
 // The folder of a test says what the test needs. Each package has a project for each kind:
 // - `test/` (project `core`): runs in this process, in virtual time. Workers are reused. `npm test` runs these.
 // - `test/live/` (`core:live`): starts processes or servers, or needs the real clock.
-// - `test/proof/` (`core:proof`): works for minutes. `npm run test:all` runs all three kinds.
+// - `test/proof/` (`core:proof`): works for minutes.
+// - `test/frameworks/` (`adk:frameworks`): runs a real agent framework, which is first installed into packages/eval/peers.
+// `npm run test:all` runs all four kinds.
 import { existsSync, readdirSync } from "node:fs"
 import { fileURLToPath } from "node:url"
-import { defineConfig } from "vitest/config"
+import { defineConfig, type Plugin } from "vitest/config"
 import type { Reporter } from "vitest/node"
+import { isFramework } from "./packages/eval/peers/resolve.ts"
 
 const packages = new URL("./packages/", import.meta.url)
 
@@ -15,7 +18,7 @@ const kinds = [
   {
     suffix: "",
     folder: "test",
-    exclude: ["test/{live,proof}/**"],
+    exclude: ["test/{live,proof,frameworks}/**"],
     isolate: false,
     setupFiles: ["../../vitest.virtualTime.ts"],
     minutes: 2,
@@ -31,13 +34,33 @@ const kinds = [
     minutes: 4,
     retry: Number(process.env.TOOLSCOPE_RETRY ?? 0)
   },
-  { suffix: ":proof", folder: "test/proof", exclude: [], isolate: false, setupFiles: [], minutes: 10, retry: 0 }
+  { suffix: ":proof", folder: "test/proof", exclude: [], isolate: false, setupFiles: [], minutes: 10, retry: 0 },
+  {
+    suffix: ":frameworks",
+    folder: "test/frameworks",
+    exclude: [],
+    isolate: false,
+    setupFiles: [],
+    minutes: 4,
+    retry: Number(process.env.TOOLSCOPE_RETRY ?? 0)
+  }
 ]
 
 /** Names the tests that passed only when they were repeated. */
 const flaky: Reporter = {
   onTestCaseResult: (test) => {
     if (test.diagnostic()?.flaky === true) console.log(`FLAKY ${test.module.relativeModuleId} > ${test.fullName}`)
+  }
+}
+
+const peers = fileURLToPath(new URL("eval/peers/install.ts", packages))
+
+/** Finds the frameworks beside the scoreboard. */
+const frameworks: Plugin = {
+  name: "frameworks",
+  enforce: "pre",
+  resolveId(specifier) {
+    return isFramework(specifier) ? this.resolve(specifier, peers, { skipSelf: true }) : undefined
   }
 }
 
@@ -51,6 +74,7 @@ export default defineConfig({
         .map(({ exclude, folder, isolate, minutes, retry, setupFiles, suffix }) => ({
           extends: false,
           root: fileURLToPath(new URL(`${name}/`, packages)),
+          plugins: suffix === ":frameworks" ? [frameworks] : [],
           ssr: { resolve: { conditions: ["@toolscope/source"] } },
           test: {
             name: name + suffix,
@@ -58,6 +82,7 @@ export default defineConfig({
             exclude,
             isolate,
             setupFiles,
+            globalSetup: suffix === ":frameworks" ? [peers] : [],
             retry,
             // Only tests that hang take so long.
             testTimeout: minutes * 60_000,

@@ -3,7 +3,8 @@
 export const purposes = {
   "": {
     "Run plans": "@toolscope/core @toolscope/promise @toolscope/effect3",
-    "Connect models": "@toolscope/agent @toolscope/ai-sdk @toolscope/code",
+    "Connect models":
+      "@toolscope/agent @toolscope/ai-sdk @toolscope/langgraph @toolscope/openai-agents @toolscope/adk @toolscope/adapter @toolscope/code",
     "Connect tools": "@toolscope/mcp @toolscope/node",
     "Survive restarts": "@toolscope/durable @toolscope/cluster",
     "Observe and test": "@toolscope/trace @toolscope/testing @toolscope/eval @toolscope/lint",
@@ -31,7 +32,7 @@ export const purposes = {
     "Plan and run":
       "run runCall runAtomic Atomic AtomicOptions unwrap reportOf call all advisory quorum firstSuccess settled atomic deadline Plan Advisory CallOptions RunOptions FanoutOptions Budget Amounts Duration DurationUnit",
     "Replan within a session":
-      "openSession Session SessionOptions SessionFanoutOptions ReplanOptions WaitOptions SettledCall Usage",
+      "openSession checkSessionOptions Session SessionOptions SessionFanoutOptions ReplanOptions WaitOptions SettledCall Usage",
     "Run a durable program": "runSession openLog answer deny Log StoredSession SessionContext RunSessionOptions",
     "Ask people": "Question QuestionOptions Answers Approval Ask Asked AskForResult AskOptions AskResult",
     "Read results":

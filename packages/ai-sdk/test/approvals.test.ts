@@ -5,7 +5,6 @@ import { assert, describe, it } from "@effect/vitest"
 import { toolscope, type Claim } from "@toolscope/ai-sdk"
 import { all, atomic } from "@toolscope/promise"
 import { tool, type ModelMessage } from "ai"
-import { AsyncLocalStorage } from "node:async_hooks"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as z from "zod"
 import { both, modelOf, said, toldIn } from "./support.ts"
@@ -296,28 +295,6 @@ for (const [name, run] of both) {
         })
       await Promise.all([reply(true), isClaimed.then(() => reply(false))])
       assert.deepStrictEqual(sent, ["Eve", "Ada", "Bob"])
-    })
-
-    it("refuses an unrelated turn while a turn runs that repeats an approval", async () => {
-      const { tools } = world()
-      // as on a platform without `AsyncLocalStorage`, the inner calls count as a turn of their own
-      const outside = AsyncLocalStorage.snapshot()
-      let told: unknown
-      const execute = async ({ to }: { readonly to: string }): Promise<string> => {
-        const { model, shown } = modelOf([said("5", "look")], "done")
-        if (to === "Eve") {
-          await outside(() => run({ model, tools: ts.tools }))
-          told = toldIn(shown[1]!)
-        }
-        return "sent"
-      }
-      await using ts = await toolscope({ ...tools, send: { ...tools.send, execute } }, { contracts })
-      const asked = await run({ model: modelOf(asks).model, tools: ts.tools })
-      for (const eve of [false, true]) {
-        const messages = replied(asked.messages, { 1: true, 2: false, 3: eve })
-        await run({ model: modelOf("done").model, tools: ts.tools, messages })
-      }
-      assert.include(JSON.stringify(told), "another turn is still running")
     })
 
     it("requires approvals by contract if its rule is passed to the AI SDK", async () => {

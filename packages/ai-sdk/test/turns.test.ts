@@ -417,14 +417,14 @@ for (const [name, run] of both) {
       await ts[Symbol.asyncDispose]()
     })
 
-    it("refuses a second turn while one is running", async () => {
+    it("runs a second turn after the one that is running", async () => {
       const tools = { slow: answers("A", 150) }
       await using ts = await toolscope(tools, { contracts: { slow: "readOnly" } })
       const first = run({ model: modelOf([said("1", "slow")]).model, tools: ts.tools })
       await sleep(40)
       const second = await run({ model: modelOf([said("2", "slow")]).model, tools: ts.tools })
       assert.deepStrictEqual(second.results, {
-        2: ["not started: another turn is still running: call toolscope() once for each conversation"]
+        2: ["A"]
       })
       assert.deepStrictEqual((await first).results, { 1: ["A"] })
     })

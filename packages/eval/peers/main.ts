@@ -3,14 +3,14 @@
  * runs every adapter of this folder and the runners of Toolscope on every scenario, and writes scoreboard.json and docs/evidence/scoreboard.md.
  * The exit code is 1 if an adapter could not run, or if Toolscope misses its full score.
  */
-import { spawnSync } from "node:child_process"
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
 import { format, resolveConfig } from "prettier"
 import * as Eval from "../src/Eval.ts"
 import * as Render from "../src/Render.ts"
 import { boardOf, pageOf } from "./board.ts"
+import install from "./install.ts"
 
 const here = new URL("./", import.meta.url)
 const helpers = [
@@ -20,7 +20,11 @@ const helpers = [
   "common.ts",
   "langchain-agent.ts",
   "langchain-shared.ts",
-  "main.ts"
+  "main.ts",
+  "install.ts",
+  "resolve.ts",
+  "toolscope-langchain-shared.ts",
+  "toolscope-shared.ts"
 ]
 
 const { values } = parseArgs({
@@ -31,19 +35,6 @@ const { values } = parseArgs({
     stdout: { type: "boolean" }
   }
 })
-
-const install = () => {
-  const installed = new URL("node_modules/.package-lock.json", here)
-  const lock = new URL("package-lock.json", here)
-  if (existsSync(installed) && statSync(installed).mtimeMs >= statSync(lock).mtimeMs) return
-  console.error("installing the peers, half a gigabyte, into packages/eval/peers …")
-  const { status } = spawnSync("npm", ["ci", "--ignore-scripts", "--no-audit", "--no-fund"], {
-    cwd: here,
-    stdio: ["ignore", 2, 2],
-    shell: process.platform === "win32"
-  })
-  if (status !== 0) throw new Error("the peers could not be installed: see above")
-}
 
 install()
 const adapters = readdirSync(here)

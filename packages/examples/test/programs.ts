@@ -37,13 +37,20 @@ const blocks = (file: string, text: string): ReadonlyArray<Program> =>
 /** Removes the stars of comments, but keeps the line numbers. */
 const withoutStars = (text: string): string => text.replaceAll(/^ *(\/\*\*|\*\/|\* ?)/gm, "")
 
-export const pages: ReadonlyArray<Program> = [join(root, "README.md"), ...walk(join(root, "docs"), ".md")].flatMap(
-  (file) => blocks(file, readFileSync(file, "utf8"))
+const inPages: ReadonlyArray<Program> = [join(root, "README.md"), ...walk(join(root, "docs"), ".md")].flatMap((file) =>
+  blocks(file, readFileSync(file, "utf8"))
 )
-export const comments: ReadonlyArray<Program> = readdirSync(join(root, "packages"))
+const inComments: ReadonlyArray<Program> = readdirSync(join(root, "packages"))
   .filter((name) => !["examples", "bench"].includes(name))
   .flatMap((name) => walk(join(root, "packages", name, "src"), ".ts"))
   .flatMap((file) => blocks(file, withoutStars(readFileSync(file, "utf8"))))
+
+const needsFramework = ({ code }: Program): boolean => /"@toolscope\/(langgraph|openai-agents|adk)"/.test(code)
+
+export const pages = inPages.filter((program) => !needsFramework(program))
+export const comments = inComments.filter((program) => !needsFramework(program))
+/** These need a framework that `npm ci` does not install. They run beside its newest version, in the test of the published packages. */
+export const withFrameworks = [...inPages, ...inComments].filter(needsFramework)
 
 /** Writes programs into a folder of this package, where they can import the other packages. Adds the path of each file. */
 export const write = (folder: string, programs: ReadonlyArray<Program>) => {

@@ -97,7 +97,7 @@ export type {
   StandardResult,
   StandardSchema
 } from "./internal/schema.ts"
-export { openSession } from "./internal/session.ts"
+export { checkSessionOptions, openSession } from "./internal/session.ts"
 export { SessionError } from "./internal/sessionError.ts"
 export type { SessionRefusal } from "./internal/sessionError.ts"
 export type {

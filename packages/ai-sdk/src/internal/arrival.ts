@@ -1,6 +1,7 @@
 /**
  * A call that waits for its result, from the moment in which the AI SDK runs its `execute`.
  */
+import { caveatOf, wordingOf } from "@toolscope/adapter"
 import {
   type CallReport,
   type ExecuteContext,
@@ -12,7 +13,6 @@ import {
 import type { FlexibleSchema, ToolExecutionOptions } from "ai"
 import { ToolCallError } from "./error.ts"
 import type { Reading } from "./reading.ts"
-import { caveatOf, wordingOf } from "./wording.ts"
 
 /** The result of a call, given once. */
 export type Result =

@@ -5,9 +5,9 @@
  * number when the tool's schema checks it, because the schema may turn it into something else. But we refuse the call only when it would run: the AI SDK
  * also checks stored messages with that schema, and they must stay valid.
  */
+import { jsonOf } from "@toolscope/adapter"
 import { ExactJson } from "@toolscope/promise"
 import { asSchema, type FlexibleSchema, jsonSchema, type LanguageModelMiddleware } from "ai"
-import { jsonOf } from "./json.ts"
 
 const mayBeRounded = (pointers: ReadonlyArray<string>): string =>
   `the number at ${pointers.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call`

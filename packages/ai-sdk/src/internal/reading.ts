@@ -4,9 +4,9 @@
  * The model never reads more than `resultLimits`, and gets a tool for the rest. If a call was stopped and answered all the same, the model reads
  * both.
  */
+import { hasJson, notShown, readingOn, resultJson, Room } from "@toolscope/adapter"
 import { Excerpt } from "@toolscope/promise"
 import { jsonSchema, type Tool, tool, type ToolExecutionOptions, type ToolSet } from "ai"
-import { hasJson, notShown, resultJson } from "./json.ts"
 
 type Given = { readonly toolCallId: string; readonly input: any; readonly output: any }
 type Output = Awaited<ReturnType<NonNullable<ToolSet[string]["toModelOutput"]>>>
@@ -22,17 +22,10 @@ interface Place {
   readonly from: number
 }
 
-/** The part of its limit that a turn has left. */
-interface Turn {
-  left: number
-  /** The calls whose results the model has not read. */
-  readonly waiting: Set<string>
-}
-
 export class Reading {
   private readonly limits: Excerpt.Limits
-  private readonly turns = new WeakMap<object, Turn>()
-  private readonly calls = new Map<string, { readonly turn: Turn; room?: number; caveat?: string }>()
+  private readonly turns = new WeakMap<object, Room>()
+  private readonly calls = new Map<string, { readonly turn: Room; caveat?: string }>()
   /** The texts that the model has read only in part. */
   private readonly texts = new Map<string, string>()
 
@@ -43,8 +36,8 @@ export class Reading {
   /** The model will read the result of this call. The calls of a turn have the same messages. */
   expect({ messages, toolCallId }: ToolExecutionOptions<any>): void {
     let turn = this.turns.get(messages)
-    if (turn === undefined) this.turns.set(messages, (turn = { left: this.limits.turn, waiting: new Set() }))
-    turn.waiting.add(toolCallId)
+    if (turn === undefined) this.turns.set(messages, (turn = new Room(this.limits)))
+    turn.expect(toolCallId)
     this.calls.set(toolCallId, { turn })
   }
 
@@ -83,13 +76,8 @@ export class Reading {
 
   /** The tool for the rest. How much fits is known when the turn has ended. */
   readonly readMore: Tool<Place, Place> = tool({
-    description: "Reads the part of a long result that was left out",
-    inputSchema: jsonSchema<Place>({
-      type: "object",
-      properties: { id: { type: "string" }, from: { type: "integer" } },
-      required: ["id", "from"],
-      additionalProperties: false
-    }),
+    description: readingOn.description,
+    inputSchema: jsonSchema<Place>(readingOn.parameters as never),
     execute: (place, options) => {
       this.expect(options)
       return place
@@ -116,10 +104,7 @@ export class Reading {
     const call = this.calls.get(id)
     // another process ran it, and the application sends its messages again
     if (call === undefined) return make(this.limits.call)
-    const { turn } = call
-    call.room ??= Math.min(this.limits.call, Math.floor(turn.left / Math.max(1, turn.waiting.size)))
-    if (turn.waiting.delete(id)) turn.left -= Math.min(length, call.room)
-    return make(call.room)
+    return make(call.turn.take(id, length))
   }
 }
 

@@ -2,9 +2,10 @@
  * `toolscope`: returns the same tools, whose `execute` now joins the other calls of its turn.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
+import { Gather, jsonOf, nobody } from "@toolscope/adapter"
 import { Excerpt, openSession, type Contract, type Tool } from "@toolscope/promise"
 import type { FlexibleSchema, ToolExecutionOptions, ToolSet } from "ai"
-import { asksByContract } from "./approvals.ts"
+import { approvalsIn, asksByContract } from "./approvals.ts"
 import { ApproveFirst } from "./approveFirst.ts"
 import { Arrival, type Requested } from "./arrival.ts"
 import { contractOf, derivedContract, isStreaming, toTool, type Definition } from "./bridge.ts"
@@ -12,15 +13,12 @@ import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
 import { Digits } from "./digits.ts"
 import { asking, limitOf, needsToolApproval } from "./expiry.ts"
-import { Gather } from "./gather.ts"
-import { jsonOf } from "./json.ts"
 import { Order } from "./order.ts"
 import { Reading } from "./reading.ts"
 import { makeAround } from "./scope.ts"
 import { streamed } from "./stream.ts"
 import { Turns } from "./turns.ts"
 import type { Options, Toolscope } from "./types.ts"
-import { nobody } from "./wording.ts"
 
 const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent", "onQuestion"] as const
 
@@ -87,10 +85,16 @@ export const toolscope = async <TOOLS extends ToolSet>(
   const turns = new Turns(session, bridged, byKey, options)
   const order = new Order(contracts, options.limits?.resources ?? {}, jsonOf)
   const approveFirst = options.approveFirst === true ? new ApproveFirst(contracts) : undefined
-  const gather = new Gather(options.gather ?? 100, (gathered) => {
-    approveFirst?.refuseEarly(gathered.messages, gathered.arrivals)
-    order.refuseOvertaking(gathered.messages, gathered.arrivals)
-    turns.run(gathered)
+  // The AI SDK passes all calls of a turn the same array of messages, and announces each through `onInputAvailable`.
+  const gather = new Gather<object, Arrival>({
+    patience: (missing = 0) => (missing === 0 ? 0 : (options.gather ?? 100)),
+    // it runs approved calls before it asks the model, so nothing else announces them
+    expected: (messages) => (Array.isArray(messages) ? [...approvalsIn(messages).keys()] : []),
+    onGathered: (messages, arrivals) => {
+      approveFirst?.refuseEarly(messages, arrivals)
+      order.refuseOvertaking(messages, arrivals)
+      turns.run(messages, arrivals)
+    }
   })
 
   const reading = new Reading(options.resultLimits ?? {})
@@ -100,7 +104,7 @@ export const toolscope = async <TOOLS extends ToolSet>(
     if (inside?.arrival.options.messages !== requested.options.messages) reading.expect(requested.options)
     const arrival = new Arrival(requested, inside, reading)
     approveFirst?.arrive(arrival)
-    if (refusal === undefined) gather.arrive(arrival)
+    if (refusal === undefined) gather.arrive(requested.options.messages, arrival)
     else {
       gather.withdraw(requested.options.messages, arrival.id)
       arrival.refuse(refusal)
@@ -179,7 +183,7 @@ const isExecutable = (definition: unknown): definition is Executable =>
 /** The state that the tools of one conversation share. */
 interface Conversation {
   readonly approveFirst: ApproveFirst | undefined
-  readonly gather: Gather
+  readonly gather: Gather<object, Arrival>
   readonly order: Order
   readonly reading: Reading
 }

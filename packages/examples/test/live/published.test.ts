@@ -4,8 +4,9 @@
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { readFileSync, writeFileSync } from "node:fs"
 import { dirname, join, posix } from "node:path"
+import { withFrameworks } from "../programs.ts"
 import { importsOf, packages, root } from "./published/packages.ts"
-import { install, type Packed, run } from "./published/project.ts"
+import { hasFramework, install, type Packed, run } from "./published/project.ts"
 
 let folder: string
 let packed: ReadonlyMap<string, Packed>
@@ -31,7 +32,9 @@ const bundled = ["--bundle", "--platform=node", "--log-level=warning"]
 const external = ["@toolscope/node", "@toolscope/lint"]
 
 describe.concurrent("a published package", { timeout: 600_000 }, () => {
-  for (const { manifest, name, readme } of packages) {
+  for (const each of packages) {
+    const { manifest, name, readme } = each
+    const bundling = it.skipIf(hasFramework(each))
     const at = () => packed.get(name)!
 
     it(`contains what it needs and nothing else: ${name}`, () => {
@@ -83,7 +86,7 @@ describe.concurrent("a published package", { timeout: 600_000 }, () => {
 
     it(`is loaded by require(): ${name}`, () => passes("node", ["entries.cjs"], at().cwd))
 
-    it(`is loaded by require() from a bundle: ${name}`, async () => {
+    bundling(`is loaded by require() from a bundle: ${name}`, async () => {
       const { cwd } = at()
       await passes(tool("esbuild"), ["entries.cjs", "--outfile=bundle.cjs", ...bundled], cwd)
       await passes("node", ["bundle.cjs"], cwd)
@@ -98,7 +101,7 @@ describe.concurrent("a published package", { timeout: 600_000 }, () => {
 
     it(`does what its README says: ${name}`, () => prints(program))
 
-    it(`does the same bundled by esbuild: ${name}`, async () => {
+    bundling(`does the same bundled by esbuild: ${name}`, async () => {
       // `ai` and others call `require`, which a bundled ES module must create itself.
       const banner = `import { createRequire } from "node:module"; const require = createRequire(import.meta.url)`
       const args = [program, "--format=esm", `--banner:js=${banner}`, "--outfile=esbuild.mjs", ...bundled]
@@ -106,7 +109,7 @@ describe.concurrent("a published package", { timeout: 600_000 }, () => {
       await prints("esbuild.mjs")
     })
 
-    it(`does the same bundled by Vite: ${name}`, async () => {
+    bundling(`does the same bundled by Vite: ${name}`, async () => {
       const { cwd } = at()
       const config = {
         ssr: { noExternal: true, external },
@@ -122,6 +125,19 @@ describe.concurrent("a published package", { timeout: 600_000 }, () => {
       await prints("vite.mjs")
     })
   }
+
+  it("runs the examples of its pages beside the newest framework, with their types", async () => {
+    const cwd = join(folder, "frameworks")
+    assert.isAbove(withFrameworks.length, 3)
+    const files = withFrameworks.map(({ code }, i) => (writeFileSync(join(cwd, `page${i}.mts`), code), `page${i}.mts`))
+    // one process, because loading a framework takes seconds
+    const main = files.map((file) => `await import("./${file}")\nconsole.log("---")\n`).join("")
+    writeFileSync(join(cwd, "pages.mjs"), main)
+    const { all, out } = await run("node", ["pages.mjs"], cwd)
+    assert.strictEqual(out, withFrameworks.map(({ prints = [] }) => [...prints, "---\n"].join("\n")).join(""), all)
+    const flags = ["--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"]
+    await passes("node", [join(root, "node_modules/ts7/bin/tsc"), ...flags, ...files], cwd)
+  })
 
   it("isolates tools in a worker too: @toolscope/node", async () => {
     const { cwd } = packed.get("@toolscope/node")!

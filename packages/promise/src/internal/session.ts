@@ -75,6 +75,15 @@ export const openSession = (options: SessionOptions): Promise<Session> =>
     resolve(open(options))
   })
 
+/**
+ * Throws the `TypeError` with which `openSession` would reject these options. Use it where sessions are opened later, to fail at start.
+ *
+ * @since 0.2.0
+ */
+export const checkSessionOptions = (options: SessionOptions): void => {
+  void open(options).close()
+}
+
 const open = (options: SessionOptions): Session => {
   checkSession(options)
   const { onEvent, signal, tools } = options

@@ -87,13 +87,14 @@ export const install = async (): Promise<{ readonly folder: string; readonly pac
     return cwd
   }
   const onEffect3 = packages.filter(isOnEffect3)
-  const onEffect4 = packages.filter((each) => !onEffect3.includes(each))
+  const onEffect4 = packages.filter((each) => !onEffect3.includes(each) && !hasFramework(each))
   const others = Object.fromEntries(onEffect4.map((each) => [each.name, tarballs[each.name]]))
-  const [effect4, effect3] = await Promise.all([
+  const [effect4, effect3, frameworks] = await Promise.all([
     // Forces the newest `effect` even on packages that do not accept it yet. The tests show if they could.
     installIn("effect4", onEffect4, { effect: "$effect" }),
     // their dependencies are not in the registry yet
     installIn("effect3", onEffect3, others),
+    installIn("frameworks", packages.filter(hasFramework), tarballs),
     (async () => {
       write(join(folder, "tools"), [["package.json", JSON.stringify({ dependencies: tools })]])
       await succeed("npm", ["install", ...quiet], join(folder, "tools"))
@@ -104,7 +105,7 @@ export const install = async (): Promise<{ readonly folder: string; readonly pac
     const each = packages.find((one) => one.name === name)!
     const paths = files.map(({ path }) => path)
     const entries = entriesOf(each, paths)
-    const cwd = join(isOnEffect3(each) ? effect3 : effect4, each.folder)
+    const cwd = join(isOnEffect3(each) ? effect3 : hasFramework(each) ? frameworks : effect4, each.folder)
     write(cwd, [
       ...each.readme.files,
       ["entries.cjs", entries.map((entry) => `require(${JSON.stringify(entry)})\n`).join("")],
@@ -114,6 +115,9 @@ export const install = async (): Promise<{ readonly folder: string; readonly pac
   })
   return { folder, packed: new Map(packed) }
 }
+
+/** These frameworks are too large to bundle, and to check with every compiler, so their adapters get a project of their own. */
+export const hasFramework = ({ folder }: Package): boolean => ["langgraph", "openai-agents", "adk"].includes(folder)
 
 const isOnEffect3 = ({ manifest }: Package) => manifest.peerDependencies?.["effect"]?.startsWith("^3") === true
 

@@ -14,6 +14,7 @@ export const jsonOf = (input: unknown): unknown => {
 const replacer = (_: string, u: unknown): unknown =>
   typeof u === "bigint" ? String(u) : u instanceof Set || u instanceof Map ? [...u] : u
 
+/** Whether `JSON.stringify` accepts the value. */
 export const hasJson = (value: unknown): boolean => {
   try {
     JSON.stringify(value)
@@ -42,5 +43,6 @@ export const resultJson = (value: unknown): unknown => {
   }
 }
 
+/** The text for the model in place of a value that cannot be written. */
 export const notShown = (error: unknown): string =>
   `The call succeeded, so do not repeat it. Its value cannot be shown: ${error instanceof Error ? error.message : "it is not JSON"}`

@@ -1,0 +1,199 @@
+/**
+ * Runs the attempts of a call that has joined a turn, and turns its report into its result.
+ */
+import {
+  contract,
+  Judgement,
+  tool,
+  type CallReport,
+  type Contract,
+  type ExecuteContext,
+  type Question,
+  type StandardSchema,
+  type Tool
+} from "@toolscope/promise"
+import { AsyncLocalStorage } from "node:async_hooks"
+import { defined, type Member } from "./conversation.ts"
+import { type CallSettings, type Preset, Reply, type Request, type Result, type Settings } from "./types.ts"
+import { caveatOf, wordingOf } from "./wording.ts"
+
+/** An attempt whose tool has not ended. */
+interface Live {
+  readonly call: Joined
+  context: ExecuteContext | undefined
+}
+
+const attempts = new AsyncLocalStorage<Live>()
+
+/**
+ * Inside a tool: what Toolscope adds to the framework's arguments, such as `commit`, the idempotency key, the number of the attempt, `spend` and
+ * `fanout`. Returns `undefined` outside of a call that an adapter runs.
+ *
+ * @example
+ * ```ts
+ * import { currentContext, Turns } from "@toolscope/adapter"
+ *
+ * const run = async () => currentContext()?.attempt
+ * const { value } = await new Turns("example").join({ conversation: "c", turn: "1", id: "a", tool: "count", input: {}, run })
+ * console.log(value, await run()) // => 1 undefined
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const currentContext = (): ExecuteContext | undefined => attempts.getStore()?.context
+
+/** The call whose tool is running the current code. */
+export const currentCall = (): Joined | undefined => {
+  const live = attempts.getStore()
+  return live?.context === undefined ? undefined : live.call
+}
+
+/** We assume the worst of a tool without a contract. */
+export const careful: Contract = { effect: "destructive", openWorld: true, asserted: "default" }
+
+export const contractOf = (said: Preset | Contract | undefined): Contract =>
+  said === undefined ? careful : typeof said === "string" ? contract[said] : said
+
+/** The framework has checked the input, against any schema that it accepts. */
+const anything: StandardSchema<any> = {
+  "~standard": { version: 1, vendor: "toolscope", validate: (value) => ({ value }) }
+}
+
+/** The answer of an attempt, with the schema that checks it. */
+type Answer = readonly [answer: unknown, schema: StandardSchema | undefined]
+
+const checked: StandardSchema = {
+  "~standard": {
+    version: 1,
+    vendor: "toolscope",
+    validate: (given) => {
+      const [value, schema] = given as Answer
+      return schema === undefined ? { value } : schema["~standard"].validate(value)
+    }
+  }
+}
+
+/** The tool that plans call in place of the framework's. It finds its call by the idempotency key. */
+export const toTool = (name: string, said: Contract, settings: Settings, callOf: (key: string) => Joined): Tool => {
+  const { cost, result, retry, timeout, totalTimeout } = settings
+  return tool({
+    name,
+    parameters: anything,
+    result: checked,
+    contract: said,
+    ...defined({ cost, retry, timeout, totalTimeout }),
+    execute: (_: unknown, context: ExecuteContext) => callOf(context.idempotencyKey).attempt(context, result)
+  }) as Tool
+}
+
+/** A call from its arrival to its result. */
+export class Joined implements Member {
+  readonly id: string
+  readonly tool: string
+  readonly input: unknown
+  readonly settings: CallSettings | undefined
+  readonly request: Request
+  readonly result: Promise<Result>
+  given: Result | undefined
+  /** What the latest attempt returned. */
+  private output: unknown
+  private readonly resolve: (result: Result) => void
+  /** Frameworks keep their configuration and spans in the asynchronous context of a call. */
+  private readonly inContext = AsyncLocalStorage.snapshot()
+
+  constructor(request: Request, settings: CallSettings | undefined) {
+    const { promise, resolve } = Promise.withResolvers<Result>()
+    this.id = request.id
+    this.tool = request.tool
+    this.input = request.input
+    this.settings = settings
+    this.request = request
+    this.result = promise
+    this.resolve = resolve
+  }
+
+  async attempt(context: ExecuteContext, schema: StandardSchema | undefined): Promise<Answer> {
+    const { answerOf, run, settings } = this.request
+    const { signal } = context
+    const stop = new AbortController()
+    const onStop = () => stop.abort(this.reasonOf(signal))
+    if (signal.aborted) onStop()
+    else signal.addEventListener("abort", onStop, { once: true })
+    const live: Live = { call: this, context }
+    let output: unknown
+    this.output = undefined
+    try {
+      this.output = output = await this.inContext(() => attempts.run(live, run, stop.signal))
+    } catch (error) {
+      // The tool has stopped because of the signal. That is not an error.
+      throw signal.aborted && error === stop.signal.reason ? signal.reason : error
+    } finally {
+      live.context = undefined
+      signal.removeEventListener("abort", onStop)
+    }
+    if (!(output instanceof Reply))
+      return [answerOf === undefined ? output : answerOf(output), schema ?? settings?.result]
+    // Nobody answers this question. It gives the call no verdict, frees its permits, and lets the fan-out be suspended.
+    if (output.kind === "paused") await context.ask({ prompt: "paused", schema: anything, mayRestart: true })
+    throw new Error(output.message)
+  }
+
+  settle(report: CallReport, questions: ReadonlyArray<Question>): void {
+    if (this.given !== undefined) return
+    const { leftBehind: isRunning, outcome } = report
+    const judgement = Judgement.of(report)
+    const common = { outcome, isRunning, report, stands: false, mayHaveActed: false }
+    if (judgement.stands) {
+      return this.give({ ...common, stands: true, value: this.output, message: caveatOf(report, judgement) })
+    }
+    const reply = this.output instanceof Reply ? this.output : undefined
+    if (reply?.kind === "paused" && (outcome === "Suspended" || this.request.keepsPause === true))
+      return this.give({ ...common, outcome: "Suspended", reply })
+    if (outcome === "Suspended" && report.attempts === 0)
+      return this.refuse("another call of its turn waits for a person")
+    // The core counts a call as acting from its start, but here the framework knows better.
+    if (
+      reply !== undefined &&
+      reply.kind !== "failed" &&
+      report.attempts === 1 &&
+      report.contract.commit !== "marked"
+    ) {
+      if (reply.kind !== "paused") {
+        const outcome = reply.kind === "denied" ? "Denied" : "Failed"
+        return this.give({ ...common, outcome, reply, message: reply.message })
+      }
+      const before = report.contract.effect === "none" ? "" : "; whatever it did before it asked remains"
+      const message = `stopped while it waited for a person: ${report.stoppedBy?.reason ?? "it was no longer needed"}${before}`
+      return this.give({ ...common, outcome: "Cancelled", message })
+    }
+    this.give({
+      ...common,
+      message: wordingOf(this.request.hidesErrors === true ? withoutError(report) : report, questions),
+      cause: reply === undefined ? report.error?.cause : undefined,
+      reply: outcome === "Failed" && report.error?._tag === "Rejected" ? reply : undefined,
+      mayHaveActed: judgement.mayStillAct || (judgement.changes !== "none" && judgement.changes !== "undone")
+    })
+  }
+
+  refuse(why: string, cause?: unknown): void {
+    if (this.given !== undefined) return
+    const message = `not started: ${why}`
+    this.give({ outcome: "Skipped", stands: false, message, cause, mayHaveActed: false, isRunning: false })
+  }
+
+  private give(result: Omit<Result, "id" | "tool">): void {
+    this.given = { id: this.id, tool: this.tool, ...result }
+    this.resolve(this.given)
+  }
+
+  /** The reason that the framework itself would give, or an `AbortError`, which libraries recognise. */
+  private reasonOf({ reason }: AbortSignal): unknown {
+    const own = [this.request.signal, this.request.abandon].find((signal) => signal?.aborted)
+    return own?.reason ?? Object.assign(new Error(reason.reason, { cause: reason }), { name: "AbortError" })
+  }
+}
+
+const withoutError = (report: CallReport): CallReport =>
+  report.error === undefined || report.error._tag === "TimedOut"
+    ? report
+    : { ...report, error: { ...report.error, cause: new Error("an error occurred while running the tool") } }

@@ -1,0 +1,211 @@
+/**
+ * Runs the turns of one conversation: calls of a turn → plan of the application → fan-out → one result for each call.
+ *
+ * - One at a time: a turn waits for the turns before it, unless a running call made its calls. It then runs as part of that call.
+ * - Early results: each call gets its result as soon as it settles, at the latest with the report.
+ */
+import {
+  all,
+  call,
+  Judgement,
+  settled,
+  SessionError,
+  type CallReport,
+  type ExecuteContext,
+  type LeftBehind,
+  type Plan,
+  type Question,
+  type Report,
+  type Session,
+  type Tool
+} from "@toolscope/promise"
+import { jsonOf } from "./json.ts"
+import { pathsOf } from "./paths.ts"
+import type { Call, CallSettings, TurnOptions } from "./types.ts"
+
+/**
+ * A call that waits for its result. Only the first of `settle` and `refuse` may count.
+ *
+ * @since 0.2.0
+ */
+export interface Member {
+  readonly id: string
+  readonly tool: string
+  readonly input: unknown
+  /** Settings that the framework has for this call. */
+  readonly settings?: CallSettings | undefined
+  /** `questions` are those of its fan-out. */
+  readonly settle: (report: CallReport, questions: ReadonlyArray<Question>) => void
+  /** The call did not start. */
+  readonly refuse: (why: string, cause?: unknown) => void
+}
+
+/**
+ * A turn from its start to its report. The conversation fills in `paths` and `report`.
+ *
+ * @since 0.2.0
+ */
+export interface TurnState {
+  /** The idempotency key of each call. */
+  readonly keys: ReadonlyMap<Member, string>
+  readonly signal: AbortSignal | undefined
+  /** Aborted when the framework no longer wants the results. */
+  readonly abandon: AbortSignal | undefined
+  /** The attempt that made these calls itself. */
+  readonly inside?: ExecuteContext | undefined
+  /** Called when the turns before this one have ended. */
+  readonly onStart?: () => void
+  readonly paths: Map<Member, string>
+  report: Report | undefined
+}
+
+/** The fan-out that the session is running. */
+interface Running {
+  readonly runId: string
+  readonly byPath: ReadonlyMap<string, Member>
+}
+
+/**
+ * Runs turns in a session, one at a time. Use it if your adapter owns its sessions and tools; otherwise use {@link Turns}.
+ *
+ * @since 0.2.0
+ */
+export class Conversation {
+  private readonly session: Session
+  private readonly toolOf: (name: string) => Tool
+  private readonly options: TurnOptions
+  private running: Running | undefined
+  /** Resolves when every turn that was requested has ended. */
+  private last: Promise<unknown> | undefined
+
+  constructor(session: Session, toolOf: (name: string) => Tool, options: TurnOptions) {
+    this.session = session
+    this.toolOf = toolOf
+    this.options = options
+    void this.giveAsTheySettle()
+  }
+
+  /** Gives each member its result. Rejects if the turn is refused as a whole: {@link refusalOf} phrases that error. */
+  async run(members: ReadonlyArray<Member>, state: TurnState): Promise<void> {
+    if (state.inside !== undefined) return this.fanout(members, state)
+    const before = this.last
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>()
+    const last = before === undefined ? ended : Promise.all([before, ended]).then(() => {})
+    this.last = last
+    void last.then(() => {
+      if (this.last === last) this.last = undefined
+    })
+    try {
+      if (before !== undefined) await unlessAborted(before, [state.signal, state.abandon])
+      state.onStart?.()
+      await this.fanout(members, state)
+    } finally {
+      end()
+    }
+  }
+
+  private async fanout(members: ReadonlyArray<Member>, state: TurnState): Promise<void> {
+    const calls = members.map((member) => this.callOf(member, state.keys.get(member)!))
+    const plan =
+      this.options.plan === undefined ? all(calls.map(({ plan }) => settled(plan))) : this.options.plan(calls)
+    const byPath = place(members, pathsOf(plan, state.inside?.call), state)
+    try {
+      state.report = await this.begin(plan, calls, byPath, state)
+    } catch (error) {
+      const failed = error instanceof SessionError && error.reason._tag === "LoopDetected" ? error.reason.calls : []
+      const rest = members.filter((member) => !failed.some(({ id }) => id === state.paths.get(member)))
+      if (rest.length === members.length || rest.length === 0) throw error
+      for (const { error: last, id, times } of failed) {
+        byPath.get(id)?.refuse(`failed ${times} times with the same error (${last}): try something else`)
+      }
+      // the application's plan may tie the other calls to those that keep failing, as `atomic` does
+      if (this.options.plan !== undefined)
+        for (const member of rest)
+          member.refuse("another call of its turn keeps failing, and this one may depend on it")
+      else await this.fanout(rest, state)
+      return
+    }
+    if (state.report.status === "refused") {
+      const faults = state.report.faults.map((fault) => Judgement.ofFault(fault, "application").message)
+      throw new Error(`the plan was refused: ${faults.join("; ")}`)
+    }
+    for (const report of state.report.calls) byPath.get(report.id)?.settle(report, state.report.questions)
+    for (const member of members) member.refuse("the plan of the application does not include it")
+  }
+
+  private async begin(
+    plan: Plan,
+    calls: ReadonlyArray<Call>,
+    byPath: Running["byPath"],
+    { abandon, inside, signal }: TurnState
+  ): Promise<Report> {
+    const { concurrency, despite, drain, timeout, undo } = this.options
+    const tools = [...new Set(calls.map(({ tool }) => this.toolOf(tool)))]
+    const settings = defined({ tools, signal, abandon, concurrency, drain, timeout, undo })
+    if (inside !== undefined) return inside.fanout(plan, settings)
+    const left: ReadonlyArray<LeftBehind> = this.session.quarantine.list()
+    const isBegun = left.length > 0 && despite?.(left, calls) === true
+    this.running = { runId: `${this.session.id}.${this.session.epoch() + 1}`, byPath }
+    try {
+      return await this.session.fanout(plan, isBegun ? { ...settings, despite: left.map(({ id }) => id) } : settings)
+    } finally {
+      this.running = undefined
+    }
+  }
+
+  private callOf({ id, input, settings: own, tool }: Member, idempotencyKey: string): Call {
+    const params = jsonOf(input)
+    const make = (settings: CallSettings): Plan<any, any> =>
+      call(this.toolOf(tool) as Tool<string, any>, params, { ...own, ...settings, idempotencyKey })
+    return { id, tool, input, plan: make({}), with: make }
+  }
+
+  private async giveAsTheySettle(): Promise<void> {
+    for await (const { call, runId } of this.session.outcomes) {
+      // wait for the report of an undone call: if the plan used its value, the handler itself must have run the undo
+      if (runId !== this.running?.runId || hasUndo(call)) continue
+      // the id of a child run begins with that of its parent
+      const isOwn = ({ runId: own }: Question) => own.startsWith(runId) && !/^\d/.test(own.slice(runId.length))
+      const questions = call.outcome === "Succeeded" ? [] : this.session.questions().filter(isOwn)
+      this.running.byPath.get(call.id)?.settle(call, questions)
+    }
+  }
+}
+
+/** Finds the calls in the plan, by their paths. Each may appear only once, because each has one result. */
+const place = (
+  members: ReadonlyArray<Member>,
+  paths: ReadonlyMap<string, ReadonlyArray<string>>,
+  state: TurnState
+): ReadonlyMap<string, Member> => {
+  const byPath = new Map<string, Member>()
+  for (const member of members) {
+    const places = paths.get(state.keys.get(member)!) ?? []
+    if (places.length > 1) throw new Error(`the plan of the application includes ${member.tool} (${member.id}) twice`)
+    for (const path of places) {
+      byPath.set(path, member)
+      state.paths.set(member, path)
+    }
+  }
+  return byPath
+}
+
+/** Waits for the promise, or rejects as a session does whose signal aborts before its fan-out starts. */
+export const unlessAborted = <A>(promise: Promise<A>, given: ReadonlyArray<AbortSignal | undefined>): Promise<A> =>
+  new Promise((resolve, reject) => {
+    const signal = AbortSignal.any(given.filter((each) => each !== undefined))
+    const abort = () => {
+      const message = "the signal was aborted before the fan-out started, so nothing ran"
+      reject(new SessionError({ _tag: "Aborted", reason: signal.reason }, message))
+    }
+    if (signal.aborted) return abort()
+    signal.addEventListener("abort", abort, { once: true })
+    void promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort))
+  })
+
+/** The properties that are not `undefined`. */
+export const defined = <T extends object>(from: T): { [K in keyof T]?: Exclude<T[K], undefined> } =>
+  Object.fromEntries(Object.entries(from).filter(([, value]) => value !== undefined)) as never
+
+const hasUndo = ({ effects, outcome }: CallReport): boolean =>
+  outcome === "Succeeded" && effects.some(({ state }) => state === "compensated" || state === "compensationFailed")

@@ -1,0 +1,81 @@
+/**
+ * Limits how much a model reads of results, and keeps the rest for it.
+ */
+import { Excerpt } from "@toolscope/promise"
+import { resultJson } from "./json.ts"
+
+/**
+ * Shares the limit of a turn among the results of its calls. Short results leave room for later ones.
+ *
+ * @since 0.2.0
+ */
+export class Room {
+  private readonly most: number
+  private left: number
+  /** The calls whose results the model has not read. */
+  private readonly waiting = new Set<string>()
+  private readonly shares = new Map<string, number>()
+
+  constructor({ call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn }: Partial<Excerpt.Limits>) {
+    this.most = call
+    this.left = turn
+  }
+
+  /** The model will read the result of this call. */
+  expect(id: string): void {
+    this.waiting.add(id)
+    this.shares.delete(id)
+  }
+
+  /** How many characters the model may read of a result of this length. Asking again gives the same answer. */
+  take(id: string, length: number): number {
+    const share = this.shares.get(id) ?? Math.min(this.most, Math.floor(this.left / Math.max(1, this.waiting.size)))
+    this.shares.set(id, share)
+    if (this.waiting.delete(id)) this.left -= Math.min(length, share)
+    return share
+  }
+}
+
+/** The texts that models have read only in part, oldest first. Their ids are random, so one conversation cannot read those of another. */
+const texts = new Map<string, { readonly text: string; readonly most: number }>()
+const mostCharacters = 50_000_000
+let characters = 0
+
+/** Returns the value itself if it fits, otherwise an excerpt of its JSON. */
+export const shorten = (value: unknown, room: Room, id: string, most: number): unknown => {
+  const json = typeof value === "string" ? value : resultJson(value)
+  const length = Excerpt.lengthOf(json)
+  const share = room.take(id, length)
+  if (length <= share) return value
+  const excerpt = Excerpt.make(json, share, crypto.randomUUID())
+  for (const [id, { text }] of texts) {
+    if (characters + length <= mostCharacters) break
+    texts.delete(id)
+    characters -= text.length
+  }
+  for (const [id, text] of Object.entries(excerpt.texts)) {
+    texts.set(id, { text, most })
+    characters += text.length
+  }
+  return excerpt.value
+}
+
+/**
+ * The parts of the tool with which a model reads the rest of a result that `resultLimits` has cut. The process keeps the newest 50 million characters.
+ *
+ * @since 0.2.0
+ */
+export const readingOn = {
+  name: Excerpt.toolName,
+  description: "Reads the part of a long result that was left out",
+  parameters: {
+    type: "object",
+    properties: { id: { type: "string" }, from: { type: "integer" } },
+    required: ["id", "from"],
+    additionalProperties: false
+  },
+  execute: ({ from, id }: { readonly id: string; readonly from: number }): string => {
+    const kept = texts.get(id)
+    return kept === undefined ? `no text has the id ${id}` : Excerpt.read(kept.text, from, kept.most, id)
+  }
+} as const

@@ -1,0 +1,225 @@
+/**
+ * `Turns`: calls join a turn, the turn runs as one fan-out in the session of its conversation, and every call gets one result.
+ */
+import { checkSessionOptions, type Contract, Excerpt, type Tool } from "@toolscope/promise"
+import { contractOf, currentCall, Joined, toTool } from "./attempt.ts"
+import { check } from "./check.ts"
+import { Conversation, defined, type TurnState } from "./conversation.ts"
+import { Gather } from "./gather.ts"
+import { earlierResult, isKnown, onceKeyOf, remember } from "./once.ts"
+import { Room, shorten } from "./room.ts"
+import { nameOf, Sessions } from "./sessions.ts"
+import type { Options, Request, Result } from "./types.ts"
+import { refusalOf } from "./wording.ts"
+
+/**
+ * What an adapter says about its framework.
+ *
+ * @since 0.2.0
+ */
+export interface Framework {
+  /** The names of the adapter's further options. */
+  readonly options?: ReadonlyArray<string>
+  /** The names of all tools, if they are known. `contracts` and `settings` may then name no others. */
+  readonly tools?: ReadonlyArray<string>
+  /** Changes the contract of a tool, for example to keep an order that the framework promises. */
+  readonly contractOf?: (contract: Contract, isStated: boolean) => Contract
+}
+
+/** A turn that collects its calls. */
+interface Gathering {
+  readonly key: string
+  readonly conversation: string | object
+  readonly branch: string
+  readonly siblings: Request["siblings"]
+}
+
+/**
+ * Runs the calls of a framework's turns as fan-outs. Without options, no call is timed out, throttled, refused as a loop or cut.
+ *
+ * The constructor throws a `TypeError` that begins with `where` if an option is misspelt or wrong.
+ *
+ * @example
+ * ```ts
+ * import { Turns } from "@toolscope/adapter"
+ * import { firstSuccess } from "@toolscope/promise"
+ *
+ * const turns = new Turns("example", {
+ *   contracts: { search: "readOnly" },
+ *   plan: (calls) => firstSuccess(calls.map(({ plan }) => plan), { stagger: "1 second" })
+ * })
+ * const join = (id: string) => turns.join({ conversation: "c", turn: "1", id, tool: "search", input: {}, run: async () => id })
+ * const results = await Promise.all([join("a"), join("b")])
+ * console.log(results.map(({ outcome }) => outcome).join()) // => Succeeded,Skipped
+ * ```
+ *
+ * @since 0.2.0
+ */
+export class Turns {
+  private readonly options: Options
+  private readonly framework: Framework
+  private readonly sessions: Sessions
+  private readonly gather: Gather<Gathering, Joined>
+  private readonly gathering = new Map<string, Gathering>()
+  /** The turns that run, and their keys. */
+  private readonly open = new Map<Promise<void>, string>()
+  private readonly tools = new Map<string, Tool>()
+  private readonly byKey = new Map<string, Joined>()
+  private readonly rooms = new WeakMap<Request, Room>()
+
+  constructor(where: string, options: Options = {}, framework: Framework = {}) {
+    check(where, options, framework.options ?? [], framework.tools)
+    this.options = options
+    this.framework = framework
+    const { budget, limits, loop = Infinity, onEvent, retryRatio } = options
+    const ofSession = { tools: [], keep: 0, loop, ...defined({ budget, limits, onEvent, retryRatio }) }
+    try {
+      checkSessionOptions(ofSession)
+      for (const name of Object.keys({ ...options.contracts, ...options.settings })) this.toolOf(name)
+    } catch (cause) {
+      throw new TypeError(`${where}: ${(cause as Error).message.replace("openSession(): ", "")}`, { cause })
+    }
+    const { concurrency = Number.MAX_SAFE_INTEGER, timeout = Infinity } = options
+    const ofTurn = { ...options, concurrency, timeout }
+    this.sessions = new Sessions(ofSession, (session) => new Conversation(session, (name) => this.toolOf(name), ofTurn))
+    this.gather = new Gather({
+      patience: (missing) =>
+        missing === 0 ? 0 : (options.gather ?? (missing !== undefined && options.plan !== undefined ? 100 : 0)),
+      expected: ({ siblings }) => siblings?.() ?? [],
+      onGathered: (turn, calls) => {
+        this.gathering.delete(turn.key)
+        const ended = this.run(turn, calls).finally(() => this.open.delete(ended))
+        this.open.set(ended, turn.key)
+      }
+    })
+  }
+
+  /** Adds a call to its turn, and returns its result. Never rejects. */
+  async join(request: Request): Promise<Result> {
+    const once = onceKeyOf(request)
+    while (once !== undefined && isKnown(once)) {
+      const earlier = await earlierResult(once, request)
+      if (earlier !== undefined) return earlier
+    }
+    const timeout = own(this.options.settings, request.tool)?.timeout ?? request.settings?.timeout
+    const call = new Joined(request, timeout === undefined ? undefined : { timeout })
+    if (once !== undefined) remember(once, call.result)
+    this.gather.arrive(this.turnOf(request), call)
+    return call.result
+  }
+
+  /**
+   * Cuts what the model reads of the result of this request to `resultLimits`. Returns the same value if it fits, or if there are no limits. A value that
+   * is cut as a whole becomes text.
+   */
+  fit(request: Request, value: unknown): unknown {
+    const { resultLimits } = this.options
+    if (resultLimits === undefined || request.tool === Excerpt.toolName) return value
+    const room = this.rooms.get(request) ?? new Room(resultLimits)
+    return shorten(value, room, request.id, resultLimits.call ?? Excerpt.defaultLimits.call)
+  }
+
+  /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
+  async drained(): Promise<void> {
+    while (!this.gather.isEmpty() || this.open.size > 0) await Promise.all([this.gather.empty(), ...this.open.keys()])
+  }
+
+  /** Forgets what a conversation has used of its budget, as soon as its turns have ended. */
+  end(conversation: string | object): void {
+    this.sessions.end(nameOf(conversation))
+  }
+
+  /** How many conversations have state. */
+  get size(): number {
+    return this.sessions.size
+  }
+
+  private turnOf({ branch = "", conversation: named, siblings, turn }: Request): Gathering {
+    // calls that a tool makes itself must not wait for the turn of that tool
+    const conversation = currentCall() ?? named
+    const key = JSON.stringify([nameOf(conversation), nameOf(named), branch, nameOf(turn)])
+    let gathering = this.gathering.get(key)
+    if (gathering === undefined) {
+      gathering = { key, conversation, branch: conversation === named ? branch : nameOf(named) + branch, siblings }
+      this.gathering.set(key, gathering)
+    }
+    return gathering
+  }
+
+  private async run({ branch, conversation, key }: Gathering, calls: ReadonlyArray<Joined>): Promise<void> {
+    const isBeside = [...this.open.values()].includes(key) && this.areIndependent()
+    const state: TurnState = {
+      keys: this.register(calls),
+      signal: anyOf(calls.map(({ request }) => request.signal)),
+      abandon: anyOf(calls.map(({ request }) => request.abandon)),
+      paths: new Map(),
+      report: undefined
+    }
+    let refusal: Error | undefined
+    try {
+      await this.sessions.use(isBeside ? state : conversation, branch, async (held) => {
+        const { conversation, session } = await held.opened
+        const onStart = () => {
+          const prompt = this.options.loop === undefined ? undefined : calls[0]!.request.prompt?.()
+          if (prompt !== held.prompt) session.forgetFailures()
+          held.prompt = prompt
+        }
+        const turn = { ...state, onStart }
+        await conversation.run(calls, turn).finally(() => (state.report = turn.report))
+      })
+    } catch (error) {
+      refusal = error instanceof Error ? error : new Error(String(error))
+      // after an unknown outcome, a model must never read that it should try again
+      const why = refusalOf(refusal, "no call starts until that has ended")
+      for (const call of calls) call.refuse(why, refusal)
+    }
+    for (const key of state.keys.values()) this.byKey.delete(key)
+    const turn = { calls: calls.map(({ given }) => given!), ...defined({ report: state.report, refusal }) }
+    void (async () => await this.options.onReport?.(turn))().catch(() => {})
+  }
+
+  /** Gives each call its idempotency key, and its place in the limit on results. */
+  private register(calls: ReadonlyArray<Joined>): ReadonlyMap<Joined, string> {
+    const { resultLimits } = this.options
+    const room = resultLimits === undefined ? undefined : new Room(resultLimits)
+    const turn = crypto.randomUUID()
+    return new Map(
+      calls.map((call) => {
+        let key = call.request.once ?? `${turn}/${call.id}`
+        while (this.byKey.has(key)) key += "+"
+        this.byKey.set(key, call)
+        room?.expect(call.id)
+        if (room !== undefined) this.rooms.set(call.request, room)
+        return [call, key]
+      })
+    )
+  }
+
+  /** Whether nothing ties the calls of a turn together. One that arrives late then need not wait for the others. */
+  private areIndependent(): boolean {
+    const { budget, concurrency, contracts = {}, limits, loop, plan, retryRatio } = this.options
+    const hasResource = Object.values(contracts).some((said) => contractOf(said).resource !== undefined)
+    const ties = [budget, concurrency, limits, loop, plan, retryRatio, this.framework.contractOf]
+    return !hasResource && ties.every((tie) => tie === undefined)
+  }
+
+  private toolOf(name: string): Tool {
+    let made = this.tools.get(name)
+    if (made === undefined) {
+      const said = name === Excerpt.toolName ? "readOnly" : own(this.options.contracts, name)
+      const contract = this.framework.contractOf?.(contractOf(said), said !== undefined) ?? contractOf(said)
+      made = toTool(name, contract, own(this.options.settings, name) ?? {}, (key) => this.byKey.get(key)!)
+      this.tools.set(name, made)
+    }
+    return made
+  }
+}
+
+/** A tool may be named `constructor`. */
+const own = <A>(byName: { readonly [name: string]: A } | undefined, name: string): A | undefined =>
+  byName !== undefined && Object.hasOwn(byName, name) ? byName[name] : undefined
+
+const anyOf = (given: ReadonlyArray<AbortSignal | undefined>): AbortSignal | undefined => {
+  const signals = [...new Set(given)].filter((signal) => signal !== undefined)
+  return signals.length > 1 ? AbortSignal.any(signals) : signals[0]
+}

@@ -1,0 +1,222 @@
+/**
+ * The options that all adapters share, and the results of calls.
+ */
+import type {
+  Amounts,
+  CallReport,
+  Contract,
+  Duration,
+  LeftBehind,
+  Outcome,
+  Plan,
+  Report,
+  SessionOptions,
+  StandardSchema
+} from "@toolscope/promise"
+
+/**
+ * The name of a ready-made contract.
+ *
+ * @since 0.2.0
+ */
+export type Preset = "readOnly" | "idempotent" | "irreversible"
+
+/**
+ * Settings for a single call. They take precedence over those of its tool.
+ *
+ * @since 0.2.0
+ */
+export interface CallSettings {
+  /** How long an attempt may take without progress. Default: the option `timeout`. */
+  readonly timeout?: Duration
+  /** How long an attempt may take, whatever its progress. Default: no limit. */
+  readonly totalTimeout?: Duration
+  /** How many further attempts may follow, if the contract allows them: after 100 ms, 200 ms, 400 ms, and so on up to 10 s. Default 0. */
+  readonly retry?: number
+}
+
+/**
+ * How the calls of one tool run.
+ *
+ * @since 0.2.0
+ */
+export interface Settings extends CallSettings {
+  /** The most that one attempt may cost, in named units. Default: nothing. */
+  readonly cost?: Amounts | ((input: any) => Amounts)
+  /** Checks the tool's answer. A call whose answer does not match has failed. The model still reads the answer itself, without transforms. */
+  readonly result?: StandardSchema
+}
+
+/**
+ * A call of the turn, as the option `plan` gets it.
+ *
+ * @since 0.2.0
+ */
+export interface Call {
+  /** The id that the model gave the call. */
+  readonly id: string
+  readonly tool: string
+  readonly input: unknown
+  /** The call as a plan. Use it once in the plan of the turn. */
+  readonly plan: Plan<any, any>
+  /** The call as a plan, with settings of its own. */
+  readonly with: (settings: CallSettings) => Plan<any, any>
+}
+
+/**
+ * How each turn runs.
+ *
+ * @since 0.2.0
+ */
+export interface TurnOptions {
+  /**
+   * Returns the plan of a turn, before any of its calls starts. A call that the plan does not include is not started, and the model is told so. When
+   * paused calls continue, this receives only those. Default: all calls run to their end, independently of each other.
+   */
+  readonly plan?: (calls: ReadonlyArray<Call>) => Plan
+  /** How long we wait for stopped calls to end before we leave them behind. Default 2 seconds. */
+  readonly drain?: Duration
+  /** How long undoing effects may take. Default 5 seconds. */
+  readonly undo?: Duration
+  /** How many attempts of a turn run at the same time. Default: no limit. */
+  readonly concurrency?: number
+  /** How long an attempt may take, unless its tool has another limit. Default: no limit. */
+  readonly timeout?: Duration
+  /** Return `true` to start a turn even though these calls were left behind and may still act. Default: such a turn is refused. */
+  readonly despite?: (leftBehind: ReadonlyArray<LeftBehind>, calls: ReadonlyArray<Call>) => boolean
+}
+
+/**
+ * The options of an adapter. `budget`, `limits`, `loop` and `retryRatio` apply to each conversation.
+ *
+ * @since 0.2.0
+ */
+export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "limits" | "retryRatio" | "onEvent"> {
+  /**
+   * Says what each tool does to the world, by tool name. We assume the worst of a tool that is not listed: it changes the world for good, must not
+   * be repeated, and may have acted as soon as it has started.
+   */
+  readonly contracts?: { readonly [tool: string]: Preset | Contract }
+  /** How the calls of each tool run. */
+  readonly settings?: { readonly [tool: string]: Settings }
+  /** Refuses a call that has failed this many times in the same way since the user's last message. Default: no limit. */
+  readonly loop?: number
+  /** Called after each turn. We never wait for it, and ignore its errors. */
+  readonly onReport?: (turn: Turn) => unknown
+  /**
+   * How many milliseconds a turn waits for further calls. Default: 100 if there is a `plan` and we know that calls are missing, otherwise 0.
+   */
+  readonly gather?: number
+  /**
+   * How many characters the model reads of the result of a call (50,000 unless you say), and of all results of a turn (200,000). For the rest it
+   * needs the adapter's tool `readMore`. Without this option, results are not cut.
+   */
+  readonly resultLimits?: { readonly call?: number; readonly turn?: number }
+}
+
+/**
+ * How a call ended.
+ *
+ * @since 0.2.0
+ */
+export interface Result {
+  readonly id: string
+  readonly tool: string
+  /** `Suspended` if the framework has paused the call, and `Skipped` if it never started. */
+  readonly outcome: Outcome<unknown>["_tag"]
+  /** Whether `value` is the result of the call. A call that succeeded and was undone does not stand. */
+  readonly stands: boolean
+  /** The output of the tool, in the form of its framework. */
+  readonly value?: any
+  /** The text for the model: why the call has no value, or a warning about the value. */
+  readonly message?: string | undefined
+  /** What the tool threw. */
+  readonly cause?: unknown
+  /** The framework's own reply for a call without a value, which replaces `message`. */
+  readonly reply?: Reply | undefined
+  /** Whether changes of a call without a value remain, or may remain. */
+  readonly mayHaveActed: boolean
+  /** Whether the call was left behind. */
+  readonly isRunning: boolean
+  /** Absent if no fan-out included the call. */
+  readonly report?: CallReport | undefined
+}
+
+/**
+ * Ends an attempt with the framework's own reply, and not with a value. `run` returns it.
+ *
+ * | `kind` | means |
+ * | --- | --- |
+ * | `paused` | the call waits for a person. It is neither a success nor a failure, and the framework runs it again later |
+ * | `failed` | the tool reported an error as its output |
+ * | `invalid` | the tool did not run, because its input is wrong |
+ * | `denied` | the tool did not run, because a person or a guard refused |
+ *
+ * @since 0.2.0
+ */
+export class Reply {
+  readonly kind: "paused" | "failed" | "invalid" | "denied"
+  readonly value: any
+  /** Describes a failure in the report. */
+  readonly message: string
+
+  constructor(kind: Reply["kind"], value: unknown, message: string = kind) {
+    this.kind = kind
+    this.value = value
+    this.message = message
+  }
+}
+
+/**
+ * How a turn ended.
+ *
+ * @since 0.2.0
+ */
+export interface Turn {
+  /** Every call of the turn, in the order of the model. */
+  readonly calls: ReadonlyArray<Result>
+  /** The report of the fan-out. Absent if none was started. */
+  readonly report?: Report
+  /** Why no fan-out was started. */
+  readonly refusal?: Error
+}
+
+/**
+ * A call that the framework wants to run.
+ *
+ * @since 0.2.0
+ */
+export interface Request {
+  /** The turns of a conversation share a budget, and run one after the other. The state of an object is freed with that object. */
+  readonly conversation: string | object
+  /** Names a part of the conversation that runs beside the others, such as a parallel branch. It has a budget of its own. */
+  readonly branch?: string
+  /** Calls with the same turn, in the same conversation and branch, run as one fan-out. */
+  readonly turn: string | object
+  /** Identifies the user's last message. A new one lifts the loop guard. */
+  readonly prompt?: () => unknown
+  /** The ids of all calls of the turn in the order of the model, if the framework knows them. */
+  readonly siblings?: () => ReadonlyArray<string>
+  readonly id: string
+  readonly tool: string
+  readonly input: unknown
+  /** Stops the turn. The framework still wants the results. */
+  readonly signal?: AbortSignal | undefined
+  /** Stops the turn. The framework drops the results, so every `atomic` is undone. */
+  readonly abandon?: AbortSignal | undefined
+  /**
+   * Identifies the call in the whole process, and is its idempotency key. If the framework sends the call again after it may have acted, it gets the
+   * earlier result.
+   */
+  readonly once?: string | undefined
+  /** The framework's own settings of the tool. The option `settings` takes precedence. */
+  readonly settings?: Pick<Settings, "timeout" | "result">
+  /** Keeps the messages of the tool's errors from the model. */
+  readonly hidesErrors?: boolean
+  /** The framework asks its person even if the plan no longer needs the paused call, which therefore stays `Suspended`. */
+  readonly keepsPause?: boolean
+  /** One attempt. Returns the output or a {@link Reply} when the tool's own code has ended, and not earlier. */
+  readonly run: (signal: AbortSignal) => Promise<unknown>
+  /** Finds the tool's answer in the output, for plans, undos and `result`. Default: the output. */
+  readonly answerOf?: (output: any) => unknown
+}

@@ -1,0 +1,91 @@
+/**
+ * Runs a call of ADK in its turn. A session is a conversation, and each agent in each branch runs beside the others.
+ */
+import type { Context } from "@google/adk"
+import { Reply, type Request, Stop, type Turns } from "@toolscope/adapter"
+import { beforeTool, type Response, responseOf, type ToolCall } from "./callbacks.ts"
+
+export const conversationOf = ({ appName, id, userId }: { appName: string; userId: string; id: string }): string =>
+  JSON.stringify([appName, userId, id])
+
+export const asksForConfirmation = ({ actions }: Context): boolean =>
+  Object.keys(actions.requestedToolConfirmations).length > 0
+
+const isPaused = (context: Context): boolean =>
+  asksForConfirmation(context) || Object.keys(context.actions.requestedAuthConfigs).length > 0
+
+/** The result of a call, before and after the callbacks that follow its tool. */
+export interface Answer {
+  /** What the callbacks receive: the tool's output as it is, or an error. */
+  readonly output: unknown
+  /** Adds our warning, and cuts the response. This comes last, because a callback may hide a part of the output. */
+  readonly finish: (response: Response) => Response
+}
+
+/** Rejects only if a callback does, which ends the run as it does without Toolscope. */
+export const join = async (turns: Turns, call: ToolCall, turn: object): Promise<Answer> => {
+  const { tool, toolArgs: args, toolContext: context } = call
+  const { functionCallId: id = "", invocationContext: invocation, toolConfirmation } = context
+  const { abortSignal, agent, branch, invocationId, pluginManager, session } = invocation
+  const stop = Stop.of(abortSignal)
+  // The guards run when the call's turn has come, so that they see what the calls before it did. They run once, whatever the attempts.
+  let guarded: Promise<Response | undefined> | undefined
+  let broken: { readonly error: unknown } | undefined
+  const request: Request = {
+    conversation: conversationOf(session),
+    branch: JSON.stringify([branch, agent?.name]),
+    turn,
+    prompt: () => invocationId,
+    id,
+    tool: tool.name,
+    input: args,
+    signal: stop?.first,
+    abandon: abortSignal,
+    once: toolConfirmation?.confirmed === true ? `${session.id}/${confirmationOf(context)}` : undefined,
+    run: async (signal) => {
+      const early = await (guarded ??= beforeTool(call).catch((error: unknown) => ({ error: (broken = { error }) })))
+      if (early !== undefined)
+        return "error" in early ? new Reply("denied", early, "a callback refused the call") : early
+      if (signal.aborted) return new Reply("denied", { error: "stopped before it acted", outcome: "Cancelled" })
+      const toolContext = Object.create(context, { abortSignal: { value: signal } })
+      const output = await tool.runAsync({ args, toolContext })
+      if (isPaused(context)) return new Reply("paused", output)
+      // an `error` is how a tool of ADK reports a failure
+      if (!Object(output).error) return output
+      if (toolConfirmation?.confirmed === false) return new Reply("denied", output, "a person refused")
+      return new Reply("failed", output, String(Object(output).error))
+    }
+  }
+  const release = stop?.hold()
+  const { cause, isRunning, message, outcome, reply, stands, value } = await turns.join(request)
+  release?.()
+  if (stop?.first.aborted === true) invocation.endInvocation = true
+  if (broken !== undefined) throw broken.error
+  if (reply?.kind !== "paused") withdrawQuestions(context)
+  const warning = stands && message !== undefined ? { warning: message } : undefined
+  const finish = (response: Response) =>
+    responseOf(turns.fit(request, warning ? { ...warning, ...response } : response))
+  if (stands || reply !== undefined) return { output: stands ? value : reply!.value, finish }
+  const handled =
+    outcome === "Failed" && cause instanceof Error
+      ? await pluginManager.runOnToolErrorCallback({ ...call, error: cause })
+      : undefined
+  return { output: handled ?? { error: message, outcome, ...(isRunning ? { isRunning } : {}) }, finish }
+}
+
+/** Some providers reuse the ids of calls, but the event that made a call is unique. */
+const confirmationOf = ({ functionCallId: id, invocationContext: { session } }: Context): string => {
+  const made = session.events.findLast((event) =>
+    Object(event.content).parts?.some((part: any) => part.functionCall?.id === id)
+  )
+  return `${made?.id}/${id}`
+}
+
+/** A call that its plan has stopped asks nobody. */
+const withdrawQuestions = (context: Context): void => {
+  if (!isPaused(context)) return
+  const { actions, functionCallId: id = "" } = context
+  delete actions.requestedToolConfirmations[id]
+  delete actions.requestedAuthConfigs[id]
+  delete actions.skipSummarization
+}

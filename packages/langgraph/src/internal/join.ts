@@ -1,0 +1,111 @@
+/**
+ * Runs a call of LangGraph in its turn. A thread is a conversation, and the tasks of one step, such as `Send`s, are one turn.
+ */
+import { type ToolCall, ToolMessage } from "@langchain/core/messages"
+import { ToolInputParsingException } from "@langchain/core/tools"
+import { isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
+import { Reply, type Request, type Result, type Turns } from "@toolscope/adapter"
+import { type Output, outputOf } from "./messages.ts"
+import { stopOf } from "./scoped.ts"
+import { watched } from "./watched.ts"
+
+export interface Joining {
+  readonly call: ToolCall
+  readonly config: Config
+  /** The input of the node: messages, or a state with `messages`. */
+  readonly state: unknown
+  /** Stands for the turn and the conversation outside of a graph. */
+  readonly alone: object
+  readonly once: string | undefined
+  /** One attempt. It must pass the tool through `watch`. */
+  readonly run: (watch: <T extends object>(tool: T) => T) => Promise<Output>
+}
+
+/** Rejects with the interrupt of a call that is paused. */
+export const join = async (
+  turns: Turns,
+  joining: Joining
+): Promise<{ readonly result: Result; readonly output: Output }> => {
+  const { alone, call, config, once, run, state } = joining
+  const { checkpoint_map: steps, checkpoint_ns: namespace = "", thread_id: thread } = config.configurable ?? {}
+  const graph = String(namespace).split("|").slice(0, -1).join("|")
+  const stop = stopOf(config)
+  let answer: { readonly value: unknown } | undefined
+  const request: Request = {
+    // a run without a thread has its own `control`
+    conversation: thread === undefined || thread === null ? (config.control ?? alone) : String(thread),
+    branch: graph,
+    turn: steps?.[graph] ?? alone,
+    prompt: () => promptIn(messagesOf(state)),
+    siblings: () => openCallsIn(messagesOf(state)),
+    id: call.id ?? "",
+    tool: call.name,
+    input: call.args,
+    signal: stop?.first,
+    abandon: config.signal,
+    once,
+    run: (signal) => {
+      answer = undefined
+      return run((tool) => watched(tool, signal, (value) => (answer = { value }))).then(
+        (output) => (isFailure(output) ? new Reply("failed", output, textOf(output)) : output),
+        (error: unknown) => replyTo(error, signal)
+      )
+    },
+    answerOf: (output) => (answer === undefined || isWrapped(answer.value) ? answerIn(output) : answer.value)
+  }
+  const release = stop?.hold()
+  const result = await turns.join(request)
+  release?.()
+  // the graph stores this step, and starts no further one
+  if (stop?.first.aborted === true) config.control?.requestDrain("stopped by the caller")
+  if (result.reply?.kind === "paused") throw result.reply.value
+  return { result, output: outputOf(call, result, (text) => String(turns.fit(request, text))) }
+}
+
+const replyTo = (error: unknown, signal: AbortSignal): Reply => {
+  if (isGraphInterrupt(error)) return new Reply("paused", error)
+  const { name, toolError } = Object(error) as { readonly name?: unknown; readonly toolError?: unknown }
+  if (name === "GraphDrained") {
+    // a graph inside a stopped tool ends like this, and may have acted
+    signal.throwIfAborted()
+    return new Reply("paused", error)
+  }
+  // `createAgent` wraps the error
+  if (error instanceof ToolInputParsingException || toolError instanceof ToolInputParsingException)
+    return new Reply("invalid", error, (error as Error).message)
+  throw error
+}
+
+const isFailure = (output: Output): output is ToolMessage => ToolMessage.isInstance(output) && output.status === "error"
+
+const textOf = ({ content }: ToolMessage): string => (typeof content === "string" ? content : JSON.stringify(content))
+
+/** Whether a function returned a message or a `Command`, and not its answer itself. */
+const isWrapped = (value: unknown): boolean => Object(value).lc_direct_tool_output === true
+
+const answerIn = (output: Output): unknown => {
+  if (!ToolMessage.isInstance(output)) return output.update
+  try {
+    return typeof output.content === "string" ? JSON.parse(output.content) : output.content
+  } catch {
+    return output.content
+  }
+}
+
+const messagesOf = (state: unknown): ReadonlyArray<any> => {
+  const messages: unknown = Array.isArray(state) ? state : Object(state).messages
+  return Array.isArray(messages) ? messages : []
+}
+
+const promptIn = (messages: ReadonlyArray<any>): unknown => {
+  const humans = messages.filter((message) => message?.type === "human")
+  return humans.at(-1)?.id ?? humans.length
+}
+
+/** The ids of the calls in the model's last message that have no result. */
+const openCallsIn = (messages: ReadonlyArray<any>): ReadonlyArray<string> => {
+  const at = messages.findLastIndex((message) => message?.type === "ai")
+  const answered = new Set(messages.slice(at + 1).map((message) => message?.tool_call_id))
+  const calls: ReadonlyArray<ToolCall> = messages[at]?.tool_calls ?? []
+  return calls.map(({ id }) => id ?? "").filter((id) => !answered.has(id))
+}

@@ -1,0 +1,65 @@
+/**
+ * Turns the result of a call into the message that the model reads.
+ */
+import { type ToolCall, ToolMessage } from "@langchain/core/messages"
+import { type StructuredToolInterface, tool } from "@langchain/core/tools"
+import { Command, isCommand } from "@langchain/langgraph"
+import { readingOn, type Result } from "@toolscope/adapter"
+
+/**
+ * The tool `toolscope_read_more`, with which a model reads the rest of a result that `resultLimits` has cut. With that option, the middleware adds it by
+ * itself, and a `ToolNode` can run it: pass it to `bindTools` of your model.
+ *
+ * @since 0.2.0
+ */
+export const readMore: StructuredToolInterface = tool(readingOn.execute as (input: any) => string, {
+  name: readingOn.name,
+  description: readingOn.description,
+  schema: readingOn.parameters as { readonly type: "object" }
+})
+
+export type Output = ToolMessage | Command
+
+/** `fit` cuts a text to the limits on results. */
+export const outputOf = (call: ToolCall, result: Result, fit: (text: string) => string): Output => {
+  const { isRunning, mayHaveActed, message, outcome, reply, stands, value } = result
+  if (stands) return shown(call, value, message, fit)
+  if (reply?.kind === "failed") return shown(call, reply.value, undefined, fit)
+  // LangGraph's own advice, which would be wrong after a change
+  const advice = outcome === "Failed" && !mayHaveActed ? "\n Please fix your mistakes." : ""
+  return new ToolMessage({
+    status: "error",
+    name: call.name,
+    tool_call_id: call.id ?? "",
+    content: fit(`Error: ${message}${advice}`),
+    metadata: { toolscope: { outcome, isRunning } }
+  })
+}
+
+/** The tool's own output, after a warning and within the limits. */
+const shown = (call: ToolCall, output: Output, warning: string | undefined, fit: (text: string) => string): Output => {
+  if (!isCommand(output)) return edited(output, warning, fit)
+  const { goto, graph, resume, update } = output
+  const { messages } = Object(update) as { readonly messages?: unknown }
+  if (!Array.isArray(messages)) return output
+  const isOwn = (each: unknown): each is ToolMessage => ToolMessage.isInstance(each) && each.tool_call_id === call.id
+  const changed = messages.map((each: unknown) => (isOwn(each) ? edited(each, warning, fit) : each))
+  if (changed.every((each, i) => each === messages[i])) return output
+  return new Command({ goto, graph, resume, update: { ...(update as object), messages: changed } } as never)
+}
+
+const edited = (message: ToolMessage, warning: string | undefined, fit: (text: string) => string): ToolMessage => {
+  const parts: ReadonlyArray<any> = typeof message.content === "string" ? [] : message.content
+  const isText = (part: any): boolean => part?.type === "text"
+  const whole =
+    typeof message.content === "string"
+      ? message.content
+      : parts.flatMap((part) => (isText(part) ? part.text : [])).join("\n")
+  const text = fit(warning === undefined ? whole : `${warning}\n${whole}`)
+  if (text === whole) return message
+  const content =
+    typeof message.content === "string" ? text : [{ type: "text", text }, ...parts.filter((part) => !isText(part))]
+  const { additional_kwargs, artifact, id, metadata, name, response_metadata, status, tool_call_id } = message
+  const kept = { additional_kwargs, artifact, id, metadata, name, response_metadata, status, tool_call_id }
+  return new ToolMessage({ ...kept, content } as never)
+}

@@ -1,0 +1,75 @@
+/**
+ * The middleware for `createAgent`, which already runs each call as a task.
+ */
+import { AsyncLocalStorageProviderSingleton as Ambient } from "@langchain/core/singletons"
+import type { StructuredToolInterface } from "@langchain/core/tools"
+import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
+import { type Options, Turns } from "@toolscope/adapter"
+import { join } from "./join.ts"
+import { readMore } from "./messages.ts"
+import { checkConfig, checkVersion, storedTaskOf } from "./private.ts"
+
+/**
+ * A middleware of `createAgent`.
+ *
+ * @since 0.2.0
+ */
+export interface Middleware {
+  readonly name: "Toolscope"
+  readonly tools: ReadonlyArray<StructuredToolInterface>
+  readonly wrapToolCall: (request: any, handler: (request: any) => any) => Promise<any>
+  /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
+  readonly drained: () => Promise<void>
+  /** Forgets what a thread has used of its budget. */
+  readonly end: (threadId: string) => void
+}
+
+/**
+ * Runs the calls of each turn of `createAgent` as one fan-out. Put it first: other middleware then runs inside each attempt, and still sees the errors
+ * of tools.
+ *
+ * Throws a `TypeError` if an option is misspelt or wrong, and an `Error` if the installed LangGraph is not supported.
+ *
+ * @example
+ * ```ts
+ * import { toolscopeMiddleware } from "@toolscope/langgraph"
+ * import { AIMessage, createAgent, fakeModel, tool } from "langchain"
+ * import * as z from "zod"
+ *
+ * const look = tool(() => "seen", { name: "look", schema: z.object({}) })
+ * const model = fakeModel().respondWithTools([{ name: "look", args: {} }]).respond(new AIMessage("Done."))
+ * const agent = createAgent({ model, tools: [look], middleware: [toolscopeMiddleware({ contracts: { look: "readOnly" } })] })
+ * const { messages } = await agent.invoke({ messages: "Look" })
+ * console.log(messages[2]?.content) // => seen
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const toolscopeMiddleware = (options: Options = {}): Middleware => {
+  checkVersion()
+  const turns = new Turns("toolscopeMiddleware()", options)
+  return {
+    name: "Toolscope",
+    tools: options.resultLimits === undefined ? [] : [readMore],
+    wrapToolCall: async (request, handler) => {
+      const { state, tool, toolCall: call } = request
+      const config: Config = Ambient.getRunnableConfig() ?? {}
+      checkConfig(config)
+      const stored = storedTaskOf(config)
+      const { output, result } = await join(turns, {
+        call,
+        config,
+        state,
+        alone: state,
+        once: stored === undefined ? undefined : `${stored}/${call.id}`,
+        // later middleware may supply a tool that the agent does not know
+        run: async (watch) => await handler(tool === undefined ? request : { ...request, tool: watch(tool) })
+      })
+      // as without Toolscope, a bug in a middleware ends the run
+      if (Object(result.cause)["~brand"] === "MiddlewareError") throw result.cause
+      return output
+    },
+    drained: () => turns.drained(),
+    end: (threadId) => turns.end(threadId)
+  }
+}

@@ -1,0 +1,22 @@
+// The parts of the Agents SDK that this package uses, so that it builds without the SDK. Users get the real types, against which
+// `tsconfig.frameworks.json` checks the same sources.
+declare module "@openai/agents" {
+  export interface RunContext<Context = unknown> {
+    context: Context
+  }
+  export interface FunctionTool<Context = unknown, Parameters = unknown, Result = unknown> {
+    type: "function"
+    name: string
+    parameters: Parameters
+    invoke: (context: RunContext<Context>, input: string, details?: any) => Promise<Result>
+  }
+  export type Tool<Context = unknown> = FunctionTool<Context> | { type: "hosted_tool"; name: string }
+  export interface MCPServer {
+    readonly name: string
+  }
+  export class ToolTimeoutError extends Error {
+    constructor(fields: { toolName: string; timeoutMs: number })
+  }
+  export function tool(options: any): FunctionTool
+  export function getAllMcpTools<Context>(options: any): Promise<Array<Tool<Context>>>
+}

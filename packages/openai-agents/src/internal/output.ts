@@ -1,0 +1,67 @@
+/**
+ * Turns the result of a call into what its tool returns or throws.
+ *
+ * The SDK's default `errorFunction` hides every error and says "Please try again". So a failure reaches that function only if the call has changed
+ * nothing. In all other cases we return our message as the output.
+ */
+import { type RunContext, ToolTimeoutError } from "@openai/agents"
+import type { Result } from "@toolscope/adapter"
+
+type Handler = (context: RunContext<any>, error: unknown, details: unknown) => unknown
+
+/** How a tool wants its failures to be shown. */
+export interface Failures {
+  readonly name: string
+  /** `null` lets errors end the run. */
+  readonly errorFunction?: Handler | null | undefined
+  /** If there is one, the output cannot be a message. */
+  readonly outputSchema?: unknown
+  readonly timeoutMs?: number | undefined
+  readonly timeoutBehavior?: string | undefined
+  readonly timeoutErrorFunction?: Handler | undefined
+}
+
+/** The SDK's output for a tool that threw. */
+export const defaultFailure = "An error occurred while running the tool. Please try again."
+
+const warning = "It may have acted: check before you repeat it."
+
+/** Rejects with an error for the tool's `errorFunction`, or with a `ToolTimeoutError` that must end the run. */
+export const outputOf = async (
+  result: Result,
+  tool: Failures,
+  { context, details }: { readonly context: RunContext<any>; readonly details: unknown },
+  fit: (value: unknown) => unknown
+): Promise<unknown> => {
+  const { cause, mayHaveActed, message, outcome, reply, report, stands, value } = result
+  const { errorFunction, name, outputSchema, timeoutBehavior, timeoutErrorFunction, timeoutMs } = tool
+  const isTyped = outputSchema !== undefined
+  if (stands) return isTyped ? value : shown(value, message, fit)
+  const warned = (output: unknown) => (isTyped ? output : shown(output, mayHaveActed ? warning : undefined, fit))
+  if (reply !== undefined && (reply.value !== defaultFailure || !mayHaveActed)) return warned(reply.value)
+  if (report?.error?._tag === "TimedOut" && timeoutMs !== undefined) {
+    const error = new ToolTimeoutError({ toolName: name, timeoutMs })
+    if (timeoutBehavior === "raise_exception") throw error
+    if (timeoutErrorFunction !== undefined) return warned(await timeoutErrorFunction(context, error, details))
+  }
+  const hasThrown = outcome === "Failed" && cause !== undefined
+  if (hasThrown && (!mayHaveActed || errorFunction === null)) throw cause
+  if (isTyped) throw new Error(message, { cause })
+  if (hasThrown && errorFunction) return warned(await errorFunction(context, cause, details))
+  return fit(message)
+}
+
+const isPart = (u: unknown): boolean => ["text", "image", "file"].includes(Object(u).type)
+const isText = (u: unknown): boolean => Object(u).type === "text" && typeof Object(u).text === "string"
+
+/** The output after a warning, and within the limits. Images and files stay whole. */
+const shown = (output: unknown, caveat: string | undefined, fit: (value: unknown) => unknown): unknown => {
+  const parts: ReadonlyArray<any> = Array.isArray(output) ? output : [output]
+  if (parts.length === 0 || !parts.every(isPart)) {
+    if (caveat === undefined) return fit(output)
+    return fit(typeof output === "string" ? `${caveat}\n${output}` : { message: caveat, value: output })
+  }
+  const whole = parts.flatMap((part) => (isText(part) ? part.text : [])).join("\n")
+  const text = fit(caveat === undefined ? whole : `${caveat}\n${whole}`)
+  return text === whole ? output : [{ type: "text", text }, ...parts.filter((part) => !isText(part))]
+}

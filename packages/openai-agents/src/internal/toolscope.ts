@@ -1,0 +1,220 @@
+/**
+ * `toolscope`. The SDK has no hook for a turn, but starts all its calls together, with the same `RunContext`.
+ */
+import {
+  type FunctionTool,
+  getAllMcpTools,
+  type MCPServer,
+  type RunContext,
+  type Tool,
+  tool as stock,
+  ToolTimeoutError
+} from "@openai/agents"
+import { type Options as Shared, readingOn, Reply, type Request, Turns } from "@toolscope/adapter"
+import { hasServerFailed, watched } from "./mcp.ts"
+import { defaultFailure, type Failures, outputOf } from "./output.ts"
+
+/**
+ * @since 0.2.0
+ */
+export interface Options extends Shared {
+  /**
+   * Names the conversation of a run, for example by an id in its context. The runs of a conversation share a budget, and their turns wait for each
+   * other. Default: each run is a conversation.
+   */
+  readonly conversation?: (context: RunContext<any>) => string | undefined
+}
+
+/**
+ * Makes tools whose calls run under plans. One object serves any number of agents and runs.
+ *
+ * @since 0.2.0
+ */
+export interface Toolscope {
+  /** Replaces the SDK's `tool`, with the same options and types. */
+  readonly tool: typeof stock
+  /**
+   * Returns a tool that is already built, such as `agent.asTool()`, with its calls in their turns. An agent as a tool is changed in place, because the SDK
+   * knows it by its identity; other function tools are copied. Tools of other types are returned as they are.
+   *
+   * A function as `needsApproval` then receives the arguments as plain JSON, before the transforms of the schema. If the tool has an `errorFunction` of
+   * its own, its failures look like values: check them with `result` in `settings`.
+   */
+  readonly adopt: <T extends Tool<any>>(tool: T) => T
+  /** Lists the tools of connected MCP servers, and adopts them. Pass them as `tools` of your agent, in place of `mcpServers`. */
+  readonly mcpTools: <Context = unknown>(
+    servers: ReadonlyArray<MCPServer>,
+    options?: { readonly convertSchemasToStrict?: boolean; readonly includeServerInToolNames?: boolean }
+  ) => Promise<Array<Tool<Context>>>
+  /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
+  readonly drained: () => Promise<void>
+  /** Forgets what a named conversation has used of its budget. */
+  readonly end: (conversation: string) => void
+}
+
+/**
+ * The tool `toolscope_read_more`, with which a model reads the rest of a result that `resultLimits` has cut. Add it to the tools of your agent.
+ *
+ * @since 0.2.0
+ */
+export const readMore: FunctionTool<any, any, any> = stock({ ...readingOn } as never)
+
+/** The `invoke` functions of the tools that already join a turn. */
+const joining = new WeakSet<object>()
+
+/**
+ * Runs the tool calls of agents under plans. All calls that a model makes in one turn run as one fan-out.
+ *
+ * Throws a `TypeError` if an option is misspelt or wrong.
+ *
+ * @example
+ * ```ts
+ * import { Agent, Runner } from "@openai/agents"
+ * import { assistantMessage, functionCall, ScriptedModel } from "@openai/agents/testing"
+ * import { toolscope } from "@toolscope/openai-agents"
+ * import * as z from "zod"
+ *
+ * const { tool } = toolscope({ onReport: ({ calls }) => console.log(calls[0]?.value) }) // => seen
+ * const look = tool({ name: "look", description: "Looks", parameters: z.object({}), execute: () => "seen" })
+ * const model = new ScriptedModel([[functionCall("look", {}, { callId: "1" })], [assistantMessage("Done.")]])
+ * await new Runner({ tracingDisabled: true }).run(new Agent({ name: "Scout", model, tools: [look] }), "Look")
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const toolscope = (options: Options = {}): Toolscope => {
+  const turns = new Turns("toolscope()", options, { options: ["conversation"] })
+  if (options.conversation !== undefined && typeof options.conversation !== "function")
+    throw new TypeError("toolscope(): conversation must be a function of the run's context")
+
+  const join = async (
+    tool: Failures,
+    input: unknown,
+    context: RunContext<any> | undefined,
+    details: any,
+    execute: (details: unknown) => Promise<unknown>
+  ): Promise<unknown> => {
+    const run = context ?? {}
+    const named = context === undefined ? undefined : options.conversation?.(context)
+    const schema = Object(tool.outputSchema)
+    const request: Request = {
+      conversation: named ?? run,
+      turn: run,
+      prompt: () => run,
+      id: details?.toolCall?.callId ?? "",
+      tool: tool.name,
+      input,
+      // after an abort, the SDK replaces every output
+      abandon: details?.signal,
+      once: isApproved(context, tool.name, details) ? onceOf(named, details.toolCall) : undefined,
+      settings: {
+        ...(tool.timeoutMs === undefined ? {} : { timeout: tool.timeoutMs }),
+        ...("~standard" in schema ? { result: schema } : {})
+      },
+      keepsPause: true,
+      hidesErrors: tool.outputSchema === undefined,
+      run: (signal) => execute(withSignal(details, signal))
+    }
+    const result = await turns.join(request)
+    return outputOf(result, tool, { context: context!, details }, (value) => turns.fit(request, value))
+  }
+
+  // We wrap `execute`, because `invoke` has already turned errors into values. The SDK's own timeout would abandon the call, so it becomes ours.
+  const tool = (given: any): FunctionTool => {
+    const { execute, outputSchema, timeoutMs } = given
+    const name = given.name || execute.name
+    // checks the options, and fills in their defaults
+    const checked = stock(given) as FunctionTool & Failures
+    const { timeoutBehavior } = checked
+    const errorFunction = given.errorFunction === undefined && outputSchema !== undefined ? null : given.errorFunction
+    const failures: Failures = { ...given, name: checked.name, errorFunction, timeoutBehavior }
+    const raises = timeoutMs !== undefined && timeoutBehavior === "raise_exception" && errorFunction !== null
+    const made = stock({
+      ...given,
+      name,
+      timeoutMs: undefined,
+      ...(raises ? { errorFunction: passingTimeouts(errorFunction) } : {}),
+      execute: (input: unknown, context: RunContext<any> | undefined, details: unknown) =>
+        join(failures, input, context, details, async (own) => await execute.call(given, input, context, own))
+    }) as FunctionTool
+    joining.add(made.invoke)
+    return made
+  }
+
+  const adopt = (given: any): any => {
+    if (given?.type !== "function") return given
+    if (joining.has(given.invoke))
+      throw new TypeError(`adopt(): the tool ${given.name} already runs under Toolscope. Adopt each tool once`)
+    const original = { ...given }
+    const isAgent = typeof given.on === "function"
+    const invoke = (context: RunContext<any>, text: string, details: unknown) => {
+      const attempt = async (own: unknown) => {
+        const output: unknown = await original.invoke(context, text, own)
+        if (output === defaultFailure) return new Reply("failed", output, "an error occurred while running the tool")
+        if (hasServerFailed()) return new Reply("failed", output, JSON.stringify(output))
+        // an agent that waits for an approval returns nothing
+        return isAgent && output === "" ? new Reply("paused", output) : output
+      }
+      // the tool has already used its `errorFunction`, so whatever it throws ends the run
+      return joinAdopted({ ...original, errorFunction: null }, context, text, details, attempt)
+    }
+    joining.add(invoke)
+    return Object.assign(isAgent ? given : { ...given }, { invoke, timeoutMs: undefined })
+  }
+
+  const joinAdopted = async (
+    tool: Failures,
+    context: RunContext<any>,
+    text: string,
+    details: unknown,
+    attempt: (details: unknown) => Promise<unknown>
+  ) => {
+    const input = parsed(text)
+    // the tool reports what is not JSON, without running
+    return input === undefined ? attempt(details).then(unwrapped) : join(tool, input, context, details, attempt)
+  }
+
+  return {
+    tool: tool as typeof stock,
+    adopt,
+    mcpTools: async (servers, given = {}) =>
+      (await getAllMcpTools({ ...given, mcpServers: servers.map(watched) })).map(adopt),
+    drained: () => turns.drained(),
+    end: (conversation) => turns.end(conversation)
+  }
+}
+
+const passingTimeouts =
+  (errorFunction: Failures["errorFunction"]) => (context: RunContext<any>, error: unknown, details: unknown) => {
+    if (error instanceof ToolTimeoutError) throw error
+    return errorFunction ? errorFunction(context, error, details) : defaultFailure
+  }
+
+const unwrapped = (output: unknown): unknown => (output instanceof Reply ? output.value : output)
+
+const parsed = (text: string): unknown => {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+/** Keeps the SDK's own properties, some of which are not enumerable. */
+const withSignal = (details: object | undefined, signal: AbortSignal): object =>
+  Object.create(Object.getPrototypeOf(details ?? {}), {
+    ...Object.getOwnPropertyDescriptors(details ?? {}),
+    signal: { value: signal, enumerable: true, configurable: true, writable: true }
+  })
+
+/** Only a call that has waited for a person can come again, when its stored state is resumed twice. */
+const isApproved = (context: any, toolName: string, details: any): boolean =>
+  details?.toolCall !== undefined &&
+  (details.resumeState !== undefined ||
+    context?.isToolApproved?.({ toolName, callId: details.toolCall.callId }) === true)
+
+/** Some providers number their calls anew in each response. Such an id would give one call the result of another, so it identifies nothing. */
+const onceOf = (
+  conversation: string | undefined,
+  { callId, id = "" }: { callId: string; id?: string }
+): string | undefined => (/[\w-]{20}/.test(`${id} ${callId}`) ? [conversation ?? "", id, callId].join("/") : undefined)

@@ -30,7 +30,9 @@ const blocks = (file: string, text: string): ReadonlyArray<Program> =>
       name: `${relative(root, file)}:${text.slice(0, match.index).split("\n").length}`,
       code: code!,
       prints: output === undefined ? (values.length === 0 ? undefined : values) : output.trimEnd().split("\n"),
-      isLive: /\bcreateServer\(|\b(?:CodeMode|Isolated|McpTools|Runner)\.|\bEval\.run\(|"node:test"/.test(code!)
+      isLive: /\bcreateServer\(|\b(?:CodeMode|Isolated|McpTools|Runner)\.|\bcodeTool\b|\bEval\.run\(|"node:test"/.test(
+        code!
+      )
     }
   })
 

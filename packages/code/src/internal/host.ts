@@ -112,7 +112,7 @@ class Host {
           taken?.()
         }
         // grow only while the program takes all that it gets, or a long inbox would be copied again and again
-        this.batch = reaction.taken === this.batch ? Math.min(maxBatch, 4 * this.batch) : Math.max(1, reaction.taken)
+        this.batch = reaction.taken === events.length ? Math.min(maxBatch, 4 * this.batch) : Math.max(1, reaction.taken)
       }
     })
   }

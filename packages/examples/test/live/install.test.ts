@@ -42,6 +42,11 @@ describe.each(Object.entries(ways))("after an install from %s", (_, install) => 
     assert.strictEqual(await succeed("node", ["search.mjs"], cwd), output)
   })
 
+  it("the command runs a program", async () => {
+    write(cwd, [["program.ts", "const answer: number = 6 * 7\nawait sleep(1)\nreturn answer"]])
+    assert.include(await succeed("npx", ["--no", "toolscope", "run", "program.ts"], cwd), "value\n42")
+  })
+
   it("the command runs a plan", async () => {
     const { command, files } = readmeOf("toolscope")
     write(cwd, files)

@@ -38,6 +38,7 @@ const closure = (
 
 const consumer = `
 import { all, advisory, answer, call, contract, openLog, openSession, quorum, run, runSession, SessionError, settled, tool } from "@toolscope/promise"
+import { codeTool, type CodeResult } from "@toolscope/code/promise"
 import type { LeftBehind, Report, Session, StandardSchema } from "@toolscope/promise"
 
 declare const text: StandardSchema<{ readonly q: string }, { readonly q: string; readonly limit: number }>
@@ -54,6 +55,8 @@ export const report: Report<{
   readonly a: ReadonlyArray<string>
   readonly b: ReadonlyArray<{ readonly _tag: string }> | null
 }> = await run(plan, { tools: [search], timeout: "1 second", budget: { costs: { usd: 1 } } })
+
+export const programmed: Report<CodeResult> = await run(call(codeTool([search], { sandbox: { time: "1 second" } }), { code: "" }))
 
 export const agent = tool({
   name: "agent",
@@ -93,7 +96,7 @@ describe("the declarations of @toolscope/promise", () => {
     const temporary = mkdtempSync(join(tmpdir(), "toolscope-declarations-"))
     try {
       const built = (name: string) => join(temporary, "node_modules/@toolscope", name)
-      for (const name of ["core", "promise"]) {
+      for (const name of ["core", "promise", "code"]) {
         tsc(
           ...["-p", join(root, "packages", name), "--outDir", built(name), "--declaration", "--emitDeclarationOnly"],
           ...[
@@ -112,15 +115,17 @@ describe("the declarations of @toolscope/promise", () => {
       // The check can fail: the module that runs plans is written with Effect.
       assert.include(closureOf("internal/fanout.d.ts").packages, "effect/Effect")
 
-      const { files, packages } = closureOf("index.d.ts")
-      assert.deepStrictEqual(packages, [])
+      const ofCode = closure(join(built("code"), "promise.d.ts"), built("core"))
+      const own = closureOf("index.d.ts")
+      const files = [...own.files, ...ofCode.files]
+      assert.deepStrictEqual([...own.packages, ...ofCode.packages], [])
       assert.isAbove(files.length, 3)
       for (const file of files) {
         assert.isTrue(existsSync(file), file)
         assert.notMatch(code(file), /\bEffect\b|effect\//, file)
         cpSync(file, join(temporary, "alone", relative(temporary, file)))
       }
-      for (const name of ["core", "promise"]) {
+      for (const name of ["core", "promise", "code"]) {
         writeFileSync(
           join(temporary, "alone/node_modules/@toolscope", name, "package.json"),
           JSON.stringify({ type: "module", exports: { ".": { types: "./index.d.ts" }, "./*": { types: "./*.d.ts" } } })

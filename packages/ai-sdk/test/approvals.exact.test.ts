@@ -20,8 +20,12 @@ const asked = async (generate: Generate, options: Options<any> = {}, turn = call
     mail: empty("mail"),
     look: empty("look"),
     refund: tool({
-      inputSchema: z.object({ euros: z.number().transform((euros) => euros * 100), note: z.string().optional() }),
-      execute: async ({ euros }) => (ran.push(`refund ${euros}`), "refunded")
+      inputSchema: z.object({
+        euros: z.number().transform((euros) => euros * 100),
+        note: z.string().optional(),
+        pin: z.string().meta({ writeOnly: true }).optional()
+      }),
+      execute: async ({ euros, pin = "" }) => (ran.push(`refund ${euros}${pin}`), "refunded")
     })
   }
   const contracts = { look: "readOnly", mail: { effect: "additive", compensate: () => {} } } as const
@@ -58,6 +62,16 @@ for (const [name, generate] of both)
       const told = await respond({ params: { euros: 80 }, comment: "less" })
       assert.match(told.get("r")!, /changed the parameters, and it ran with \{\\"euros\\":80\}.*refunded/)
       assert.deepStrictEqual(ran, ["mail", "look", "refund 8000"])
+    })
+
+    it("the model does not read a secret that the person has typed", async () => {
+      for (const allowEdits of [false, true]) {
+        const { ran, respond } = await asked(generate, { allowEdits })
+        const told = (await respond({ params: { euros: 80, pin: "hunter2" } })).get("r")
+        assert.include(told, "<redacted>")
+        assert.notInclude(told, "hunter2")
+        assert.strictEqual(ran.includes("refund 8000hunter2"), allowEdits)
+      }
     })
 
     it("without allowEdits, an edit starts nothing, and a comment does no harm", async () => {

@@ -2,7 +2,7 @@
  * Applies the `params` in the response to an approval. The AI SDK ignores that field, and would run the call as the model wrote it.
  */
 import { jsonOf } from "@toolscope/adapter"
-import { checkAnswer, ExactJson, type Json, type Question } from "@toolscope/promise"
+import { checkAnswer, ExactJson, type Json, maskSecrets, type Question } from "@toolscope/promise"
 import { asSchema } from "ai"
 import type { Approval } from "./approvals.ts"
 import type { Arrival } from "./arrival.ts"
@@ -44,10 +44,11 @@ export const applyEdit = async (
       })
       return `the person who approved it changed its parameters, but they are invalid (${issues.join("; ")})`
     }
+    const shown = maskSecrets(await schema.jsonSchema, params)
     const edit = { id: arrival.id, tool: arrival.tool, input: checked.value }
     if (!(typeof allowEdits === "function" ? await allowEdits(edit) : allowEdits))
-      return `the person who approved it changed its parameters to ${JSON.stringify(params)}, but the application does not allow that (allowEdits)`
-    arrival.edit(checked.value, params)
+      return `the person who approved it changed its parameters to ${JSON.stringify(shown)}, but the application does not allow that (allowEdits)`
+    arrival.edit(checked.value, shown)
     return undefined
   } catch {
     // the model reads this message, and an error of the application may contain credentials

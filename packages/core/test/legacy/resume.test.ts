@@ -1,5 +1,5 @@
 import { assert, describe, expect, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Questions, Session, Snapshot, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session, Snapshot, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
@@ -195,6 +195,20 @@ describe("a snapshot of this release", () => {
         yield* Fanout.resume(plan, second, { answers: { "r/a?approval": true } })
         expect(ledger).toEqual(["asks 1", "asks 20", "free 3"])
       })
+  )
+
+  it.effect("does not send a commit again that a probe has confirmed", () =>
+    Effect.gen(function* () {
+      let sent = 0
+      const send = Effect.suspend(() => (sent++, Effect.fail("no answer")))
+      const handler = Effect.andThen(
+        Effect.ignore(Commit.run(send, { probe: () => Effect.succeed(true) })),
+        Question.ask({ prompt: "Which room?", schema: Schema.Number })
+      )
+      const plan = Plan.effect(handler, Contract.make({ effect: "mutating", commit: "marked", repeat: "keyed" }))
+      const snapshot = yield* snapshotOf(Fanout.run(plan, { runId: "r" }))
+      expect([yield* Fanout.resume(plan, snapshot, { answers: { "r/?0": 7 } }), sent]).toEqual([7, 1])
+    })
   )
 
   it.effect("is refused if a result is not JSON", () =>

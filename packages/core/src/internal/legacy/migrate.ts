@@ -7,7 +7,8 @@
  * - **Y1 Same state or none.** If the events do not lead every call to the state that the snapshot names, we refuse it.
  *   So a call that has ended never starts again.
  * - **Y2 Effects are inherited.** Stored effects get negative orders, so the gate treats them as those of an earlier
- *   process: it returns their values, and does not repeat them.
+ *   process: it returns their values, and does not repeat them. A commit that only a probe has confirmed returns
+ *   `undefined`, as it did in 7669f81.
  */
 import * as Result from "effect/Result"
 import * as Contract from "../../Contract.ts"
@@ -75,17 +76,20 @@ interface Stored {
   readonly saved: Call
   readonly end: AttemptEnd | undefined
   readonly approval: Question | undefined
+  /** Whether the journal has the call's effects. 7669f81 wrote that of a tool without a gate only when the call settled. */
+  readonly isTold: boolean
 }
 
 /** Brings a run that has not opened to the state of the snapshot. Returns the first contradiction (Y1). */
 export const migrate = (snapshot: Snapshot, run: Run, now: Instant): string | undefined => {
-  const { calls, deadlines, steps } = snapshot.fanout
+  const { calls, deadlines, opening, steps } = snapshot.fanout
   const questions = new Map(snapshot.questions.map((question) => [question.id, question]))
   const stored = new Map(
-    run.compiled.calls().map(({ id, index, tool }, i): [number, Stored] => {
+    run.compiled.calls().map(({ contract, id, index, tool }, i): [number, Stored] => {
       const saved = calls[i]!
       const approval = questions.get(approvalIdOf(snapshot, id))
-      return [index, { saved, approval, end: saved.end && endOf(saved.end, tool) }]
+      const isTold = opening !== undefined || saved.state !== "over" || !Contract.actsAtStart(contract)
+      return [index, { saved, approval, isTold, end: saved.end && endOf(saved.end, tool) }]
     })
   )
   const wrong = steps.flat().find((step) => !isPossible(step, run, stored.has(step.node)))
@@ -190,7 +194,7 @@ const writeQuestions = (
   for (const id of saved.open) note(questions.get(id))
 }
 
-const writeFacts = (run: Run, call: CallFacts, { end, saved }: Stored, firstOrder: number, now: Instant): void => {
+const writeFacts = (run: Run, call: CallFacts, { end, isTold, saved }: Stored, firstOrder: number, now: Instant): void => {
   const { attempts, lastError, retries, settledAt, startedAt, stoppedBy } = saved
   const { contract, index: node, tool } = call.spec
   const effects = saved.effects.map(({ adopted, answered, order, undo: _, value, ...effect }) => {
@@ -199,8 +203,7 @@ const writeFacts = (run: Run, call: CallFacts, { end, saved }: Stored, firstOrde
     const known: KnownEffect = {
       ...effect,
       ...(isResult ? { value: end.value, hasValue: true } : { value, hasValue: answered }),
-      ...{ order: order - firstOrder, before: "absent", isTold: true },
-      isProbed: effect.state === "committed" && !answered
+      ...{ order: order - firstOrder, before: "absent", isTold }
     }
     return { adopted, known }
   })

@@ -12,6 +12,7 @@ export default tseslint.config(
       "packages/eval/peers/**",
       "packages/*/test/frameworks/**",
       "packages/examples/demo/trip.ts",
+      "packages/core/legacy/**",
       "packages/compat/released/**"
     ]
   },
@@ -77,6 +78,21 @@ export default tseslint.config(
     // ESTree names its nodes with strings, typescript-eslint with an enum of the same strings
     files: ["packages/lint/src/**"],
     rules: { "@typescript-eslint/no-unsafe-enum-comparison": "off" }
+  },
+  {
+    // the deprecated layer, and the files that offer it
+    files: [
+      "**/legacy/**",
+      "**/legacy.test.ts",
+      "packages/agent/src/{Agent,End}.ts",
+      "packages/cli/src/{commands/schema,internal/refusal}.ts",
+      "packages/core/src/{Decision,Fanout,FanoutError,PlanDocument,QuestionError,Session,Snapshot,Tool}.ts",
+      "packages/core/src/internal/{engine/live,session/session,session/types}.ts",
+      "packages/mcp/src/Gateway.ts",
+      "packages/promise/src/index.ts",
+      "packages/promise/src/internal/{answering,report,session,sessionOptions,sessionTypes}.ts"
+    ],
+    rules: { "@typescript-eslint/no-deprecated": "off" }
   },
   {
     files: ["**/test/**", "**/typetest/**"],

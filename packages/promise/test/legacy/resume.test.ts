@@ -32,7 +32,7 @@ describe("snapshots with promises", () => {
     const tagOf = (options: object) =>
       resume(plan, first.snapshot, { tools, answers, ...options }).then(
         ({ status }) => status,
-        (error) => error.reason._tag
+        (error: unknown) => Object(error).reason._tag
       )
     expect(await tagOf({ key: "other" })).toBe("BadSignature")
     expect(await tagOf({ key: "secret", claim: async () => false })).toBe("AlreadyClaimed")

@@ -194,7 +194,13 @@ const writeQuestions = (
   for (const id of saved.open) note(questions.get(id))
 }
 
-const writeFacts = (run: Run, call: CallFacts, { end, isTold, saved }: Stored, firstOrder: number, now: Instant): void => {
+const writeFacts = (
+  run: Run,
+  call: CallFacts,
+  { end, isTold, saved }: Stored,
+  firstOrder: number,
+  now: Instant
+): void => {
   const { attempts, lastError, retries, settledAt, startedAt, stoppedBy } = saved
   const { contract, index: node, tool } = call.spec
   const effects = saved.effects.map(({ adopted, answered, order, undo: _, value, ...effect }) => {

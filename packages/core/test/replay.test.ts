@@ -9,7 +9,7 @@ import { afterAll, beforeAll } from "vitest"
 import { replayPart } from "../src/internal/engine/recovery.ts"
 import { decodeOpening, encodePart } from "../src/internal/log/encode.ts"
 import type { Event, Instant, Note } from "../src/internal/run/event.ts"
-import { Run } from "../src/internal/run/run.ts"
+import { Run } from "../src/internal/run/runState.ts"
 
 type Methods = Pick<Run, "apply" | "note" | "open">
 const methodOf = <K extends keyof Methods>(name: K) =>

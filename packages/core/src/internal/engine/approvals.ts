@@ -19,9 +19,9 @@ import type { CallSpec } from "../plan/node.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { answerSchemaOf, editIn, lookAlikesIn, Verdict } from "../tool/approvalAnswer.ts"
 import type { Asker } from "./board.ts"
-import { refuse } from "./ends.ts"
-import type { LiveRun } from "./live.ts"
+import type { LiveRun } from "./liveRun.ts"
 import { IsAtGate, isInsideActing, putOnBoard, questionOf, restoreQuestion } from "./questions.ts"
+import { refuse } from "./recordEnd.ts"
 import { closed, opened } from "./waiting.ts"
 
 /** Asks whether a call may start. */

@@ -17,9 +17,9 @@ import type { Compiled } from "../plan/node.ts"
 import { hasActed } from "../run/effects.ts"
 import type { EffectFact, Note } from "../run/event.ts"
 import { isOwnCode } from "./composite.ts"
-import { type Caller, callerOf, type LiveRun } from "./live.ts"
 import { CurrentAtomic } from "./enclosing.ts"
-import { isPause } from "./program.ts"
+import { type Caller, callerOf, type LiveRun } from "./liveRun.ts"
+import { isPause } from "./places.ts"
 import { forCaller, preventRetries } from "./undo.ts"
 
 export class AtomicScope {

@@ -7,9 +7,9 @@ import type * as Tool from "../../Tool.ts"
 import type { Faults, RunOptions } from "../plan/limits.ts"
 import { type CallSpec, type Compiled, placeInside } from "../plan/node.ts"
 import { addChildRun, listsChildRuns } from "../report/inner.ts"
-import type { Run } from "../run/run.ts"
+import type { Run } from "../run/runState.ts"
 import { byName } from "../tool/composite.ts"
-import type { Caller, LiveRun } from "./live.ts"
+import type { Caller, LiveRun } from "./liveRun.ts"
 
 /** Whether this attempt runs a step or an inline Effect, which is part of the code that began its run. */
 export const isOwnCode = ({ own: { spec } }: Caller): boolean => spec.node.inline || spec.node.options.isStep === true

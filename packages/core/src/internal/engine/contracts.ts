@@ -7,11 +7,11 @@ import * as Equal from "effect/Equal"
 import * as Contract from "../../Contract.ts"
 import { decodeOpening, type PastPart } from "../log/encode.ts"
 import { type CallSpec, type Compiled, contractNameOf, contractsOf, placeInside } from "../plan/node.ts"
-import type { EffectFact, Note } from "../run/event.ts"
 import { hasActed } from "../run/effects.ts"
+import type { EffectFact, Note } from "../run/event.ts"
 import type { CallFacts } from "../run/facts.ts"
-import type { Run } from "../run/run.ts"
-import type { EarlierContracts, LiveRun } from "./live.ts"
+import type { Run } from "../run/runState.ts"
+import type { EarlierContracts, LiveRun } from "./liveRun.ts"
 
 export const earlierContracts = (compiled: Compiled, past: ReadonlyArray<PastPart>): EarlierContracts => {
   const current = contractsOf(compiled)

@@ -20,7 +20,7 @@ import type { KnownEffect } from "../run/effects.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { type AtomicScope, mayHaveChanges, newsForCaller, noteTogether } from "./atomic.ts"
 import { suspension } from "./attempt.ts"
-import type { Caller, Engine, LiveRun, Undoing } from "./live.ts"
+import type { Caller, Engine, LiveRun, Undoing } from "./liveRun.ts"
 import { bounded } from "./timers.ts"
 import { preventRetries, undoLate } from "./undo.ts"
 

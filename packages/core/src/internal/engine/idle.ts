@@ -9,8 +9,8 @@ import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type { Attempt } from "./attempt.ts"
-import type { Caller, Engine, LiveRun } from "./live.ts"
-import { isPause } from "./program.ts"
+import type { Caller, Engine, LiveRun } from "./liveRun.ts"
+import { isPause } from "./places.ts"
 
 export const isIdle = (live: LiveRun): boolean => Decision.isIdle(live.run.core, 0) && isStill(live)
 

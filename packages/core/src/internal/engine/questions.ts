@@ -23,8 +23,8 @@ import type { Reply } from "../run/event.ts"
 import type { QuestionOptions } from "../tool/running.ts"
 import type { Attempt } from "./attempt.ts"
 import type { Asker, Source } from "./board.ts"
-import { withdraw } from "./ends.ts"
-import { type Caller, type LiveRun, placeOfAttempt } from "./live.ts"
+import { type Caller, type LiveRun, placeOfAttempt } from "./liveRun.ts"
+import { withdraw } from "./recordEnd.ts"
 import { closed, opened } from "./waiting.ts"
 
 /** Does this fiber run an effect that has passed the gate? */

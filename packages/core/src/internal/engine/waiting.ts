@@ -15,8 +15,8 @@ import type { StopReason } from "../../Report.ts"
 import { type Account, describeShortage } from "../admission/account.ts"
 import type { CallFacts, Due } from "../run/facts.ts"
 import { type Attempt, Timeouts } from "./attempt.ts"
-import type { Caller, LiveRun } from "./live.ts"
-import { isPause } from "./program.ts"
+import type { Caller, LiveRun } from "./liveRun.ts"
+import { isPause } from "./places.ts"
 
 /** Adds an open question, which may make the call wait. */
 export const opened = (live: LiveRun, node: number, id: string): void => {

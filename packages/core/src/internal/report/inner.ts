@@ -9,9 +9,9 @@ import * as Contract from "../../Contract.ts"
 import * as Outcome from "../../Outcome.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
 import { hasActed, type KnownEffect } from "../run/effects.ts"
-import { conclude, type Conclusion } from "../run/ending.ts"
 import type { CallFacts } from "../run/facts.ts"
-import type { Run } from "../run/run.ts"
+import { conclude, type Conclusion } from "../run/outcomeRules.ts"
+import type { Run } from "../run/runState.ts"
 
 /** By call and by place, in the order in which the runs began. A run that continues replaces its stored form. */
 const childRuns = new WeakMap<Run, Map<number, Map<string, Run>>>()

@@ -15,14 +15,14 @@ import { type Builder, type Draft, type Journal, make, unstored, type WriteLater
 import type { Report, StopReason } from "../../Report.ts"
 import { toJson } from "../../Report.ts"
 import { shownOf } from "../data/codec.ts"
-import { shownPlan } from "../plan/encode.ts"
 import { defined, messageOf, text } from "../data/json.ts"
+import { shownPlan } from "../plan/encode.ts"
 import type { Limits } from "../plan/limits.ts"
 import { type CallSpec, contractsOf, keyOf } from "../plan/node.ts"
-import { type AttemptEnd, isInduced } from "../run/ending.ts"
 import type { Discarded, EffectFact, Note, Over } from "../run/event.ts"
 import type { CallFacts, Trace } from "../run/facts.ts"
-import type { Run } from "../run/run.ts"
+import { type AttemptEnd, isInduced } from "../run/outcomeRules.ts"
+import type { Run } from "../run/runState.ts"
 import { nodeReport } from "./summary.ts"
 
 type Fields<D> = D extends Draft ? Omit<D, "toolscope" | "session" | "run" | "epoch" | "seq" | "time"> : never

@@ -22,10 +22,10 @@ import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import * as json from "../data/json.ts"
 import type { Compiled } from "../plan/node.ts"
-import type { Conclusion } from "../run/ending.ts"
 import type { KnownEffect } from "../run/effects.ts"
 import type { CallFacts } from "../run/facts.ts"
-import { jsonOf, type Run, valueOf } from "../run/run.ts"
+import type { Conclusion } from "../run/outcomeRules.ts"
+import { jsonOf, type Run, valueOf } from "../run/runState.ts"
 import { asLatest, asSettled, type View, viewsInside } from "./inner.ts"
 
 /** The parts of a report that do not follow from the state of the run. */

@@ -6,7 +6,7 @@
  * - **S1 No invented ends.** If a process ends without suspending its run, its attempts get no end. They are orphans.
  */
 import type { Event, Note } from "../run/event.ts"
-import type { Run } from "../run/run.ts"
+import type { Run } from "../run/runState.ts"
 import type { Recorder } from "./recorder.ts"
 
 export class Unstored {

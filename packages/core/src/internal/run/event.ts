@@ -11,11 +11,11 @@
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type * as Contract from "../../Contract.ts"
 import type { Acted } from "../../Decision.ts"
-import type { Question } from "../../Question.ts"
 import type { StopReason } from "../../Format.ts"
+import type { Question } from "../../Question.ts"
 import type { Encoded } from "../data/codec.ts"
 import type { Edit } from "../plan/node.ts"
-import type { AttemptEnd } from "./ending.ts"
+import type { AttemptEnd } from "./outcomeRules.ts"
 
 /** When something happened: milliseconds since 1970, and how long the session had been alive. */
 export interface Instant {

@@ -12,8 +12,8 @@ import { describeShortage } from "../admission/account.ts"
 import { defined, sanitizeError, thrown } from "../data/json.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
 import { Adopted, hasActed, type KnownEffect } from "./effects.ts"
-import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./ending.ts"
 import type { CallNote, CommitFailure, Discarded, EffectFact, Event, Instant, Over, Reply } from "./event.ts"
+import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./outcomeRules.ts"
 import { ordinalOf, withdrawn, withReply } from "./questions.ts"
 
 /** Why a call was stopped. */

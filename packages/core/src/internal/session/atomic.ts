@@ -11,8 +11,8 @@ import { AtomicScope, keep } from "../engine/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
 import { discard } from "../engine/discard.ts"
 import { CurrentAtomic } from "../engine/enclosing.ts"
+import { enclosed } from "../program/storedInputs.ts"
 import { asLatest, type View, viewsInside } from "../report/inner.ts"
-import { enclosed } from "./receive.ts"
 
 export const atomic = <A, E, R>(
   effect: Effect.Effect<A, E, R>,

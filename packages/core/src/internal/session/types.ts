@@ -1,28 +1,28 @@
 /**
  * The types of the public module `Session`.
  */
-import type * as Duration from "effect/Duration"
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type { Budget, Usage } from "../../Budget.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import type { Journal } from "../../Journal.ts"
-import type { Log } from "../../Log.ts"
 import type * as Plan from "../../Plan.ts"
 import type { PlanError } from "../../PlanError.ts"
 import type { Quarantine } from "../../Quarantine.ts"
 import type { QuestionError } from "../../QuestionError.ts"
+import type { Questions } from "../../Questions.ts"
+import type { CallReport, Report } from "../../Report.ts"
+import type { SessionError } from "../../SessionError.ts"
+import type * as Tool from "../../Tool.ts"
 import type { SnapshotError } from "../legacy/errors.ts"
 import type { Snapshot } from "../legacy/format.ts"
 import type { Replies } from "../legacy/options.ts"
-import type { Questions } from "../../Questions.ts"
-import type { CallReport, Json, Report } from "../../Report.ts"
-import type { SessionError } from "../../SessionError.ts"
-import type * as Tool from "../../Tool.ts"
-import type { PermitLimits, RunOptions, Settings } from "../plan/limits.ts"
 import type { Message } from "../log/mailbox.ts"
+import type { PermitLimits, RunOptions, Settings } from "../plan/limits.ts"
+
+export { type ProgramOptions, type StoredRun } from "../program/types.ts"
 
 export type { Message } from "../log/mailbox.ts"
 
@@ -56,60 +56,6 @@ export interface Options {
   readonly retryRatio?: number
   /** How many reports of past fan-outs the session keeps. Default 100. */
   readonly keep?: number
-}
-
-/**
- * The options of `Session.run`.
- *
- * @since 0.1.0
- */
-export interface ProgramOptions {
-  /** Names the session in its log. */
-  readonly id: string
-  /** Default: a log in memory, which ends with this call. */
-  readonly log?: Log
-  /**
-   * Decides what an interruption of `Session.run` does:
-   *
-   * - `"stop"` stops all calls for good. This is the default.
-   * - `"handOver"` ends the work in this process. Whoever runs the session next continues it, as after a crash.
-   *
-   * A function is asked at the interruption. If it throws, the calls are stopped.
-   */
-  readonly onInterrupt?: "stop" | "handOver" | (() => "stop" | "handOver")
-  /**
-   * Decides what happens if this process already runs the session with the same `log` object:
-   *
-   * - `"takeOver"` ends the earlier run as if its process had died. This is the default.
-   * - `"wait"` waits until the earlier run has ended. Use it in servers, where two requests may concern one session.
-   */
-  readonly ifRunning?: "takeOver" | "wait"
-  /**
-   * Stops an unfinished program: replays its log, then interrupts it. Only undos and finalizers start new work.
-   * Default `false`.
-   *
-   * A program that has succeeded or failed returns its stored result instead, and one that died usually dies again. A
-   * program that still runs one second after its replay has ended is interrupted. These limits also apply to an
-   * interruption during a replay or a suspension:
-   *
-   * - Only code that cannot be interrupted may start a call. So a finalizer must call `Fanout.run` directly, and not
-   *   under a timeout or in a parallel branch. A forked fiber keeps running until its parent's finalizers have ended.
-   * - The interruption comes at the last stored run, even if that run had ended. So an `onInterrupt` around that run is
-   *   called, and a finalizer that the program added after it is not.
-   * - If the process died while a finalizer ran a plan, that plan is stopped too. If a finalizer died with a defect, the
-   *   plans that it had not started do not run.
-   * - If the program has changed, and now waits outside a run, the stop may never end.
-   * - A nested `Session.run` may be left unfinished, so stop that session too. If the program had continued without the
-   *   nested result, the stop may fail before its undos. Check that `Session.status` is `interrupted` afterwards.
-   */
-  readonly stop?: boolean
-  /** How long a handover waits for running calls to end, and how long a stop waits for a replay to catch up. Default 2 seconds. */
-  readonly drain?: Duration.Input
-  /**
-   * The tools that handlers call in fan-outs of their own. A handler that ended before a crash does not run again, so the contracts of these tools say
-   * how to undo what its fan-outs did.
-   */
-  readonly tools?: ReadonlyArray<Tool.Any>
 }
 
 /**
@@ -248,25 +194,6 @@ export interface Session extends Questions {
   readonly outcomes: Effect.Effect<Stream.Stream<Settled>, never, Scope.Scope>
   /** The reports of past fan-outs, oldest first, including those that a `replan` has replaced. */
   readonly reports: () => ReadonlyArray<Report>
-}
-
-/**
- * A fan-out that was read from the log.
- *
- * @since 0.1.0
- */
-export interface StoredRun {
-  /**
-   * - `ended`: the report is final.
-   * - `suspended`: only unanswered questions remain.
-   * - `unfinished`: calls run, or their process has died. Calls without an outcome appear as `Suspended`.
-   */
-  readonly state: "ended" | "suspended" | "unfinished"
-  /** Milliseconds since the epoch. */
-  readonly startedAt: number
-  /** The plan in the plan format. Functions appear as `"custom"`. */
-  readonly plan: Schema.Json
-  readonly report: Json
 }
 
 /**

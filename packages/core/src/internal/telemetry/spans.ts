@@ -21,7 +21,7 @@ import type { Draft, Journal } from "../../Journal.ts"
 import { RecordContent } from "../../Telemetry.ts"
 import { describeError, sanitize, text } from "../data/json.ts"
 import type { CallFacts } from "../run/facts.ts"
-import type { Run } from "../run/run.ts"
+import type { Run } from "../run/runState.ts"
 import {
   attributes,
   countLate,

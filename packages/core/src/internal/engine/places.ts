@@ -8,7 +8,7 @@
 import * as Context from "effect/Context"
 import type { Identity } from "../plan/node.ts"
 import { unread } from "../report/recorder.ts"
-import type { Engine, Placement, SessionContext } from "./live.ts"
+import type { Engine, Placement, SessionContext } from "./liveRun.ts"
 
 /** A program that survives its process. */
 export interface StoredProgram {

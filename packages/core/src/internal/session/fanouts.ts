@@ -9,7 +9,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type { StopReason } from "../../Report.ts"
 import { Busy, type Reason, Stopping, Superseded } from "../../SessionError.ts"
-import type { LiveRun } from "../engine/live.ts"
+import type { LiveRun } from "../engine/liveRun.ts"
 
 /** The fan-out that holds the slot. */
 export interface Cohort {

@@ -23,20 +23,18 @@ import type { PlanError } from "../../PlanError.ts"
 import type { LeftBehind } from "../../Quarantine.ts"
 import type { Report, StopReason } from "../../Report.ts"
 import * as Refused from "../../SessionError.ts"
+import type * as Tool from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { atomicOf } from "../engine/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
 import { Hub } from "../engine/board.ts"
-import type { Engine, LiveRun, Placement, SessionContext } from "../engine/live.ts"
-import { divergeFor, execute, prepare, programOf, questionsInView, tracerOf } from "../engine/open.ts"
-import { CurrentProgram, Places } from "../engine/program.ts"
+import type { Engine, LiveRun, Placement, SessionContext } from "../engine/liveRun.ts"
+import { CurrentProgram, Places } from "../engine/places.ts"
+import { divergeFor, execute, prepare, programOf, questionsInView, tracerOf } from "../engine/prepare.ts"
 import { admitted, resuming } from "../legacy/resume.ts"
 import type { Mailbox } from "../log/mailbox.ts"
-import { insideOf } from "../report/recorder.ts"
-import { callReport } from "../report/summary.ts"
-import { SessionSpan } from "../telemetry/spans.ts"
-import { type Cohort, Cohorts, stop } from "./cohorts.ts"
-import { Loops } from "./planners.ts"
+import { begunIn } from "../program/readLog.ts"
+import { isInside, refusalFor, type SessionEvent, writeEvent } from "../program/shared.ts"
 import {
   type Around,
   enclosed,
@@ -46,11 +44,13 @@ import {
   stoppable,
   storingRefusal,
   type InputPlace
-} from "./receive.ts"
+} from "../program/storedInputs.ts"
+import { insideOf } from "../report/recorder.ts"
+import { callReport } from "../report/summary.ts"
+import { SessionSpan } from "../telemetry/spans.ts"
+import { type Cohort, Cohorts, stop } from "./fanouts.ts"
+import { Loops } from "./planners.ts"
 import type { Checked } from "./settings.ts"
-import { isInside, refusalFor, type SessionEvent, writeEvent } from "./shared.ts"
-import type * as Tool from "../../Tool.ts"
-import { begunIn } from "./stored.ts"
 import type { Begun, FanoutOptions, Message, Session, Settled } from "./types.ts"
 
 export class State {

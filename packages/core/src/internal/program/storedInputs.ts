@@ -23,10 +23,10 @@ import {
 import type { Account } from "../admission/account.ts"
 import * as codec from "../data/codec.ts"
 import { describeError, sanitizeWhole } from "../data/json.ts"
-import { type Caller, type LiveRun, placeOfAttempt } from "../engine/live.ts"
-import { startsNothingIn } from "../engine/open.ts"
+import { type Caller, type LiveRun, placeOfAttempt } from "../engine/liveRun.ts"
+import { startsNothingIn } from "../engine/prepare.ts"
 import { chargeAgain } from "../engine/recovery.ts"
-import type { Storage } from "../engine/storage.ts"
+import type { Storage } from "../engine/replayOrder.ts"
 import type { Mailbox, Message } from "../log/mailbox.ts"
 
 /** The place of an input: in a stored program, or in the handler of `caller`. */

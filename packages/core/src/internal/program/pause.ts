@@ -9,11 +9,11 @@ import * as Contract from "../../Contract.ts"
 import * as Tool from "../../Tool.ts"
 import { Admission } from "../admission/admission.ts"
 import { whileBusy, whilePausing } from "../engine/idle.ts"
-import { type Caller, callerOf, placeOfAttempt, type Placement } from "../engine/live.ts"
-import { programOf } from "../engine/open.ts"
+import { type Caller, callerOf, placeOfAttempt, type Placement } from "../engine/liveRun.ts"
+import { programOf } from "../engine/prepare.ts"
 import { notADuration, toMillis } from "../plan/limits.ts"
 import { unread } from "../report/recorder.ts"
-import { endOf, runAlone } from "./run.ts"
+import { endOf, runAlone } from "./runProgram.ts"
 
 export const pause = <R>(
   duration: Duration.Input,

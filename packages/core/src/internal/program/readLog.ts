@@ -14,16 +14,13 @@ import * as Report from "../../Report.ts"
 import * as Tool from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
-import { compile } from "../plan/compile.ts"
-import { readStored } from "../plan/document.ts"
 import { Board } from "../engine/board.ts"
 import { contractsIn } from "../engine/contracts.ts"
-import { undoFromJson } from "../engine/inside.ts"
-import { isPause } from "../engine/program.ts"
+import { isPause } from "../engine/places.ts"
 import { replayPart } from "../engine/recovery.ts"
-import type { CutOff, Past } from "../engine/storage.ts"
+import type { CutOff, Past } from "../engine/replayOrder.ts"
+import { undoFromJson } from "../engine/restoreChildRuns.ts"
 import { forCaller, isUndoing, keysInFlight } from "../engine/undo.ts"
-import { Faults } from "../plan/limits.ts"
 import {
   costsIn,
   decodeOpening,
@@ -37,6 +34,9 @@ import {
   type Tick,
   topIn
 } from "../log/encode.ts"
+import { compile } from "../plan/compile.ts"
+import { readStored } from "../plan/document.ts"
+import { Faults } from "../plan/limits.ts"
 import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening, placeInside } from "../plan/node.ts"
 import { addChildRun, listsChildRuns } from "../report/inner.ts"
 import { insideOf, type Place, Recorder, unread } from "../report/recorder.ts"
@@ -44,12 +44,12 @@ import { afterDiscard, reasonOf, reportOf } from "../report/summary.ts"
 import { Unstored } from "../report/unstored.ts"
 import type { Event, Note } from "../run/event.ts"
 import { asSeen, type CallFacts } from "../run/facts.ts"
-import { Run } from "../run/run.ts"
+import { Run } from "../run/runState.ts"
+import type { StoredRun } from "./types.ts"
 import { byName } from "../tool/composite.ts"
 import { questionsOf } from "./mail.ts"
 import { writeEvent } from "./shared.ts"
 import { restingAmong } from "./suspended.ts"
-import type { StoredRun } from "./types.ts"
 
 interface Replayed {
   readonly run: Run

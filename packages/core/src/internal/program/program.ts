@@ -18,13 +18,12 @@ import * as Journal from "../../Journal.ts"
 import { type Log, LogError, type Mail, type Opened, Unavailable } from "../../Log.ts"
 import * as Quarantine from "../../Quarantine.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
+import type * as Tool from "../../Tool.ts"
 import { Admission } from "../admission/admission.ts"
 import { currentRules } from "../data/rules.ts"
-import { bounded } from "../engine/timers.ts"
 import { Board } from "../engine/board.ts"
 import { TheEngine } from "../engine/engine.ts"
 import { isAtRest, waitsForPeople } from "../engine/idle.ts"
-import { hasNews, isBusy, suspend } from "../engine/attempts.ts"
 import {
   type Caller,
   callerOf,
@@ -32,22 +31,23 @@ import {
   type LiveRun,
   placeOfAttempt,
   type SessionContext
-} from "../engine/live.ts"
-import { newId } from "../engine/open.ts"
-import { isPause, Places, type StoredProgram } from "../engine/program.ts"
-import { Flushing, type Storage, Turns } from "../engine/storage.ts"
+} from "../engine/liveRun.ts"
+import { isPause, Places, type StoredProgram } from "../engine/places.ts"
+import { newId } from "../engine/prepare.ts"
+import { Flushing, type Storage, Turns } from "../engine/replayOrder.ts"
+import { hasNews, isBusy, suspend } from "../engine/runAttempt.ts"
+import { bounded } from "../engine/timers.ts"
 import { leaveUndos } from "../engine/undo.ts"
 import { showLife } from "../engine/waiting.ts"
-import type * as Tool from "../../Tool.ts"
 import { highestOrder, type Input, type Part, type Status, type Tick } from "../log/encode.ts"
+import { Mailbox, type Running } from "../log/mailbox.ts"
 import { unread } from "../report/recorder.ts"
+import type { Instant } from "../run/event.ts"
 import { questionsOf, Replies } from "./mail.ts"
 import { Overtaken } from "./overtaken.ts"
-import { Mailbox, type Running } from "../log/mailbox.ts"
+import { statusIn, StoredPast } from "./readLog.ts"
 import { CountingScheduler } from "./scheduler.ts"
 import { quarantineIn, writeEvent } from "./shared.ts"
-import { statusIn, StoredPast } from "./stored.ts"
-import type { Instant } from "../run/event.ts"
 
 export type End = Suspended | Diverged | LogError
 

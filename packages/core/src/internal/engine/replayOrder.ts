@@ -23,12 +23,12 @@ import * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import type { LogError } from "../../Log.ts"
-import type { Input, Opened, Part, PastPart, PastTurn, Status, Turn } from "../log/encode.ts"
-import type { CallSpec, Identity } from "../plan/node.ts"
-import type { Run } from "../run/run.ts"
-import type { Instant } from "../run/event.ts"
 import type * as Tool from "../../Tool.ts"
+import type { Input, Opened, Part, PastPart, PastTurn, Status, Turn } from "../log/encode.ts"
 import type { Mailbox } from "../log/mailbox.ts"
+import type { CallSpec, Identity } from "../plan/node.ts"
+import type { Instant } from "../run/event.ts"
+import type { Run } from "../run/runState.ts"
 
 /** The runs that earlier processes have stored. */
 export interface Past {

@@ -24,10 +24,10 @@ import { atOnce } from "../plan/limits.ts"
 import type { CallSpec, Compiled, CompiledNode, Edit, Opening } from "../plan/node.ts"
 import { ApproveFirst } from "./approveFirst.ts"
 import { outermostDeadlines } from "./deadlines.ts"
-import { stopReason } from "./ending.ts"
 import type { Discarded, Event, Instant, Note, Over } from "./event.ts"
 import { Agreements, type CallFacts, Calls, Commands, type Due, type Trace } from "./facts.ts"
 import { Lines } from "./lines.ts"
+import { stopReason } from "./outcomeRules.ts"
 
 export class Run {
   readonly opening: Opening

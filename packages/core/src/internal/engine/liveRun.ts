@@ -39,15 +39,15 @@ import { type CallSpec, type Compiled, type Identity, type Opening, placeInside 
 import { readable, type Recorder, unread } from "../report/recorder.ts"
 import type { Event, Instant, Note } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
-import type { Retries } from "../run/retry.ts"
-import type { Run } from "../run/run.ts"
-import type { Running } from "../tool/running.ts"
+import type { Retries } from "../run/retrySchedule.ts"
+import type { Run } from "../run/runState.ts"
 import { type Telemetry, warn } from "../telemetry/spans.ts"
+import type { Running } from "../tool/running.ts"
 import type { Answering } from "./answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
 import { Board } from "./board.ts"
 import { outsideAtomic } from "./enclosing.ts"
-import type { Storage } from "./storage.ts"
+import type { Storage } from "./replayOrder.ts"
 
 /** The stored contracts that differ from the current ones. */
 export interface EarlierContracts {

@@ -4,9 +4,9 @@
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type { Board } from "../engine/board.ts"
-import { isPause } from "../engine/program.ts"
+import { isPause } from "../engine/places.ts"
 import { callerIn, type CallSpec, placeInside } from "../plan/node.ts"
-import type { Run } from "../run/run.ts"
+import type { Run } from "../run/runState.ts"
 
 /** The places of the runs in which only questions and pauses remain. `unfinished` lists callers before their child runs. */
 export const restingAmong = (unfinished: ReadonlyArray<Run>, board: Board): Set<string> => {

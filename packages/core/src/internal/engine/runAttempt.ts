@@ -23,18 +23,27 @@ import { defined, describeCause } from "../data/json.ts"
 import { mustBe, wrongAmounts } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
 import { attemptEnded } from "../report/recorder.ts"
-import { type AttemptEnd, ofExit } from "../run/ending.ts"
 import type { EffectRefusal, Event } from "../run/event.ts"
+import { type AttemptEnd, ofExit } from "../run/outcomeRules.ts"
 import type { Handle, Services } from "../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { compositeOf } from "./composite.ts"
 import { unsafeEffect, unsafeInside } from "./contracts.ts"
-import { charge, endsOf, hasImplicitEffect, judge, refuse, undoByContract, withdrawAll, withdrawOpen } from "./ends.ts"
 import { asks, commit, notRepeated } from "./gate.ts"
 import { isPausing, isRestingPause } from "./idle.ts"
-import type { Caller, LiveRun } from "./live.ts"
+import type { Caller, LiveRun } from "./liveRun.ts"
 import { ask } from "./questions.ts"
-import { newTimeSlice } from "./storage.ts"
+import {
+  charge,
+  endsOf,
+  hasImplicitEffect,
+  judge,
+  refuse,
+  undoByContract,
+  withdrawAll,
+  withdrawOpen
+} from "./recordEnd.ts"
+import { newTimeSlice } from "./replayOrder.ts"
 import { blockedWrite, blockWrites } from "./strays.ts"
 import { isWaiting, quiet, reasonForChildren, release, showLife, startTimeouts, stopChildren } from "./waiting.ts"
 

@@ -13,10 +13,10 @@
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Log, LogError } from "../../Log.ts"
-import type { LiveRun } from "../engine/live.ts"
-import type { Acted, Late } from "../engine/storage.ts"
+import type { LiveRun } from "../engine/liveRun.ts"
+import type { Acted, Late } from "../engine/replayOrder.ts"
 import { bounded } from "../engine/timers.ts"
-import { journalIn } from "./stored.ts"
+import { journalIn } from "./readLog.ts"
 
 /** The calls that were left behind in this process, each with its session (rule O3). */
 const leftBehind = new WeakMap<Log, Map<Late, string>>()

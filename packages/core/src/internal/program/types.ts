@@ -1,0 +1,79 @@
+/** The types of durable programs that the public module `Session` exports. */
+import type * as Duration from "effect/Duration"
+import type * as Schema from "effect/Schema"
+import type { Log } from "../../Log.ts"
+import type { Json } from "../../Report.ts"
+import type * as Tool from "../../Tool.ts"
+
+/**
+ * The options of `Session.run`.
+ *
+ * @since 0.1.0
+ */
+export interface ProgramOptions {
+  /** Names the session in its log. */
+  readonly id: string
+  /** Default: a log in memory, which ends with this call. */
+  readonly log?: Log
+  /**
+   * Decides what an interruption of `Session.run` does:
+   *
+   * - `"stop"` stops all calls for good. This is the default.
+   * - `"handOver"` ends the work in this process. Whoever runs the session next continues it, as after a crash.
+   *
+   * A function is asked at the interruption. If it throws, the calls are stopped.
+   */
+  readonly onInterrupt?: "stop" | "handOver" | (() => "stop" | "handOver")
+  /**
+   * Decides what happens if this process already runs the session with the same `log` object:
+   *
+   * - `"takeOver"` ends the earlier run as if its process had died. This is the default.
+   * - `"wait"` waits until the earlier run has ended. Use it in servers, where two requests may concern one session.
+   */
+  readonly ifRunning?: "takeOver" | "wait"
+  /**
+   * Stops an unfinished program: replays its log, then interrupts it. Only undos and finalizers start new work.
+   * Default `false`.
+   *
+   * A program that has succeeded or failed returns its stored result instead, and one that died usually dies again. A
+   * program that still runs one second after its replay has ended is interrupted. These limits also apply to an
+   * interruption during a replay or a suspension:
+   *
+   * - Only code that cannot be interrupted may start a call. So a finalizer must call `Fanout.run` directly, and not
+   *   under a timeout or in a parallel branch. A forked fiber keeps running until its parent's finalizers have ended.
+   * - The interruption comes at the last stored run, even if that run had ended. So an `onInterrupt` around that run is
+   *   called, and a finalizer that the program added after it is not.
+   * - If the process died while a finalizer ran a plan, that plan is stopped too. If a finalizer died with a defect, the
+   *   plans that it had not started do not run.
+   * - If the program has changed, and now waits outside a run, the stop may never end.
+   * - A nested `Session.run` may be left unfinished, so stop that session too. If the program had continued without the
+   *   nested result, the stop may fail before its undos. Check that `Session.status` is `interrupted` afterwards.
+   */
+  readonly stop?: boolean
+  /** How long a handover waits for running calls to end, and how long a stop waits for a replay to catch up. Default 2 seconds. */
+  readonly drain?: Duration.Input
+  /**
+   * The tools that handlers call in fan-outs of their own. A handler that ended before a crash does not run again, so the contracts of these tools say
+   * how to undo what its fan-outs did.
+   */
+  readonly tools?: ReadonlyArray<Tool.Any>
+}
+
+/**
+ * A fan-out that was read from the log.
+ *
+ * @since 0.1.0
+ */
+export interface StoredRun {
+  /**
+   * - `ended`: the report is final.
+   * - `suspended`: only unanswered questions remain.
+   * - `unfinished`: calls run, or their process has died. Calls without an outcome appear as `Suspended`.
+   */
+  readonly state: "ended" | "suspended" | "unfinished"
+  /** Milliseconds since the epoch. */
+  readonly startedAt: number
+  /** The plan in the plan format. Functions appear as `"custom"`. */
+  readonly plan: Schema.Json
+  readonly report: Json
+}

@@ -36,7 +36,9 @@
  *
  * @since 0.1.0
  */
-import { activityOf, needsPermit, release } from "./internal/decision/activity.ts"
+import { needsPermit, release } from "./internal/decision/activity.ts"
+import { isEnd, isStop, sortEvents } from "./internal/decision/eventOrder.ts"
+import { isIdle, isPaused, pauseDeadlines } from "./internal/decision/idle.ts"
 import { rules } from "./internal/decision/policies.ts"
 import {
   activate,
@@ -79,6 +81,9 @@ import {
   undoable
 } from "./internal/decision/state.ts"
 import type { Commands, Decision, Event, Phase, Program } from "./internal/decision/types.ts"
+
+export { sortEvents } from "./internal/decision/eventOrder.ts"
+export { isIdle, isQuiet, isAsking } from "./internal/decision/idle.ts"
 
 export { key, wholeKey } from "./internal/decision/legacy/keys.ts"
 export { endOf, isClosed } from "./internal/decision/state.ts"
@@ -167,44 +172,6 @@ export const step = (state: State, events: Array<Event>, commands: Commands): vo
   if (state.hasDeadline && (wasAsking || state.asking > 0))
     pauseDeadlines(state, commands, [...events.map(({ node }) => node), ...held])
 }
-
-// ---- events
-
-const rank = {
-  asks: 0,
-  ended: 1,
-  leftBehind: 2,
-  gaveUp: 2,
-  undone: 3,
-  retryDue: 4,
-  answered: 4,
-  timeout: 5,
-  grace: 5,
-  stagger: 5,
-  deadline: 5,
-  stop: 6,
-  abandoned: 7
-} as const
-
-/** Whether the event must be recorded before any node decides: ends, undos, and calls that wait for a person. */
-const isEnd = (event: Event): boolean => rank[event.type] <= rank.undone
-
-/** Whether the owner stops everything. These events come last. */
-const isStop = (event: Event): boolean => rank[event.type] >= rank.stop
-
-/**
- * Sorts the events of one instant in place: questions first, then ends in plan order, then timers with the inner ones
- * first, then a stop from the owner. A parent has a lower index than its children.
- *
- * @since 0.1.0
- */
-export const sortEvents = (events: Array<Event>): void => {
-  // nearly always sorted already, and sorting allocates
-  for (let i = 1; i < events.length; i++) if (compare(events[i - 1]!, events[i]!) > 0) return void events.sort(compare)
-}
-
-const compare = (a: Event, b: Event): number =>
-  rank[a.type] - rank[b.type] || (rank[a.type] === rank.deadline ? b.node - a.node : a.node - b.node)
 
 const record = (state: State, commands: Commands, event: Event): void => {
   switch (event.type) {
@@ -415,53 +382,6 @@ const recordUndone = (state: State, scope: number, result: "success" | "failure"
     found = true
   }
   if (found) countUndoing(state, scope, -1)
-}
-
-// ---- pauses
-
-// A subtree is **idle** when only unanswered questions remain in it. Its deadlines pause until it continues.
-
-/**
- * Whether only unanswered questions remain in this subtree: no call is queued, running or being undone, and no `grace`
- * or `stagger` timer runs. A call that is held back until a person answers counts as waiting.
- *
- * @since 0.1.0
- */
-export const isIdle = (state: State, root: number): boolean => {
-  if (state.asking === 0 || (root === 0 && state.live > 0)) return false
-  return activityOf(state, root, () => false) === "waits"
-}
-
-/**
- * Whether the plan is undecided, and nothing remains but unanswered questions and the running calls that `isResting` accepts.
- *
- * @since 0.2.0
- */
-export const isQuiet = (state: State, isResting: (call: number) => boolean): boolean =>
-  !isDecided(state, 0) && activityOf(state, 0, isResting) !== "busy"
-
-/**
- * Whether a call has asked a person, and has not continued yet.
- *
- * @since 0.2.0
- */
-export const isAsking = (state: State): boolean => state.asking > 0
-
-const isPaused = (state: State, deadline: number): boolean => state.other[deadline] === 1
-
-/** Pauses the deadlines of idle subtrees, and continues the others. Only a change inside a subtree can make it idle or busy. */
-const pauseDeadlines = (state: State, commands: Commands, changed: ReadonlyArray<number>): void => {
-  const { nodes } = state.program
-  const above = new Set<number>()
-  for (const node of changed) for (let i = node; i !== -1 && !above.has(i); i = nodes[i]!.parent) above.add(i)
-  const deadlines = [...above].filter((i) => nodes[i]!.policy === "deadline" && state.status[i] === active)
-  for (const deadline of deadlines.sort((a, b) => a - b)) {
-    const pause = isIdle(state, deadline)
-    if (pause === isPaused(state, deadline)) continue
-    state.other[deadline] = pause ? 1 : 0
-    if (pause) commands.pause(deadline)
-    else commands.proceed(deadline)
-  }
 }
 
 /**

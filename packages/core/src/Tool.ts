@@ -12,19 +12,19 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
 import * as Layer from "effect/Layer"
-import { type Pipeable, pipeArguments } from "effect/Pipeable"
+import type { Pipeable } from "effect/Pipeable"
 import type * as Schedule from "effect/Schedule"
-import * as Schema from "effect/Schema"
+import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type * as Types from "effect/Types"
 import type { Amounts } from "./Budget.ts"
 import type { CallError, NotReached } from "./CallError.ts"
 import type { Contract, Done } from "./Contract.ts"
+import type { AnySchema, Input, Value } from "./internal/data/codec.ts"
 import { show } from "./internal/data/json.ts"
-import { contractOf, type HandlerError } from "./internal/tool/composite.ts"
-import { guarded as guardedHandler, withDefaults } from "./internal/tool/running.ts"
-import { withUndo } from "./internal/tool/undoOptions.ts"
 import { strictOf } from "./internal/legacy/strict.ts"
+import { build, type Nothing, TypeId } from "./internal/tool/build.ts"
+import { contractOf, type HandlerError } from "./internal/tool/composite.ts"
 import { parametersOf } from "./internal/tool/parametersSchema.ts"
 import {
   type PromiseCommit,
@@ -33,11 +33,9 @@ import {
   type PromiseDone,
   promiseHandler
 } from "./internal/tool/promise.ts"
-import type { AnySchema, Input, Value } from "./internal/data/codec.ts"
+import { guarded as guardedHandler, withDefaults } from "./internal/tool/running.ts"
 
 export type { AnySchema, Input, Value } from "./internal/data/codec.ts"
-
-const TypeId = "~@toolscope/core/Tool"
 
 /**
  * Further attempts: a number of them, after 100 ms, 200 ms, 400 ms … (at most 10 s), or an Effect `Schedule` that gets
@@ -238,44 +236,6 @@ export interface UndoOptions<P, RCompensate = never, RProbe = never> {
 
 /** An undo and a probe each run in a scope of their own. A tool without them must not infer services from its use. */
 type UndoServices<RCompensate, RProbe> = Exclude<Types.NoInfer<RCompensate | RProbe>, Scope.Scope>
-
-const Nothing = Schema.Struct({})
-
-const Proto = {
-  [TypeId]: { _I: undefined, _A: undefined, _E: undefined, _R: undefined },
-  pipe() {
-    // eslint-disable-next-line prefer-rest-params -- Effect reads them as they come
-    return pipeArguments(this, arguments)
-  }
-}
-
-interface Core {
-  readonly handler: Any["handler"]
-  readonly answers: Any["answers"]
-  readonly drives: Any["drives"]
-}
-
-const build = (
-  name: string,
-  options: Options<any, any, any> & UndoOptions<never, unknown, unknown>,
-  core: Core
-): object =>
-  Object.assign(Object.create(Proto), {
-    name,
-    description: options.description ?? "",
-    contract: withUndo(name, options),
-    parameters: options.parameters ?? Nothing,
-    success: options.success ?? Schema.Unknown,
-    failure: options.failure ?? Schema.Never,
-    timeout: options.timeout,
-    totalTimeout: options.totalTimeout,
-    retry: options.retry,
-    cost: options.cost,
-    approval: options.approval,
-    approvalExpires: options.approvalExpires,
-    toModelOutput: options.toModelOutput,
-    ...core
-  })
 
 /** No value has this type. The compiler prints it when a handler fails with an undeclared error, where it would print `never`. */
 interface DeclaredInFailure {

@@ -1,6 +1,6 @@
 /**
  * An attempt that this process runs. It owns its fiber, its stop signal, its timeouts and its effects at the gate. It does not know its run: the
- * run knows it (`live.ts`).
+ * run knows it (`liveRun.ts`).
  *
  * ```text
  *   starting ──▶ running ──▶ answered ──▶ finished ──▶ ended

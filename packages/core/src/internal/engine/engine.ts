@@ -30,12 +30,13 @@ import { valueOf } from "../run/runState.ts"
 import { approve } from "./approvals.ts"
 import { asLeftovers } from "./atomic.ts"
 import { isAtRest, isIdle, isRestingPause, waitsForPeople } from "./idle.ts"
-import { type Caller, type Closed, type Engine, type LiveRun, placeOfAttempt } from "./liveRun.ts"
+import { type Caller, type Engine, type LiveRun, placeOfAttempt } from "./liveRun.ts"
+import type { ProgramHost } from "./programHost.ts"
 import { refuse, withdrawAll } from "./recordEnd.ts"
 import { recover } from "./recovery.ts"
-import type { Storage } from "./replayOrder.ts"
 import { doneInSuspended } from "./restoreChildRuns.ts"
 import * as attempts from "./runAttempt.ts"
+import type { Closed } from "./runStates.ts"
 import { Timers } from "./timers.ts"
 import { forCaller, undoLate, undoLeftovers, undoScope } from "./undo.ts"
 import * as waiting from "./waiting.ts"
@@ -43,10 +44,10 @@ import * as waiting from "./waiting.ts"
 /** Engines without a log share one counter, because an atomic scope orders the effects of runs that have one each. */
 let sharedOrder = 0
 
-export class TheEngine implements Engine {
+export class TickEngine implements Engine {
   readonly clock: Clock.Clock
   readonly firstOrder: number
-  readonly storage: Storage<LiveRun> | undefined
+  readonly storage: ProgramHost<LiveRun> | undefined
   private readonly dispatcher: SchedulerDispatcher
   private readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
   /** Created on demand. `limits` times attempts and undos, and pauses while they cannot make progress (T3). */
@@ -71,7 +72,7 @@ export class TheEngine implements Engine {
   /** `past` holds the stored age of the session, and the first unused order for an effect. */
   constructor(
     fiber: Fiber.Fiber<unknown, unknown>,
-    storage?: Storage<LiveRun>,
+    storage?: ProgramHost<LiveRun>,
     past: { readonly age: number; readonly order: number } = { age: 0, order: 0 }
   ) {
     this.clock = fiber.getRef(Clock.Clock)
@@ -82,7 +83,7 @@ export class TheEngine implements Engine {
     this.since = { age: past.age, now: this.now() }
   }
 
-  private get timers(): NonNullable<TheEngine["armed"]> {
+  private get timers(): NonNullable<TickEngine["armed"]> {
     return (this.armed ??= [
       new Timers(this.clock, this.fork, this.schedule),
       new Timers(this.clock, this.fork, this.schedule, (since) => this.storage?.isAway(since) === true)

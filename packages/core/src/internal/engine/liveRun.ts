@@ -15,19 +15,17 @@ import type * as Cause from "effect/Cause"
 import { Clock } from "effect/Clock"
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import type * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
 import { Current } from "../../Attempt.ts"
 import type { Acted } from "../../Decision.ts"
-import type { FanoutError } from "../../FanoutError.ts"
 import type { ContractData } from "../../Format.ts"
 import * as Journal from "../../Journal.ts"
 import * as Quarantine from "../../Quarantine.ts"
 import type { Reason as QuestionReason } from "../../QuestionError.ts"
 import * as Questions from "../../Questions.ts"
-import type { Report, StopReason } from "../../Report.ts"
+import type { StopReason } from "../../Report.ts"
 import type { Approval } from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { Admission, Member, type Pace } from "../admission/admission.ts"
@@ -47,7 +45,9 @@ import type { Answering } from "./answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
 import { Board } from "./board.ts"
 import { outsideAtomic } from "./enclosing.ts"
-import type { Storage } from "./replayOrder.ts"
+import { flatFor } from "./flatContext.ts"
+import type { ProgramHost } from "./programHost.ts"
+import type { Closed, Owner, RunState } from "./runStates.ts"
 
 /** The stored contracts that differ from the current ones. */
 export interface EarlierContracts {
@@ -132,7 +132,7 @@ export interface Engine {
   /** The wall clock time and the age of the session. */
   readonly instant: () => Instant
   /** Stores the ticks; absent if nobody will read them. */
-  readonly storage: Storage<LiveRun> | undefined
+  readonly storage: ProgramHost<LiveRun> | undefined
   readonly nextOrder: () => number
   /** Effects with a lower order happened before this process opened the log. */
   readonly firstOrder: number
@@ -166,28 +166,6 @@ export interface Undoing {
   readonly leave: () => void
 }
 
-/** The code that waits for a run. */
-export interface Owner {
-  /** The plan has succeeded; calls that it no longer needs may still run. */
-  readonly succeeded: (() => void) | undefined
-  readonly closed: () => void
-}
-
-/** The result of a run, for its owner. Each function returns the same object on every call. */
-export interface Closed {
-  readonly report: () => Report
-  readonly exit: () => Exit.Exit<unknown, FanoutError<unknown>>
-}
-
-/**
- * ```text
- *   new ──▶ open ──▶ suspending ──▶ suspended
- *            └───────────┴────────▶ closed
- * ```
- */
-type RunState =
-  { readonly _tag: "new" | "open" | "suspending" } | { readonly _tag: "suspended" | "closed"; readonly result: Closed }
-
 /**
  * Set for all code that a stored run calls: handlers, undos, probes and question callbacks. A replay may skip that code,
  * so it must not use up the program's places. This is a service of its own, because such code may bring services that it
@@ -196,13 +174,6 @@ type RunState =
 export const IsInRun: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/core/internal/IsInRun", {
   defaultValue: () => false
 })
-
-/**
- * Effect stacks up to eight added services on a context, and copies all services when it adds the ninth. Each attempt
- * adds two, so a nearly full stack would cost one copy per call. We flatten the context once, unless the plan is small.
- */
-const flatFor = (nodes: number, services: Context.Context<never>): Context.Context<never> =>
-  nodes > 8 ? Context.omit()(services) : services
 
 /**
  * The environment of a run. A run inherits most of it from its session or its parent run. Any other run gets its own

@@ -2,11 +2,8 @@
  * We judge here, once, what the end of an attempt means: its result, its effects and its cost. The event stores this (invariant I2).
  * Then the retry schedule says whether and when another attempt follows.
  */
-import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { Current } from "../../Attempt.ts"
 import type { Amounts, Shortage } from "../../Budget.ts"
@@ -23,9 +20,9 @@ import { asReplayed, type AttemptEnd, mayHaveActed, timedOut } from "../run/outc
 import { markedOnce } from "../run/repeats.ts"
 import * as Retry from "../run/retrySchedule.ts"
 import type { Answer, Attempt } from "./attempt.ts"
+import { chooseRetry, isOpen } from "./decideRetry.ts"
 import type { BoundUndo, LiveRun } from "./liveRun.ts"
-import { bounded } from "./timers.ts"
-import { hasLateUndo, preventRetries } from "./undo.ts"
+import { preventRetries } from "./undo.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
@@ -230,51 +227,4 @@ const seenOf = (live: LiveRun, { history, spec }: CallFacts, end: Over | undefin
   const own = effect === undefined ? history.own : withImplicit(history.own, effect)
   const inside = end?.inside ?? (running === undefined ? [] : seenInside(live, running))
   return [...own.map(asSeen), ...history.adopted.map(asSeen), ...inside].filter(({ state }) => state !== "absent")
-}
-
-// ---- retries
-
-type Choice =
-  | { readonly delay: number }
-  /** No attempt follows. `end`: the schedule itself has failed. */
-  | { readonly delay?: undefined; readonly end?: AttemptEnd; readonly shortage?: Shortage }
-
-const isOpen = ({ run }: LiveRun, call: number): boolean => Decision.decision(run.core, call) === undefined
-
-/** Returns the answer if the schedule gives it at once. Otherwise the answer comes as an event, and the call waits for it. */
-const chooseRetry = (live: LiveRun, call: CallFacts, error: unknown): Choice | undefined => {
-  const { context, retries } = live
-  const { spec, tries } = call
-  const { index: node } = spec
-  // a retry would act under the keys that this undo is going to release
-  if (hasLateUndo(live, call)) return {}
-  // a call that was undone after a crash changes nothing more
-  if (call.history.own.some(({ isUndoing }) => isUndoing === true)) return {}
-  let retry = retries.get(node)
-  if (retry === undefined) retries.set(node, (retry = Retry.make(spec.retry!)))
-  const asked = Effect.runForkWith(context.services)(bounded(retry(error, tries - 1), context.limits.drain))
-  const exit = asked.pollUnsafe()
-  if (exit !== undefined) return choiceOf(live, call, exit)
-  asked.addObserver((exit) => {
-    if (isOpen(live, node)) tell(live, node, choiceOf(live, call, exit))
-  })
-  return undefined
-}
-
-/** Asks a retry schedule that had not answered when its process ended. */
-export const askAgain = (live: LiveRun, call: CallFacts): void => {
-  const choice = chooseRetry(live, call, call.history.last!.error)
-  if (choice !== undefined) tell(live, call.spec.index, choice)
-}
-
-const tell = (live: LiveRun, node: number, { delay, ...rest }: Choice): void => {
-  live.push(delay === undefined ? { type: "gaveUp", node, ...rest } : { type: "backoff", node, delay })
-}
-
-const choiceOf = (live: LiveRun, { spec }: CallFacts, exit: Exit.Exit<Option.Option<Retry.Delay>, unknown>): Choice => {
-  if (Exit.isFailure(exit)) return { end: { _tag: "failure", error: Cause.squash(exit.cause) } }
-  const delay = Option.getOrUndefined(exit.value)
-  if (delay === undefined) return {}
-  const shortage = live.stopping === undefined ? live.context.pace?.forRetry(spec) : undefined
-  return shortage === undefined ? { delay } : { shortage }
 }

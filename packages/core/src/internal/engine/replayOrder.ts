@@ -1,5 +1,5 @@
 /**
- * `Storage` is the engine's view of the log. `Turns` owns the order in which one program or handler receives results.
+ * `ReplayOrder` owns the order in which one program or handler receives results.
  * Parallel branches number their runs as they reach them, so a replay finds its runs only if that order is the same.
  *
  * - **R1 Same order.** A replay delivers each result after the same places were taken and the same results have
@@ -20,126 +20,10 @@
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import type { Json } from "effect/Schema"
-import type { Scope } from "effect/Scope"
-import type { LogError } from "../../Log.ts"
-import type * as Tool from "../../Tool.ts"
-import type { Input, Opened, Part, PastPart, PastTurn, Status, Turn } from "../log/encode.ts"
-import type { Mailbox } from "../log/mailbox.ts"
-import type { CallSpec, Identity } from "../plan/node.ts"
-import type { Instant } from "../run/event.ts"
-import type { Run } from "../run/runState.ts"
+import type { PastTurn, Turn } from "../log/encode.ts"
 
-/** The runs that earlier processes have stored. */
-export interface Past {
-  /** The parts of the run at this place. */
-  readonly of: (place: string) => ReadonlyArray<PastPart> | undefined
-  /** The plan and the settings of the run at this place. */
-  readonly openingOf: (place: string) => Opened | undefined
-  /** The values of the stored inputs, by place. */
-  readonly inputs: ReadonlyMap<string, Json>
-  /** The places of the runs inside a call. */
-  readonly placesInside: (run: Identity, call: CallSpec) => ReadonlyArray<string>
-  /** The tools that were given to `Session.run`, by name. */
-  readonly tools: ReadonlyMap<string, Tool.Any>
-  /** Replays the runs inside a call, with stub tools. `withSchemas` decodes the values and errors of known tools. */
-  readonly inside: (run: Identity, call: CallSpec, options?: { readonly withSchemas: boolean }) => ReadonlyArray<Run>
-  /** Finds a tool of a run that `inside` has returned: among those that its caller lists, or else in `tools`. */
-  readonly toolOf: (inner: Run, name: string) => Tool.Any | undefined
-  /** The undos and effects that were in progress in this call's child runs at any change of owner. */
-  readonly cutOffInside: (run: Identity, call: CallSpec) => CutOff
-  /** The places of a run of the program, and of everything inside it. */
-  readonly placesOf: (top: string) => ReadonlyArray<string>
-}
-
-/** Work that a replaced owner may still be doing. */
-export interface CutOff {
-  readonly hasUndo: boolean
-  /** The keys of the effects that were in progress. */
-  readonly keys: ReadonlySet<string>
-}
-
-/** An effect that this process has run to its end, and can undo. */
-export interface Acted<Live> {
-  readonly live: Live
-  readonly spec: CallSpec
-  readonly key: string
-  readonly undo: () => Effect.Effect<unknown, unknown, Scope>
-}
-
-/** The effects of a call that was left behind in this process. */
-export interface Late {
-  readonly orders: ReadonlyArray<number>
-  /** Whether the fiber undoes them. */
-  isDue: boolean
-  /** Ends after the call and its undo. */
-  fiber?: Fiber.Fiber<void>
-}
-
-export interface Storage<Live extends { readonly caller: unknown }> {
-  /** Collects effects that the undo of a later owner may have overtaken. */
-  readonly overtaken: {
-    readonly add: (acted: Acted<Live>) => void
-    readonly ended: Effect.Effect<unknown>
-    /** Registers a call that was left behind, for later owners in this process (O3). */
-    readonly keep: (late: Late, owner: { readonly isHalted: boolean }) => void
-    /** The calls with one of these effects that earlier owners have left behind in this process. */
-    readonly earlier: (effects: ReadonlyArray<{ readonly order: number }>) => ReadonlyArray<Late>
-  }
-  readonly append: (parts: ReadonlyArray<Part>, now: Instant) => void
-  /** Waits until everything appended is stored. If the log fails, or belongs to another process, the program ends. */
-  readonly flush: Effect.Effect<void, LogError>
-  /** Whether a flush has been pending since this time, in monotonic milliseconds. */
-  readonly isAway: (since: number) => boolean
-  /** The messages that people have sent to the program. */
-  readonly mailbox: Mailbox
-  /** Delivers the replies in the mailbox, and then calls `then`. Does neither if the program is ending. */
-  readonly lookForReplies: (then: () => void) => void
-  /** The program has ended because it cannot store anything more. Its effects are left to the next process, which may rely on them. */
-  readonly isHalted: boolean
-  /** The program has ended in this process. */
-  readonly hasEnded: boolean
-  /** `open` until the program has exited. Its fibers may outlive it. */
-  readonly status: Status
-  /** Keeps the program from being suspended until this effect ends, because a branch of the program may wait for it. */
-  readonly whileBusy: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
-  /** No further run begins: the program has ended in this process, or ends soon, and continues when it runs again. */
-  readonly isEnding: boolean
-  /** The next owner of the session begins whatever has not begun yet: attempts, effects and undos. */
-  readonly isHandingOver: boolean
-  /** Defers a run to the next owner. Calls `end` once the program has ended in this process. */
-  readonly postpone: (end: () => void) => void
-  /** Something has changed in a run while the session is handed over. */
-  readonly changed: () => void
-  /** Somebody has interrupted the program as a whole. */
-  readonly isInterrupted: boolean
-  /** The program replays only to be interrupted, so every run is stopped as it begins. */
-  readonly isStopping: boolean
-  /** Interrupts a fiber that asks for more work after such a replay. A finalizer cannot be interrupted, and continues. */
-  readonly interruptIfStopped: (fiber: Fiber.Fiber<unknown, unknown>) => void
-  readonly past: Past
-  /** The random part of idempotency keys, because a later session may have the same id. */
-  readonly salt: string
-  /** The `Turns` of a handler, or of the program. */
-  readonly turnsOf: (caller: Live["caller"]) => Turns
-  /**
-   * Stores an input unless the log has it, and waits for its turn. Cannot be interrupted from outside, but interrupts
-   * itself if its owner is ending or the log fails.
-   */
-  readonly keep: (caller: Live["caller"], input: Input) => Effect.Effect<void>
-  /** Whether the program waits for nothing but pauses. */
-  readonly isQuiet: boolean
-  /** Ends a program that no longer matches its log. */
-  readonly diverged: (run: string, why: string) => void
-  /** A run of the program itself begins, or has closed. If it was suspended, its owner will not continue in this process. */
-  readonly opened: (live: Live) => void
-  readonly closed: (live: Live) => void
-  /** Called when a run of the program is idle. */
-  readonly idle: () => void
-}
-
-/** The services that `Turns` needs from its program. */
-export interface Host {
+/** The services that `ReplayOrder` needs from its program. */
+export interface ReplayHost {
   /** Runs a task after all fibers that are ready now. */
   readonly later: (task: () => void) => void
   readonly age: () => number
@@ -185,7 +69,7 @@ interface Waiter {
   readonly isLazy: boolean
 }
 
-export class Turns {
+export class ReplayOrder {
   /** The stored turns that are still to come, last one first. `begun` says how many stored runs must begin before. */
   private readonly next: Array<{ readonly turn: string; readonly begun: number; age: number }> = []
   /** The stored age of the last run or result that the replay has reached. */
@@ -221,9 +105,9 @@ export class Turns {
   private yields = 0
   private watch: Fiber.Fiber<void> | undefined
   onCaughtUp: (() => void) | undefined
-  private readonly host: Host
+  private readonly host: ReplayHost
 
-  constructor(past: ReadonlyArray<PastTurn>, host: Host) {
+  constructor(past: ReadonlyArray<PastTurn>, host: ReplayHost) {
     this.host = host
     for (const { after, age, run } of past) {
       for (const turn of after)
@@ -514,7 +398,7 @@ export class Turns {
   }
 
   /** The next stored turn that is not left out. */
-  private get first(): Turns["next"][number] | undefined {
+  private get first(): ReplayOrder["next"][number] | undefined {
     const { leftOut, next } = this
     while (leftOut.size > 0 && leftOut.has(placeOf(next.at(-1)?.turn ?? ""))) next.pop()
     return next.at(-1)
@@ -524,34 +408,5 @@ export class Turns {
   private get free(): string | undefined {
     const turn = this.first?.turn ?? this.waiting.keys().next().value
     return turn !== undefined && this.waiting.has(turn) && this.isDue(turn) ? turn : undefined
-  }
-}
-
-/** Tracks the oldest pending flush, because time limits pause while the log stalls (T3). */
-export class Flushing {
-  /** Pending flushes, oldest first. */
-  private readonly waiting = new Set<{ readonly since: number }>()
-  private readonly now: () => number
-
-  constructor(now: () => number) {
-    this.now = now
-  }
-
-  get since(): number {
-    const [first] = this.waiting
-    return first?.since ?? Infinity
-  }
-
-  watch<E>(flush: Effect.Effect<void, E>): Effect.Effect<void, E> {
-    // an interruption may come at any step, and must not leave an entry behind
-    return Effect.acquireUseRelease(
-      Effect.sync(() => {
-        const waiting = { since: this.now() }
-        this.waiting.add(waiting)
-        return waiting
-      }),
-      () => flush,
-      (waiting) => Effect.sync(() => this.waiting.delete(waiting))
-    )
   }
 }

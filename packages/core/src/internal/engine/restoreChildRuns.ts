@@ -19,8 +19,8 @@ import { markedOnce } from "../run/repeats.ts"
 import type { Run } from "../run/runState.ts"
 import { addUnsafeKeys, earlierContracts, hadUndo, judgedBy } from "./contracts.ts"
 import type { BoundUndo, LiveRun } from "./liveRun.ts"
+import type { Past } from "./programHost.ts"
 import { compensateOf, undoByContract } from "./recordEnd.ts"
-import type { Past } from "./replayOrder.ts"
 import { forCaller, lostUndo } from "./undo.ts"
 
 /** Stands in for an undo that this process lacks, so that a discarded scope reports the effect as `compensationFailed`. */

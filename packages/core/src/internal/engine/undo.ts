@@ -26,7 +26,7 @@ import type { Run } from "../run/runState.ts"
 import { Attempt } from "./attempt.ts"
 import { allContracts } from "./contracts.ts"
 import type { BoundUndo, LiveRun, Undoing } from "./liveRun.ts"
-import type { Late } from "./replayOrder.ts"
+import type { Late } from "./programHost.ts"
 import { blockWrites } from "./strays.ts"
 
 interface Item {

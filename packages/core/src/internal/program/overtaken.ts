@@ -14,7 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Log, LogError } from "../../Log.ts"
 import type { LiveRun } from "../engine/liveRun.ts"
-import type { Acted, Late } from "../engine/replayOrder.ts"
+import type { Acted, Late } from "../engine/programHost.ts"
 import { bounded } from "../engine/timers.ts"
 import { journalIn } from "./readLog.ts"
 

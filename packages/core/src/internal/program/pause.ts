@@ -8,12 +8,13 @@ import * as Schema from "effect/Schema"
 import * as Contract from "../../Contract.ts"
 import * as Tool from "../../Tool.ts"
 import { Admission } from "../admission/admission.ts"
+import { programOf } from "../engine/identity.ts"
 import { whileBusy, whilePausing } from "../engine/idle.ts"
 import { type Caller, callerOf, placeOfAttempt, type Placement } from "../engine/liveRun.ts"
-import { programOf } from "../engine/prepare.ts"
 import { notADuration, toMillis } from "../plan/limits.ts"
 import { unread } from "../report/recorder.ts"
-import { endOf, runAlone } from "./runProgram.ts"
+import { endOf } from "./replayClock.ts"
+import { runAlone } from "./steps.ts"
 
 export const pause = <R>(
   duration: Duration.Input,

@@ -22,7 +22,9 @@ import type * as Tool from "../../Tool.ts"
 import { Admission } from "../admission/admission.ts"
 import { currentRules } from "../data/rules.ts"
 import { Board } from "../engine/board.ts"
-import { TheEngine } from "../engine/engine.ts"
+import { TickEngine } from "../engine/engine.ts"
+import { Flushing } from "../engine/flushing.ts"
+import { newId } from "../engine/identity.ts"
 import { isAtRest, waitsForPeople } from "../engine/idle.ts"
 import {
   type Caller,
@@ -33,8 +35,8 @@ import {
   type SessionContext
 } from "../engine/liveRun.ts"
 import { isPause, Places, type StoredProgram } from "../engine/places.ts"
-import { newId } from "../engine/prepare.ts"
-import { Flushing, type Storage, Turns } from "../engine/replayOrder.ts"
+import type { ProgramHost } from "../engine/programHost.ts"
+import { ReplayOrder } from "../engine/replayOrder.ts"
 import { hasNews, isBusy, suspend } from "../engine/runAttempt.ts"
 import { bounded } from "../engine/timers.ts"
 import { leaveUndos } from "../engine/undo.ts"
@@ -58,7 +60,21 @@ interface Handover {
   onChange?: () => void
 }
 
-/** `halted`: the program has ended, and nothing more may be appended (X1). */
+/**
+ * The engine reads this state and `Stop` through six flags. The two change independently.
+ *
+ * ```text
+ * State  running ──▶ handingOver ──▶ ended ──▶ halted      every state may skip ahead
+ *                    ├─ isEnding ────────────────────┤
+ *                                    ├─ hasEnded ────┤
+ *                                              ├─────┤     isHalted: nothing more may be appended
+ *                    ├─ isHandingOver ┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┤     once a handover has begun
+ *
+ * Stop   none ──▶ interrupted                              isInterrupted
+ *          └────▶ replaying                                isStopping; isInterrupted if its owner interrupts it
+ *                     └─────▶ stopped                      isInterrupted
+ * ```
+ */
 type State =
   | { readonly _tag: "running"; readonly handover?: undefined }
   | { readonly _tag: "handingOver"; readonly handover: Handover }
@@ -80,18 +96,18 @@ const stopUnlessPause = (live: LiveRun): void => {
   if (!isPause(live.run.opening)) live.requestStop({ source: "parent", reason: "the session was stopped" })
 }
 
-export class Program implements Storage<LiveRun>, StoredProgram {
+export class Program implements ProgramHost<LiveRun>, StoredProgram {
   readonly flush: Opened["flush"]
   private readonly id: string
   private readonly log: Opened
-  readonly engine: TheEngine
+  readonly engine: TickEngine
   readonly scheduler: CountingScheduler
   private readonly end: (why: End) => void
   readonly session: SessionContext
   readonly past: StoredPast
   readonly salt: string
   /** The turns of each handler and of the program. Weak, because a session may run millions of handlers. */
-  private readonly turns = new WeakMap<Caller | Program, Turns>()
+  private readonly turns = new WeakMap<Caller | Program, ReplayOrder>()
   /** The runs that the program itself has open. */
   private readonly open = new Set<LiveRun>()
   /** The runs that resume when the program runs again. */
@@ -104,7 +120,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
   private readonly flushing = new Flushing(() => this.engine.now())
   readonly places: Places
   /** Runs of the program whose plans were not refused. */
-  private cohorts = 0
+  private fanouts = 0
   private seq: number
   private isLookingForMail = false
   /** How many requests to the log, results and nested stored programs are pending (X2). */
@@ -154,7 +170,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     const salt = newId("", fiber)
     this.salt = ticks.length === 0 ? salt : ticks[0]!.salt!
     this.past = new StoredPast(ticks, tools)
-    this.engine = new TheEngine(fiber, this, { age: ticks.at(-1)?.age ?? 0, order: 1 + highestOrder(ticks) })
+    this.engine = new TickEngine(fiber, this, { age: ticks.at(-1)?.age ?? 0, order: 1 + highestOrder(ticks) })
     const quarantine = callerOf(fiber)?.live.context.quarantine ?? fiber.getRef(Quarantine.Current)
     this.session = {
       id,
@@ -193,7 +209,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     if (this.hasAppended)
       writeEvent(this.session, now.time, this.places.runs, {
         type: "session.closed",
-        cohorts: this.cohorts,
+        cohorts: this.fanouts,
         budget: {}
       })
     // store no status if the program exits before the replay catches up: stored runs may still be unfinished
@@ -306,11 +322,11 @@ export class Program implements Storage<LiveRun>, StoredProgram {
     return Effect.uninterruptible(kept)
   }
 
-  turnsOf(caller: Caller | undefined): Turns {
+  turnsOf(caller: Caller | undefined): ReplayOrder {
     const known = this.turns.get(caller ?? this)
     if (known !== undefined) return known
     const ownerPlace = placeOfAttempt(caller)
-    const turns = new Turns(this.past.turnsOf(ownerPlace), {
+    const turns = new ReplayOrder(this.past.turnsOf(ownerPlace), {
       later: (task) => {
         this.busy++
         this.engine.later(() => {
@@ -468,7 +484,7 @@ export class Program implements Storage<LiveRun>, StoredProgram {
 
   opened(live: LiveRun): void {
     this.announce()
-    if (live.context.id === this.id && !isPause(live.run.opening)) this.cohorts++
+    if (live.context.id === this.id && !isPause(live.run.opening)) this.fanouts++
     this.open.add(live)
     if (!this.isStopping) return
     stopUnlessPause(live)

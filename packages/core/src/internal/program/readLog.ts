@@ -17,8 +17,8 @@ import { defined } from "../data/json.ts"
 import { Board } from "../engine/board.ts"
 import { contractsIn } from "../engine/contracts.ts"
 import { isPause } from "../engine/places.ts"
+import type { CutOff, Past } from "../engine/programHost.ts"
 import { replayPart } from "../engine/recovery.ts"
-import type { CutOff, Past } from "../engine/replayOrder.ts"
 import { undoFromJson } from "../engine/restoreChildRuns.ts"
 import { forCaller, isUndoing, keysInFlight } from "../engine/undo.ts"
 import {
@@ -45,11 +45,11 @@ import { Unstored } from "../report/unstored.ts"
 import type { Event, Note } from "../run/event.ts"
 import { asSeen, type CallFacts } from "../run/facts.ts"
 import { Run } from "../run/runState.ts"
-import type { StoredRun } from "./types.ts"
 import { byName } from "../tool/composite.ts"
 import { questionsOf } from "./mail.ts"
 import { writeEvent } from "./shared.ts"
 import { restingAmong } from "./suspended.ts"
+import type { StoredRun } from "./types.ts"
 
 interface Replayed {
   readonly run: Run

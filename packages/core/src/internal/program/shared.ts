@@ -9,8 +9,8 @@ import type * as Fiber from "effect/Fiber"
 import type { Draft } from "../../Journal.ts"
 import { make as makeQuarantine, type Quarantine } from "../../Quarantine.ts"
 import { InsideHandler, OutsideProgram, type Reason } from "../../SessionError.ts"
+import { programOf } from "../engine/identity.ts"
 import { callerOf, type Engine, type SessionContext } from "../engine/liveRun.ts"
-import { programOf } from "../engine/prepare.ts"
 
 export type SessionEvent = Draft extends infer D
   ? D extends { type: `session.${string}` }

@@ -25,13 +25,13 @@ import * as codec from "../data/codec.ts"
 import { describeError, sanitizeWhole } from "../data/json.ts"
 import { type Caller, type LiveRun, placeOfAttempt } from "../engine/liveRun.ts"
 import { startsNothingIn } from "../engine/prepare.ts"
+import type { ProgramHost } from "../engine/programHost.ts"
 import { chargeAgain } from "../engine/recovery.ts"
-import type { Storage } from "../engine/replayOrder.ts"
 import type { Mailbox, Message } from "../log/mailbox.ts"
 
 /** The place of an input: in a stored program, or in the handler of `caller`. */
 export interface InputPlace {
-  readonly storage: Storage<LiveRun>
+  readonly storage: ProgramHost<LiveRun>
   readonly caller: Caller | undefined
   readonly place: string
 }

@@ -1,5 +1,5 @@
 /**
- * `Cohorts` owns the single slot of a session. A fan-out holds the slot, or a pending replan reserves it.
+ * `Fanouts` owns the single slot of a session. A fan-out holds the slot, or a pending replan reserves it.
  *
  * - **P1 One at a time.** A fan-out takes the slot in one synchronous step, and releases it after its drain.
  * - **P2 The last one counts.** Of several replans and cancels that wait for the same drain, only the last proceeds.
@@ -12,7 +12,7 @@ import { Busy, type Reason, Stopping, Superseded } from "../../SessionError.ts"
 import type { LiveRun } from "../engine/liveRun.ts"
 
 /** The fan-out that holds the slot. */
-export interface Cohort {
+export interface SessionFanout {
   readonly over: Deferred.Deferred<void>
   /** Absent while the plan is being checked. */
   live: LiveRun | undefined
@@ -20,8 +20,8 @@ export interface Cohort {
   stop: StopReason | undefined
 }
 
-export class Cohorts {
-  current: Cohort | undefined
+export class Fanouts {
+  current: SessionFanout | undefined
   /** Grows with each `replan` and `cancel` (P2). */
   private turn = 0
   private lastTurn: "replan" | "cancel" = "replan"
@@ -64,21 +64,21 @@ export class Cohorts {
   }
 
   /** Holds the slot until `running` ends (P1). */
-  take<A, E>(running: (cohort: Cohort) => Effect.Effect<A, E>): Effect.Effect<A, E> {
-    const cohort: Cohort = { over: Deferred.makeUnsafe<void>(), live: undefined, stop: undefined }
-    this.current = cohort
+  take<A, E>(running: (fanout: SessionFanout) => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    const fanout: SessionFanout = { over: Deferred.makeUnsafe<void>(), live: undefined, stop: undefined }
+    this.current = fanout
     this.pending = undefined
-    return Effect.onExit(running(cohort), () =>
+    return Effect.onExit(running(fanout), () =>
       Effect.sync(() => {
         this.current = undefined
-        Deferred.doneUnsafe(cohort.over, Effect.void)
+        Deferred.doneUnsafe(fanout.over, Effect.void)
       })
     )
   }
 }
 
 /** Asks a fan-out to stop (P3). */
-export const stop = (cohort: Cohort, reason: StopReason): void => {
-  cohort.stop ??= reason
-  cohort.live?.requestStop(reason)
+export const stop = (fanout: SessionFanout, reason: StopReason): void => {
+  fanout.stop ??= reason
+  fanout.live?.requestStop(reason)
 }

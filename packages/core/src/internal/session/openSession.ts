@@ -8,12 +8,13 @@ import { PlanError } from "../../PlanError.ts"
 import { Account } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { Board } from "../engine/board.ts"
+import { newId, placeOfSession, programOf } from "../engine/identity.ts"
 import { callerOf, type SessionContext } from "../engine/liveRun.ts"
-import { engineOf, newId, placeOfSession, programOf } from "../engine/prepare.ts"
+import { engineOf } from "../engine/prepare.ts"
 import { Faults } from "../plan/limits.ts"
 import { quarantineIn } from "../program/shared.ts"
 import { readable, unread } from "../report/recorder.ts"
-import { State } from "./plannerSession.ts"
+import { PlannerSession } from "./plannerSession.ts"
 import { Loops, paceOf } from "./planners.ts"
 import { settingsOf } from "./settings.ts"
 import type { Options, Session } from "./types.ts"
@@ -44,7 +45,7 @@ export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.
       board: parent?.board ?? new Board(),
       caller
     }
-    const state = new State(shared, engine, place ?? id, settings, loops, ownAccount)
+    const state = new PlannerSession(shared, engine, place ?? id, settings, loops, ownAccount)
     const opened = Effect.sync(() => {
       state.opened(fiber)
     })

@@ -1,5 +1,5 @@
 /**
- * A session runs the fan-outs of one planner, one at a time (`cohorts.ts`). `State` owns their epoch, budget, permits,
+ * A session runs the fan-outs of one planner, one at a time (`fanouts.ts`). `PlannerSession` owns their epoch, budget, permits,
  * quarantine and reports.
  *
  * - **E1 Check before stopping.** A replan stops the running fan-out only after the new plan has passed `check`.
@@ -27,10 +27,13 @@ import type * as Tool from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { atomicOf } from "../engine/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
+import { execute } from "../engine/awaitResult.ts"
 import { Hub } from "../engine/board.ts"
+import { programOf } from "../engine/identity.ts"
 import type { Engine, LiveRun, Placement, SessionContext } from "../engine/liveRun.ts"
 import { CurrentProgram, Places } from "../engine/places.ts"
-import { divergeFor, execute, prepare, programOf, questionsInView, tracerOf } from "../engine/prepare.ts"
+import { divergeFor, prepare, tracerOf } from "../engine/prepare.ts"
+import { questionsInView } from "../engine/questionsInView.ts"
 import { admitted, resuming } from "../legacy/resume.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import { begunIn } from "../program/readLog.ts"
@@ -48,12 +51,12 @@ import {
 import { insideOf } from "../report/recorder.ts"
 import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/spans.ts"
-import { type Cohort, Cohorts, stop } from "./fanouts.ts"
+import { type SessionFanout, Fanouts, stop } from "./fanouts.ts"
 import { Loops } from "./planners.ts"
 import type { Checked } from "./settings.ts"
 import type { Begun, FanoutOptions, Message, Session, Settled } from "./types.ts"
 
-export class State {
+export class PlannerSession {
   readonly session: Session
   private readonly shared: SessionContext
   private readonly engine: Engine
@@ -63,7 +66,7 @@ export class State {
   private readonly ownAccount: Account | undefined
   private readonly outcomes = new Hub<Settled>()
   private readonly reports: Array<Report> = []
-  private readonly cohorts = new Cohorts()
+  private readonly fanouts = new Fanouts()
   private readonly ended = Deferred.makeUnsafe<void>()
   private span: SessionSpan | undefined
   private epoch = 0
@@ -102,7 +105,7 @@ export class State {
       resume: (plan, snapshot, options = {}) =>
         Effect.flatMap(resuming(snapshot, options), (options) => this.traced(this.fanout(plan, options))) as never,
       cancel: (reason = "stop requested") => this.cancel(reason),
-      drained: this.cohorts.drained,
+      drained: this.fanouts.drained,
       forgetFailures: Effect.sync(() => this.forgetFailures()),
       receive: this.receive,
       waiting: Effect.suspend(() => this.mailbox?.waiting ?? Effect.succeed([])),
@@ -127,7 +130,7 @@ export class State {
 
   close(ownsBoard: boolean): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const { current, drained } = this.cohorts
+      const { current, drained } = this.fanouts
       this.isClosed = true
       if (current !== undefined && !this.isSuspended)
         stop(current, { source: "parent", reason: "the session was closed" })
@@ -229,7 +232,7 @@ export class State {
       Effect.withFiber((fiber) => {
         const refusal = this.refusalFor(fiber)
         if (refusal !== undefined) return refuse(refusal)
-        return this.launch(++this.requests, this.cohorts.refusal(this.runId), plan, options, restore, stopped)
+        return this.launch(++this.requests, this.fanouts.refusal(this.runId), plan, options, restore, stopped)
       })
     )
   }
@@ -240,14 +243,14 @@ export class State {
       // a plan that cannot run stops nothing (E1)
       Effect.flatMap(this.check(plan, options), (request) => {
         if (this.isSuspended) return Effect.interrupt
-        const cohort = this.cohorts.current
-        const turn = this.cohorts.replan()
-        if (cohort !== undefined) {
+        const fanout = this.fanouts.current
+        const turn = this.fanouts.replan()
+        if (fanout !== undefined) {
           this.write({ type: "session.replanned", reason, despite: [...despite] })
           this.span?.event("replanned", { reason })
-          stop(cohort, { source: "replan", reason })
+          stop(fanout, { source: "replan", reason })
         }
-        const drained = cohort === undefined ? Effect.void : restore(Deferred.await(cohort.over))
+        const drained = fanout === undefined ? Effect.void : restore(Deferred.await(fanout.over))
         const launched = Effect.withFiber((fiber) => {
           // end the reservation now, or a replayed refusal would block the slot while it waits for its turn (E3)
           turn.giveUp()
@@ -262,8 +265,8 @@ export class State {
 
   private cancel(reason: string): Effect.Effect<void> {
     return Effect.withFiber((fiber) => {
-      this.cohorts.cancel()
-      const { current } = this.cohorts
+      this.fanouts.cancel()
+      const { current } = this.fanouts
       if (current === undefined || this.isSuspended) return Effect.void
       stop(current, { source: "user", reason })
       // a handler would wait for itself
@@ -314,17 +317,17 @@ export class State {
       const blocking = mayAct.filter(({ id }) => !despite.includes(id))
       const reason = slotRefusal ?? (this.wasRefused(request) ? undefined : this.hindrance(blocking))
       if (reason !== undefined) return refuse(reason)
-      return this.cohorts.take((cohort) =>
+      return this.fanouts.take((fanout) =>
         Effect.flatMap(this.prepare(request, plan, options), (live) => {
-          if (stopped !== undefined) stop(cohort, stopped)
-          const launched = Effect.suspend(() => this.run(cohort, live, interruptible, mayAct))
+          if (stopped !== undefined) stop(fanout, stopped)
+          const launched = Effect.suspend(() => this.run(fanout, live, interruptible, mayAct))
           // a snapshot that the session refuses as a loop must stay unclaimed
           if (live.context.resumption !== undefined && this.loopIn(live) === undefined)
             return Effect.andThen(admitted(live), launched) as Launched
           const { mailbox } = this
           // if a later fan-out is stored, this one has ended
           if (mailbox === undefined || stopFor === undefined || this.isPast(this.epoch + 2)) return launched
-          return stoppable(mailbox, stopFor, (reason) => stop(cohort, { source: "user", reason }), launched)
+          return stoppable(mailbox, stopFor, (reason) => stop(fanout, { source: "user", reason }), launched)
         })
       )
     })
@@ -368,7 +371,7 @@ export class State {
   }
 
   private run(
-    cohort: Cohort,
+    fanout: SessionFanout,
     live: LiveRun,
     interruptible: typeof Effect.interruptible,
     overridden: ReadonlyArray<LeftBehind>
@@ -382,9 +385,9 @@ export class State {
     this.epoch++
     // we look up refusals by request number, so catch up with the log if the program skipped a request after `begun` (E3)
     this.requests = Math.max(this.requests, live.run.opening.session?.request ?? 0)
-    cohort.live = live
+    fanout.live = live
     if (overridden.length > 0) this.write({ type: "session.overridden", leftBehind: overridden.map(({ id }) => id) })
-    if (cohort.stop !== undefined) live.requestStop(cohort.stop)
+    if (fanout.stop !== undefined) live.requestStop(fanout.stop)
     return execute(live, interruptible, {
       closed: ({ report }) => {
         this.reports.push(report())

@@ -1,0 +1,38 @@
+/** The order in which the events of one instant are handled. */
+import type { Event } from "./types.ts"
+
+const rank = {
+  asks: 0,
+  ended: 1,
+  leftBehind: 2,
+  gaveUp: 2,
+  undone: 3,
+  retryDue: 4,
+  answered: 4,
+  timeout: 5,
+  grace: 5,
+  stagger: 5,
+  deadline: 5,
+  stop: 6,
+  abandoned: 7
+} as const
+
+/** Whether the event must be recorded before any node decides: ends, undos, and calls that wait for a person. */
+export const isEnd = (event: Event): boolean => rank[event.type] <= rank.undone
+
+/** Whether the owner stops everything. These events come last. */
+export const isStop = (event: Event): boolean => rank[event.type] >= rank.stop
+
+/**
+ * Sorts the events of one instant in place: questions first, then ends in plan order, then timers with the inner ones
+ * first, then a stop from the owner. A parent has a lower index than its children.
+ *
+ * @since 0.1.0
+ */
+export const sortEvents = (events: Array<Event>): void => {
+  // nearly always sorted already, and sorting allocates
+  for (let i = 1; i < events.length; i++) if (compare(events[i - 1]!, events[i]!) > 0) return void events.sort(compare)
+}
+
+const compare = (a: Event, b: Event): number =>
+  rank[a.type] - rank[b.type] || (rank[a.type] === rank.deadline ? b.node - a.node : a.node - b.node)

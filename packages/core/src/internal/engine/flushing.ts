@@ -1,0 +1,31 @@
+/** Tells whether the log has stalled. */
+import * as Effect from "effect/Effect"
+
+/** Tracks the oldest pending flush, because time limits pause while the log stalls (T3). */
+export class Flushing {
+  /** Pending flushes, oldest first. */
+  private readonly waiting = new Set<{ readonly since: number }>()
+  private readonly now: () => number
+
+  constructor(now: () => number) {
+    this.now = now
+  }
+
+  get since(): number {
+    const [first] = this.waiting
+    return first?.since ?? Infinity
+  }
+
+  watch<E>(flush: Effect.Effect<void, E>): Effect.Effect<void, E> {
+    // an interruption may come at any step, and must not leave an entry behind
+    return Effect.acquireUseRelease(
+      Effect.sync(() => {
+        const waiting = { since: this.now() }
+        this.waiting.add(waiting)
+        return waiting
+      }),
+      () => flush,
+      (waiting) => Effect.sync(() => this.waiting.delete(waiting))
+    )
+  }
+}

@@ -1,0 +1,58 @@
+/** The questions that the owner of a run or a session can see and answer. */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { Current } from "../../Attempt.ts"
+import type { QuestionError } from "../../QuestionError.ts"
+import type * as Questions from "../../Questions.ts"
+import { refuse, unknownAmong } from "./board.ts"
+import { IsInRun, type RunContext } from "./liveRun.ts"
+import { CurrentProgram } from "./places.ts"
+
+/** The part of a board that the handle of a fan-out, or a session, may see and answer. Other runs may share the board. */
+export interface View {
+  readonly context: Pick<RunContext, "board">
+  readonly isOwn: (run: string) => boolean
+  /** Waits for the end of the fan-out or the session. */
+  readonly ended: Effect.Effect<unknown>
+  /** Called with 1 when a reader begins to stream the questions, and with -1 when it leaves. */
+  readonly reads?: (change: 1 | -1) => void
+}
+
+export const questionsInView = ({ context, ended, isOwn, reads }: View): Questions.Questions => {
+  const isVisible = (id: string) => isOwn(context.board.sourceOf(id)?.run ?? "")
+  const questions = () => context.board.list().filter(({ id }) => isVisible(id))
+  const ifVisible = (id: string, reply: () => Effect.Effect<void, QuestionError>) =>
+    Effect.suspend(() => (isVisible(id) ? reply() : refuse(unknownAmong(questions(), id))))
+  const questionStream = Effect.gen(function* () {
+    yield* Effect.acquireRelease(
+      Effect.sync(() => reads?.(1)),
+      () => Effect.sync(() => reads?.(-1))
+    )
+    const all = yield* context.board.observe
+    return Stream.interruptWhen(
+      Stream.filter(all, ({ id }) => isVisible(id)),
+      ended
+    )
+  })
+  return {
+    answer: (id, answer, options) => ifVisible(id, () => context.board.answer(id, answer, options)),
+    deny: (id, options) => ifVisible(id, () => context.board.deny(id, options)),
+    questions,
+    questionStream,
+    onQuestion: (asked) =>
+      Effect.flatMap(questionStream, (stream) => {
+        const each = Stream.runForEach(stream, (question) =>
+          Effect.forkScoped(Effect.exit(outsideProgram(asked(question))))
+        )
+        return Effect.asVoid(Effect.forkScoped(each, { startImmediately: true }))
+      })
+  }
+}
+
+/** A replay does not ask an answered question again, so its callback must not use up the program's or handler's places. */
+const outsideProgram = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.withFiber((fiber) =>
+    fiber.getRef(CurrentProgram) === undefined
+      ? effect
+      : effect.pipe(Effect.provideService(IsInRun, true), Effect.provideService(Current, undefined))
+  )

@@ -1,0 +1,71 @@
+/** Stores a step or a pause of a program as a run with one call. */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { type CallError, describe, isCallError } from "../../CallError.ts"
+import * as Contract from "../../Contract.ts"
+import type { FanoutError } from "../../FanoutError.ts"
+import * as Tool from "../../Tool.ts"
+import { execute } from "../engine/awaitResult.ts"
+import { programOf } from "../engine/identity.ts"
+import { callerOf, type LiveRun } from "../engine/liveRun.ts"
+import { prepare } from "../engine/prepare.ts"
+import type { Run } from "../run/runState.ts"
+
+/** Runs this tool as a step: the only call of a run. Calls `stopped` if that run was stopped. */
+export const runAlone = (
+  tool: Tool.Any,
+  stopped: (run: Run, error: FanoutError<unknown>) => Effect.Effect<unknown>,
+  place?: Parameters<typeof prepare>[4]
+): Effect.Effect<unknown, unknown> => {
+  const call = { policy: "call", tool, params: {}, encoded: false, inline: false, options: { isStep: true } } as const
+  const prepared = Effect.withFiber((fiber) => prepare(fiber, call, { timeout: "Infinity" }, false, place))
+  const failed = ({ run }: LiveRun, error: FanoutError<unknown>) => {
+    const [failed] = error.reason.calls
+    if (failed === undefined) return stopped(run, error)
+    const { error: why } = failed
+    // the effect's own error goes to the program, and may be the `CallError` of one of its calls
+    const isOwn = !isCallError(why) || run.calls.get(0)!.end?._tag === "failure" || why.reason._tag === "Threw"
+    return isOwn ? Effect.fail(why) : died(tool.name, why)
+  }
+  return Effect.uninterruptibleMask((restore) =>
+    Effect.flatMap(Effect.orDie(prepared), (live) =>
+      Effect.catch(execute(live, restore), (error) => restore(failed(live, error)))
+    )
+  )
+}
+
+/** A replay dies with the stored defect too. Without this hint, the user would debug code that no longer runs. */
+const died = (step: string, error: CallError): Effect.Effect<never> => {
+  const message = `step "${step}" died: ${whyDied(error)}; the log stores this, so the step does not run again: catch the defect, or start a new session`
+  return Effect.die(new Error(message, { cause: error.cause ?? error }))
+}
+
+const whyDied = ({ message, reason }: CallError): string => {
+  if (reason._tag === "Defect") return describe(reason.defect)
+  const hasCommitted = reason._tag === "ContractViolation" && reason.rule === "readsOnly"
+  return hasCommitted ? "a step cannot use Commit.run, so move the commit out of the step" : message
+}
+
+export const cannotContinue = (where: string, cause: FanoutError<unknown>): Effect.Effect<never> =>
+  Effect.die(
+    new Error(`the program cannot continue, because it was stopped during ${where}: run it as a new session`, { cause })
+  )
+
+export const step = <A, E, R>(
+  name: string,
+  effect: Effect.Effect<A, E, R>,
+  {
+    failure,
+    success
+  }: { readonly success: Schema.ConstraintCodec<A, any>; readonly failure?: Schema.ConstraintCodec<E, any> }
+): Effect.Effect<A, E, R> =>
+  Effect.withFiber((fiber) => {
+    if (callerOf(fiber)?.live.engine.storage === undefined && programOf(fiber) === undefined) return effect
+    const tool = Tool.make(name, {
+      success,
+      failure: failure ?? Schema.Never,
+      contract: Contract.readOnly,
+      handler: () => effect as Effect.Effect<A, never, R>
+    })
+    return runAlone(tool, (_, error) => cannotContinue(`its step "${name}"`, error)) as Effect.Effect<A, E, R>
+  })

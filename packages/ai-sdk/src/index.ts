@@ -18,6 +18,8 @@ export type {
   Call,
   CallSettings,
   Claim,
+  Code,
+  CodeTools,
   Contracts,
   MadeOfTools,
   Options,

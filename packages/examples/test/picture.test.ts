@@ -12,7 +12,7 @@ it("the README shows what its first program does", async () => {
   const program = pages.find(({ name }) => name.startsWith("README.md"))!
   const events: Array<Format.RunEvent> = []
   Object.assign(globalThis, { onEvent: (event: Format.RunEvent) => events.push(event) })
-  const code = program.code.replace("await run(plan, { ", "await run(plan, { onEvent: (globalThis as any).onEvent, ")
+  const code = program.code.replace("await run(plan)", "await run(plan, { onEvent: (globalThis as any).onEvent })")
   assert.notStrictEqual(code, program.code)
   const { file } = write("picture", [{ ...program, code }])[0]!
   await import(file)

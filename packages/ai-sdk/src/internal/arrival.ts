@@ -88,7 +88,7 @@ export class Arrival {
     if (judgement.stands) {
       const caveat = caveatOf(report, judgement)
       if (caveat !== undefined) this.reading.warn(this.id, caveat)
-      this.give({ _tag: "Value", value: this.value, report })
+      this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : this.value, report })
       return
     }
     const message = wordingOf(report, questions)

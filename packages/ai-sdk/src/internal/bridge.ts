@@ -12,7 +12,8 @@ import {
   type StandardResult,
   type StandardSchema,
   type StopReason,
-  type Tool
+  type Tool,
+  type ToolOptions
 } from "@toolscope/promise"
 import { asSchema, type FlexibleSchema, type ToolExecutionOptions } from "ai"
 import type { Arrival, Inside } from "./arrival.ts"
@@ -73,28 +74,36 @@ class Answer {
   }
 }
 
+/** What the AI SDK does for a direct call, and the JSON Schema from which a model learns the type of the result. */
+interface InProgram extends Pick<ToolOptions<string, StandardSchema>, "approval" | "approvalExpires" | "parameters"> {
+  readonly output: object
+}
+
 export const toTool = (
   name: string,
   definition: Definition,
   options: {
     readonly contract: Contract | MadeOfTools
     readonly settings: Settings
-    readonly arrivalOf: (key: string) => Arrival
+    readonly arrivalOf: (key: string, params: unknown) => Arrival
+    readonly inProgram?: InProgram
     readonly around: <A>(inside: Inside, run: () => A) => A
   }
 ): Tool => {
   const { cost, retry, timeout, totalTimeout } = options.settings
+  const { output, ...checks } = options.inProgram ?? {}
   const common = {
     name,
     ...(typeof definition.description === "string" ? { description: definition.description } : {}),
     parameters: anything,
-    result: outputOf(definition.outputSchema),
+    ...checks,
+    result: outputOf(definition.outputSchema, output),
     ...(timeout === undefined ? {} : { timeout }),
     ...(totalTimeout === undefined ? {} : { totalTimeout }),
     ...(retry === undefined ? {} : { retry }),
     ...(cost === undefined ? {} : { cost }),
-    execute: (_params: unknown, context: ExecuteContext) => {
-      const arrival = options.arrivalOf(context.idempotencyKey)
+    execute: (params: unknown, context: ExecuteContext) => {
+      const arrival = options.arrivalOf(context.idempotencyKey, params)
       return options.around({ arrival, context }, () => attempt(arrival, context))
     }
   }
@@ -174,8 +183,9 @@ export const isStreaming = (execute: Definition["execute"]): boolean => {
 }
 
 /** Checks the value inside an {@link Answer}. */
-const outputOf = (output: FlexibleSchema | undefined): StandardSchema => ({
+const outputOf = (output: FlexibleSchema | undefined, json: object | undefined): StandardSchema => ({
   "~standard": {
+    ...(json === undefined ? {} : { jsonSchema: { input: () => json, output: () => json } }),
     version: 1,
     vendor: "toolscope",
     validate: async (u): Promise<StandardResult<unknown>> => {

@@ -9,6 +9,7 @@ const known = [
   "contracts",
   "settings",
   "plan",
+  "code",
   "onReport",
   "drain",
   "undo",
@@ -65,9 +66,10 @@ export const check = <TOOLS extends ToolSet>(tools: TOOLS, options: Options<TOOL
       )
     else wrong.push(`settings.${name} must be an object`)
   }
-  for (const name of ["plan", "onReport", "despite", "claim"] as const) {
+  for (const name of ["plan", "code", "onReport", "despite", "claim"] as const) {
     if (options[name] !== undefined && typeof options[name] !== "function") wrong.push(`${name} must be a function`)
   }
+  if (options.code !== undefined) wrong.push(...wrongWithCode(tools, options))
   wrong.push(...wrongExpiry("", options))
   if (!["undefined", "boolean", "function"].includes(typeof options.allowEdits))
     wrong.push("allowEdits must be true, false or a function")
@@ -80,6 +82,14 @@ export const check = <TOOLS extends ToolSet>(tools: TOOLS, options: Options<TOOL
     wrong.push("signal must be an AbortSignal")
   if (wrong.length > 0) throw new TypeError(`toolscope(): ${wrong.join("; ")}`)
 }
+
+const wrongWithCode = (tools: ToolSet, { onQuestion, plan }: Options<any>): ReadonlyArray<string> => [
+  ...(plan === undefined ? [] : ["remove plan: with code, each program is its own plan"]),
+  ...(Object.hasOwn(tools, "run_code") ? ["code needs the name run_code: rename your tool"] : []),
+  ...Object.entries(tools)
+    .filter(([, tool]) => onQuestion === undefined && tool.execute !== undefined && Boolean(tool.needsApproval))
+    .map(([name]) => `${name} needs approvals, which the AI SDK cannot ask for inside a program: pass onQuestion`)
+]
 
 const wrongExpiry = (
   prefix: string,

@@ -11,6 +11,7 @@ import { Arrival, type Requested } from "./arrival.ts"
 import { contractOf, derivedContract, isStreaming, toTool, type Definition } from "./bridge.ts"
 import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
+import { runCodeName, runCodeOf } from "./code.ts"
 import { Digits } from "./digits.ts"
 import { asking, limitOf, needsToolApproval } from "./expiry.ts"
 import { Order } from "./order.ts"
@@ -18,7 +19,7 @@ import { Reading } from "./reading.ts"
 import { makeAround } from "./scope.ts"
 import { streamed } from "./stream.ts"
 import { Turns } from "./turns.ts"
-import type { Options, Toolscope } from "./types.ts"
+import type { Code, CodeTools, Options, Toolscope } from "./types.ts"
 
 const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent", "onQuestion"] as const
 
@@ -53,19 +54,34 @@ const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEv
  *
  * @since 0.1.0
  */
-export const toolscope = async <TOOLS extends ToolSet>(
-  tools: TOOLS,
-  options: Options<TOOLS> = {}
-): Promise<Toolscope<TOOLS>> => {
-  check(tools, options)
+export const toolscope: {
+  <TOOLS extends ToolSet, Result>(
+    tools: TOOLS,
+    options: Options<TOOLS> & { readonly code: Code<Result> }
+  ): Promise<Toolscope<CodeTools<TOOLS, Result>>>
+  // last, because `typeof toolscope` and the errors of the compiler use the last overload
+  <TOOLS extends ToolSet>(tools: TOOLS, options?: Options<TOOLS>): Promise<Toolscope<TOOLS>>
+} = async (all: ToolSet, options: Options<any> = {}): Promise<Toolscope<any>> => {
+  check(all, options)
   const around = makeAround()
   const byKey = new Map<string, Arrival>()
+  const reading = new Reading(options.resultLimits ?? {})
+  const inPrograms = options.code === undefined ? [] : Object.entries(all).filter(([, one]) => isExecutable(one))
+  const outer = () => [...byKey.values()].find(({ tool }) => tool === runCodeName)!.options
+  const runCode = options.code && (await runCodeOf(inPrograms as never, options, { around, outer, reading }))
+  const others = Object.fromEntries(Object.entries(all).filter(([, one]) => !isExecutable(one)))
+  const tools = runCode === undefined ? all : ({ ...others, [runCodeName]: runCode.definition } as ToolSet)
   const contracts = new Map<string, Contract>()
   const bridged = new Map<string, Tool>()
   for (const [name, definition] of Object.entries(tools)) {
     const contract = contractOf(options.contracts?.[name], callerOf(definition) !== undefined)
     if (!("tools" in contract)) contracts.set(name, contract)
     if (!isExecutable(definition)) continue
+    if (runCode !== undefined) {
+      bridged.set(name, runCode.tool)
+      contracts.set(name, derivedContract(runCode.tool))
+      continue
+    }
     const settings = options.settings?.[name] ?? {}
     bridged.set(
       name,
@@ -97,7 +113,6 @@ export const toolscope = async <TOOLS extends ToolSet>(
     }
   })
 
-  const reading = new Reading(options.resultLimits ?? {})
   const arrive = (requested: Requested, refusal: string | undefined): Arrival => {
     const inside = around.current()
     // the code of a code mode reads its results itself
@@ -148,7 +163,7 @@ export const toolscope = async <TOOLS extends ToolSet>(
     await drained()
   }
   return {
-    tools: (bridged.size === 0 ? wrapped : { ...wrapped, [Excerpt.toolName]: reading.readMore }) as TOOLS,
+    tools: bridged.size === 0 ? wrapped : { ...wrapped, [Excerpt.toolName]: reading.readMore },
     toolApproval: async ({ messages, toolCall, toolsContext }: any) => {
       const { input, toolCallId, toolName } = toolCall as { input: unknown; toolCallId: string; toolName: string }
       const contract = contracts.get(toolName)

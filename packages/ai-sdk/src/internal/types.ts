@@ -155,6 +155,24 @@ export type ApprovalResponse = ToolApprovalResponse & { readonly params?: unknow
 export type Claim = (approvalId: string) => boolean | PromiseLike<boolean>
 
 /**
+ * Makes the tool `run_code` from the tools that its programs may call.
+ *
+ * @since 0.2.0
+ */
+export type Code<Result = unknown> = (
+  tools: ReadonlyArray<PromiseTool>
+) => PromiseTool<"run_code", { readonly code: string }, Result>
+
+/**
+ * The tools that the model gets in code mode: `run_code`, and those that run at the provider or in the client.
+ *
+ * @since 0.2.0
+ */
+export type CodeTools<TOOLS extends ToolSet, Result> = { run_code: Tool<{ code: string }, Result> } & {
+  [K in keyof TOOLS as TOOLS[K] extends { readonly execute: (...args: any) => unknown } ? never : K]: TOOLS[K]
+}
+
+/**
  * @since 0.1.0
  */
 export interface Options<TOOLS extends ToolSet> extends Pick<
@@ -170,6 +188,15 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
    * include is not started, and the model is told so. Default: all calls run to their end, independently of each other.
    */
   readonly plan?: (calls: ReadonlyArray<Call<TOOLS>>) => Plan
+  /**
+   * Turns on code mode: pass `codeTool` of `@toolscope/code/promise`, or `(tools) => codeTool(tools, options)`. The model then gets `run_code` instead of
+   * the tools that have an `execute`, and writes programs that call them. They get the `context` of `run_code`.
+   *
+   * The AI SDK's `toolApproval` sees only `run_code`. A tool's own `needsApproval` asks through `onQuestion`, and always if it is asynchronous.
+   *
+   * @since 0.2.0
+   */
+  readonly code?: Code
   /** Called after each turn. We never wait for it, and ignore its errors. */
   readonly onReport?: (turn: Turn) => unknown
   /** How long we wait for stopped calls to end before we leave them behind. Default 2 seconds. */

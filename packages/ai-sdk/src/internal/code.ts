@@ -1,0 +1,158 @@
+/**
+ * Code mode: the model gets one tool, `run_code`, whose programs call the application's tools. The AI SDK never sees those calls, so we check their
+ * input and ask for their approvals ourselves.
+ */
+import type { StandardResult, StandardSchema, Tool } from "@toolscope/promise"
+import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions } from "ai"
+import { Arrival } from "./arrival.ts"
+import { contractOf, type Definition, issuesOf, toTool } from "./bridge.ts"
+import { limitOf } from "./expiry.ts"
+import type { Reading } from "./reading.ts"
+import type { Around } from "./scope.ts"
+import type { Options } from "./types.ts"
+
+export const runCodeName = "run_code"
+
+interface Callable extends Definition {
+  readonly inputSchema?: FlexibleSchema
+  readonly needsApproval?: unknown
+}
+
+interface Conversation {
+  readonly around: Around
+  readonly reading: Reading
+  /** What the AI SDK passed to the programs that run now. They belong to one turn, so they share their messages and context. */
+  readonly outer: () => ToolExecutionOptions<any>
+}
+
+export interface RunCode {
+  /** The tool that plans call. */
+  readonly tool: Tool
+  /** The tool that the AI SDK sees, before it joins its turn. */
+  readonly definition: Definition & { readonly inputSchema: FlexibleSchema }
+}
+
+export const runCodeOf = async (
+  tools: ReadonlyArray<readonly [name: string, definition: Callable]>,
+  options: Options<any>,
+  conversation: Conversation
+): Promise<RunCode> => {
+  const inner = await Promise.all(tools.map(([name, definition]) => innerTool(name, definition, options, conversation)))
+  const tool = options.code!(inner)
+  if ((tool as Partial<Tool> | undefined)?.name !== runCodeName)
+    throw new TypeError("toolscope(): code must return the tool run_code: pass codeTool of @toolscope/code/promise")
+  const inputSchema = jsonSchema({
+    type: "object",
+    properties: { code: { type: "string", description: "The program" } },
+    required: ["code"],
+    additionalProperties: false
+  })
+  // the turn runs `tool` itself, so nothing calls this `execute`
+  return { tool, definition: { description: tool.description, inputSchema, execute: () => undefined } }
+}
+
+const innerTool = async (
+  name: string,
+  definition: Callable,
+  options: Options<any>,
+  { around, outer, reading }: Conversation
+): Promise<Tool> => {
+  const { inputSchema, needsApproval = false, outputSchema } = definition
+  const [input, output] = await Promise.all([jsonSchemaOf(inputSchema), jsonSchemaOf(outputSchema)])
+  const execute: Definition["execute"] = (given, options) =>
+    given instanceof Unchecked ? executeChecked(definition, given, options) : definition.execute(given, options)
+  const expires = limitOf(options, name)
+  return toTool(name, definition, {
+    contract: contractOf(options.contracts?.[name], false),
+    settings: options.settings?.[name] ?? {},
+    around: around.run,
+    arrivalOf: (toolCallId, params) =>
+      new Arrival({ tool: name, input: params, execute, options: { ...outer(), toolCallId } }, undefined, reading),
+    inProgram: {
+      parameters: parametersOf(inputSchema, input),
+      output,
+      approval: (params: unknown) => {
+        if (typeof needsApproval !== "function") return needsApproval === true
+        if (params instanceof Unchecked) return true
+        const asks: unknown = needsApproval.call(definition, params, outer())
+        // a call is admitted synchronously, so a rule that needs time counts as yes
+        if (asks instanceof Promise) asks.catch(() => {})
+        return Boolean(asks)
+      },
+      ...(expires === Infinity ? {} : { approvalExpires: expires })
+    }
+  })
+}
+
+/** Some schemas have no JSON form. Their type is then `unknown`. */
+const jsonSchemaOf = async (schema: FlexibleSchema | undefined): Promise<object> => {
+  try {
+    return schema === undefined ? {} : await asSchema(schema).jsonSchema
+  } catch {
+    return {}
+  }
+}
+
+/** Input whose schema is asynchronous. A call is admitted synchronously, so the check ends when the call has started. */
+class Unchecked {
+  readonly #input: unknown
+  readonly #result: PromiseLike<StandardResult<unknown>>
+
+  constructor(input: unknown, result: PromiseLike<StandardResult<unknown>>) {
+    this.#input = input
+    this.#result = result
+    // the call may never start
+    result.then(undefined, () => {})
+  }
+
+  async checked(): Promise<unknown> {
+    const result = await this.#result
+    if (result.issues === undefined) return result.value
+    throw new TypeError(`invalid input: ${result.issues.map(({ message }) => message).join("; ")}`)
+  }
+
+  toJSON(): unknown {
+    return this.#input
+  }
+}
+
+/** Yields, so that it can pass on the values of a streaming tool. */
+async function* executeChecked(
+  definition: Definition,
+  input: Unchecked,
+  options: ToolExecutionOptions<any>
+): AsyncIterable<unknown> {
+  const answer = definition.execute(await input.checked(), options)
+  if (Symbol.asyncIterator in Object(answer)) yield* answer as AsyncIterable<unknown>
+  else yield answer
+}
+
+const parametersOf = (schema: FlexibleSchema | undefined, json: object): StandardSchema => {
+  const check = checkOf(schema)
+  const standard = {
+    version: 1,
+    vendor: "toolscope",
+    jsonSchema: { input: () => json, output: () => json },
+    validate: (input: unknown): StandardResult<unknown> => {
+      const result = check(input)
+      return "then" in result ? { value: new Unchecked(input, result) } : result
+    }
+  } as const
+  return { "~standard": standard }
+}
+
+type Check = (input: unknown) => StandardResult<unknown> | PromiseLike<StandardResult<unknown>>
+
+/** The AI SDK would make the check of every Standard Schema asynchronous, so we use that schema itself. */
+const checkOf = (schema: FlexibleSchema | undefined): Check => {
+  if (schema !== undefined && "~standard" in schema)
+    return (input) => (schema as StandardSchema)["~standard"].validate(input)
+  const { validate } = asSchema(schema)
+  if (validate === undefined) return (value) => ({ value })
+  const read = (result: Awaited<ReturnType<typeof validate>>): StandardResult<unknown> =>
+    result.success ? { value: result.value } : { issues: issuesOf(result.error) }
+  return (input) => {
+    const result = validate(input)
+    return "then" in result ? result.then(read) : read(result)
+  }
+}

@@ -12,6 +12,7 @@ const mayImport = {
   agent: ["core"],
   mcp: ["core", "support"],
   testing: ["core"],
+  proof: ["core", "testing"],
   adapter: ["promise"],
   "ai-sdk": ["promise", "adapter"],
   langgraph: ["adapter"],
@@ -23,7 +24,7 @@ const mayImport = {
   cli: ["core", "support", "durable", "cluster", "node", "mcp", "eval", "lint", "trace", "code"]
 }
 
-// The layers of the core, from the bottom up, as in docs/design.md: a folder below `internal`, and its public modules.
+// The layers of the core, from the bottom up, as in docs/contributing/architecture.md: a folder below `internal`, and its public modules.
 const layers = [
   [
     "data",
@@ -80,8 +81,15 @@ module.exports = {
     {
       name: "internal-stays-inside",
       severity: "error",
-      from: { path: "^packages/([^/]+)/" },
+      from: { path: "^packages/([^/]+)/", pathNot: "^packages/proof/" },
       to: { path: "^packages/[^/]+/src/internal/", pathNot: "^packages/$1/" }
+    },
+    {
+      // It is never published, and drives the explorer and the simulation from the inside.
+      name: "proof-sees-only-inside-testing",
+      severity: "error",
+      from: { path: "^packages/proof/" },
+      to: { path: "^packages/[^/]+/src/internal/", pathNot: "^packages/testing/" }
     },
     {
       name: "decision-knows-no-effect",

@@ -1,6 +1,6 @@
 // `npm run controls [-- --all] [--json] [--only TEXT] [--jobs N] [--resume]` checks that our tests would notice a broken engine.
 //
-// Plants each fault of packages/testing/mutants/controls.json in a copy of the repository, one at a time. The simulation runs against every
+// Plants each fault of packages/proof/mutants/controls.json in a copy of the repository, one at a time. The simulation runs against every
 // fault, and the explorer against those in the decision core. If neither catches the fault, tests run until one does, starting with the file
 // that caught it last time. `--all` runs every instrument against every fault, which takes hours. Every check must first pass without a fault.
 //
@@ -12,15 +12,15 @@ import { availableParallelism } from "node:os"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import ts from "typescript"
-import { runChecks } from "../packages/testing/mutants/checks.mjs"
-import { makeCopy, root } from "../packages/testing/mutants/copy.mjs"
-import { fingerprint, openRecord } from "../packages/testing/mutants/record.mjs"
+import { runChecks } from "../packages/proof/mutants/checks.mjs"
+import { makeCopy, root } from "../packages/proof/mutants/copy.mjs"
+import { fingerprint, openRecord } from "../packages/proof/mutants/record.mjs"
 
 const flag = { type: "boolean", default: false }
 const { values: options } = parseArgs({
   options: { all: flag, json: flag, resume: flag, only: { type: "string" }, jobs: { type: "string" } }
 })
-const folder = join(root, "packages/testing/mutants")
+const folder = join(root, "packages/proof/mutants")
 const matrix = join(folder, "controls.matrix.json")
 
 const tell = (text) => process.stderr.write(`${text}\n`)
@@ -35,15 +35,15 @@ const tests = (name, pattern) =>
     .filter((file) => pattern.test(file))
 
 const programs = [
-  { name: "explorer", program: ["packages/testing/src/bin/kill.ts"], covers: /\/decision\b/i },
-  { name: "simulation", program: ["packages/testing/src/bin/simulate.ts", "--seeds", "300", "--bail"], covers: /./ }
+  { name: "explorer", program: ["packages/proof/src/bin/kill.ts"], covers: /\/decision\b/i },
+  { name: "simulation", program: ["packages/proof/src/bin/simulate.ts", "--seeds", "300", "--bail"], covers: /./ }
 ]
 const suites = [
   { name: "core tests", files: tests("core", /\/test\/(?!decision\/)/) },
   { name: "log tests", files: tests("durable", /\/test\/(?!live\/|proof\/)/) },
   { name: "decision tests", files: tests("core", /\/test\/decision\//) },
-  { name: "laws over the zoo", files: tests("testing", /laws|zoo/) },
-  { name: "sweep", files: tests("testing", /\/sweep/) }
+  { name: "laws over the zoo", files: tests("{testing,proof}", /laws|zoo/) },
+  { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }
 ]
 const names = [...programs, ...suites].map(({ name }) => name)
 
@@ -186,7 +186,7 @@ const main = async () => {
   if (stale.length > 0) refuse(`These faults no longer fit the source. Update controls.json.\n${stale.join("\n")}`)
   const previous = existsSync(matrix) ? JSON.parse(readFileSync(matrix, "utf8")).faults : []
   const record = openRecord(options.only === undefined ? "controls" : "controls-only", options.resume)
-  const sources = fingerprint("packages/{core,durable,testing}/src/**/*.ts")
+  const sources = fingerprint("packages/{core,durable,testing,proof}/src/**/*.ts")
   const rows = []
   const pending = faults.entries()
   const work = async ({ path }) => {

@@ -5,15 +5,15 @@
 // or the tests of the decision core must notice a mutant of that core. The tests of commits, and then all tests of `core`, must notice a mutant
 // of the gate or of undo. We do not use Stryker's own runner, because its instrumented program slows the explorer down several times.
 //
-// Writes packages/testing/mutants/survivors.md. `--resume` continues an interrupted run. `--from` reads the earlier output of a run with
+// Writes packages/proof/mutants/survivors.md. `--resume` continues an interrupted run. `--from` reads the earlier output of a run with
 // `--json`. Exits with 1 if less than 95 % are noticed, or if survivors.json does not explain a survivor.
 import { spawn } from "node:child_process"
 import { globSync, readFileSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { availableParallelism } from "node:os"
 import { join } from "node:path"
-import { makeCopy, root } from "../packages/testing/mutants/copy.mjs"
-import { fingerprint, openRecord } from "../packages/testing/mutants/record.mjs"
+import { makeCopy, root } from "../packages/proof/mutants/copy.mjs"
+import { fingerprint, openRecord } from "../packages/proof/mutants/record.mjs"
 
 const target = 95
 
@@ -74,7 +74,7 @@ const run = (cwd, command, patience = 300_000) =>
 
 const explorer = (limit) => [
   "--conditions=@toolscope/source",
-  "packages/testing/src/bin/kill.ts",
+  "packages/proof/src/bin/kill.ts",
   ...(limit === undefined ? [] : ["--limit", String(limit)])
 ]
 const tests = (...filter) => [
@@ -99,7 +99,8 @@ const parts = [
     ],
     witnesses: [
       "packages/testing/src/Explorer.ts",
-      "packages/testing/src/bin/kill.ts",
+      "packages/proof/src/bin/kill.ts",
+      "packages/proof/src/explorer/suites.ts",
       "packages/testing/src/internal/explorer/*.ts",
       "packages/core/test/decision/*.ts"
     ],
@@ -177,7 +178,7 @@ const main = async () => {
 }
 
 const report = (results, seconds) => {
-  const list = JSON.parse(readFileSync(join(root, "packages/testing/mutants/survivors.json"), "utf8"))
+  const list = JSON.parse(readFileSync(join(root, "packages/proof/mutants/survivors.json"), "utf8"))
   const explained = new Map(list.map((one) => [idOf(one), one.why]))
   const counted = results.filter(({ file }) => !apart.has(file))
   const survivors = counted
@@ -201,8 +202,7 @@ const report = (results, seconds) => {
   const killed = counted.length - survivors.length
   const score = counted.length > 0 ? (100 * killed) / counted.length : 100
   const unexplained = survivors.filter(({ why }) => why === undefined)
-  if (only === undefined)
-    writeFileSync(join(root, "packages/testing/mutants/survivors.md"), page(head, table, survivors))
+  if (only === undefined) writeFileSync(join(root, "packages/proof/mutants/survivors.md"), page(head, table, survivors))
   if (args.includes("--json")) {
     console.log(
       JSON.stringify(

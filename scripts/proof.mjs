@@ -13,7 +13,7 @@ const at = args.includes("--at")
   ? args[args.indexOf("--at") + 1]
   : spawnSync("git", ["rev-parse", "--short", "HEAD"], { encoding: "utf8" }).stdout.trim()
 const files = new Map(args.filter((arg, i) => args[i - 1] === "--from").map((arg) => arg.split("=")))
-const source = (file) => ["--conditions=@toolscope/source", `packages/testing/src/bin/${file}.ts`]
+const source = (file) => ["--conditions=@toolscope/source", `packages/proof/src/bin/${file}.ts`]
 
 const instruments = {
   explorer: [...source("explore"), ...(quick ? ["--quick"] : []), "--json"],
@@ -93,15 +93,15 @@ const summaries = {
   ],
   mutants: ({ every, killed, mutants, score }) => [
     every === 1 ? "mutants" : `mutants -- --every ${every}`,
-    "changes one expression of the decision core at a time; [the survivors](../../packages/testing/mutants/survivors.md) are explained",
+    "changes one expression of the decision core at a time; [the survivors](../../packages/proof/mutants/survivors.md) are explained",
     `${count(killed)} of ${count(mutants)} killed (${score.toFixed(1)} %)${score < 95 ? "; the command exits with 1 below 95 %" : ""}`
   ],
   controls: () => {
-    const { faults } = JSON.parse(readFileSync("packages/testing/mutants/controls.matrix.json", "utf8"))
+    const { faults } = JSON.parse(readFileSync("packages/proof/mutants/controls.matrix.json", "utf8"))
     const caught = faults.filter(({ results }) => Object.values(results).some(({ outcome }) => outcome === "caught"))
     return [
       "controls",
-      "plants one fault in the engine at a time, as a [negative control](../../packages/testing/mutants/controls.md)",
+      "plants one fault in the engine at a time, as a [negative control](../../packages/proof/mutants/controls.md)",
       `${caught.length} of ${faults.length} caught`
     ]
   }

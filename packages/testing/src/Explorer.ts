@@ -4,6 +4,8 @@
  *
  * States that must behave alike (`key`) are visited once. The explorer covers decisions, not fibers: use a simulation for those.
  *
+ * This module is a tool for maintainers of Toolscope. To test your own tools and services, use `ContractTest`, `Sweep` or `Simulation`.
+ *
  * @since 0.1.0
  */
 import * as Decision from "@toolscope/core/Decision"

@@ -1,18 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Decision from "@toolscope/core/Decision"
 import * as Explorer from "../src/Explorer.ts"
-import { suites } from "../src/internal/explorer/suites.ts"
-
-describe("the decision core, in every reachable state", () => {
-  for (const suite of suites.filter(({ size }) => size === "small")) {
-    it(`keeps every rule: ${suite.name}`, () => {
-      const { concurrency, alphabet } = suite
-      const { states, violations } = Explorer.exploreAll(suite.trees(), { alphabet, concurrency })
-      assert.deepStrictEqual(violations.map(Explorer.describe), [])
-      assert.isAbove(states, 0)
-    })
-  }
-})
 
 describe("the explorer", () => {
   it("finds a core that hands out too many permits, and prints the path to the violation", () => {

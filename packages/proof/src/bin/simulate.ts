@@ -9,9 +9,9 @@ import type { PlanError } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { parseArgs } from "node:util"
-import { Scenario, SessionScenario } from "../Arbitraries.ts"
-import * as Laws from "../Laws.ts"
-import * as Simulation from "../Simulation.ts"
+import { Scenario, SessionScenario } from "@toolscope/testing/Arbitraries"
+import * as Laws from "@toolscope/testing/Laws"
+import * as Simulation from "@toolscope/testing/Simulation"
 
 const usage =
   "usage: simulate [--seeds N] [--questions N] [--sessions N] [--from S] [--depth D] [--width W] [--replay JSON] [--json | --bail]"

@@ -1,12 +1,12 @@
 /**
- * `node packages/testing/src/bin/kill.ts [--limit SECONDS]` runs the quick suites of the explorer, smallest first, until the first violation.
+ * `node packages/proof/src/bin/kill.ts [--limit SECONDS]` runs the quick suites of the explorer, smallest first, until the first violation.
  * The exit code is then 1. The process is killed if it uses more CPU time than the limit. `npm run mutants` uses this to judge mutants of the
  * decision core.
  */
 import { Worker } from "node:worker_threads"
-import * as Explorer from "../Explorer.ts"
-import { alike } from "../internal/explorer/bisimulation.ts"
-import { proofs, suites } from "../internal/explorer/suites.ts"
+import * as Explorer from "@toolscope/testing/Explorer"
+import { alike } from "../../../testing/src/internal/explorer/bisimulation.ts"
+import { proofs, suites } from "../explorer/suites.ts"
 
 /** Only another thread can notice an endless loop. */
 const watch = (seconds: number): void => {

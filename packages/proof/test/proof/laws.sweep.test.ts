@@ -6,7 +6,7 @@ import { Contract, Plan } from "@toolscope/core"
 import * as Laws from "@toolscope/testing/Laws"
 import * as Zoo from "@toolscope/testing/Zoo"
 import * as Effect from "effect/Effect"
-import { observe } from "../zooSupport.ts"
+import { observe } from "../../../testing/test/zooSupport.ts"
 
 type Any = Plan.Plan<unknown, unknown>
 

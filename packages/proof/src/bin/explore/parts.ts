@@ -8,8 +8,8 @@ import { once } from "node:events"
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { parentPort, Worker } from "node:worker_threads"
-import * as Explorer from "../../Explorer.ts"
-import { type Suite, suites } from "../../internal/explorer/suites.ts"
+import * as Explorer from "@toolscope/testing/Explorer"
+import { type Suite, suites } from "../../explorer/suites.ts"
 
 export interface Result extends Explorer.Result {
   /** The CPU time of the threads that explored. */

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as fanouts from "../src/internal/sweep/fanouts.ts"
-import * as sessions from "../src/internal/sweep/sessions.ts"
+import * as fanouts from "../src/sweep/fanouts.ts"
+import * as sessions from "../src/sweep/sessions.ts"
 
 /** Interrupts the owner of each fan-out at every step, or at `sample` evenly spread steps. */
 export const testFanouts = (sample?: number): void => {

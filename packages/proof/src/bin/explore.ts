@@ -10,8 +10,8 @@
  */
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
-import * as Explorer from "../Explorer.ts"
-import { type Suite, suites } from "../internal/explorer/suites.ts"
+import * as Explorer from "@toolscope/testing/Explorer"
+import { type Suite, suites } from "../explorer/suites.ts"
 import { makePool, partsPerSuite, type Result } from "./explore/parts.ts"
 
 const count = (n: number): string => (n < 1e9 ? n.toLocaleString("en") : n.toExponential(2))

@@ -1,8 +1,8 @@
 /**
  * Detects in the animal's ledger when a moment has come.
  */
-import type { Record } from "../../Ledger.ts"
-import * as Zoo from "../../Zoo.ts"
+import type { Record } from "@toolscope/testing/Ledger"
+import * as Zoo from "@toolscope/testing/Zoo"
 import type { Cell, Moment, Result } from "./cell.ts"
 import { shapes } from "./shapes.ts"
 

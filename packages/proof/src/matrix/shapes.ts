@@ -3,7 +3,7 @@
  * the animal.
  */
 import { Contract, Plan } from "@toolscope/core"
-import * as Zoo from "../../Zoo.ts"
+import * as Zoo from "@toolscope/testing/Zoo"
 
 export type AnyPlan = Plan.Plan<unknown, unknown>
 

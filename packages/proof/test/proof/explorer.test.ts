@@ -2,9 +2,9 @@
  * The explorer visits every reachable state of small plans. That takes minutes.
  */
 import { assert, describe, it } from "@effect/vitest"
-import * as Explorer from "../../src/Explorer.ts"
-import { alike } from "../../src/internal/explorer/bisimulation.ts"
-import { proofs, suites } from "../../src/internal/explorer/suites.ts"
+import * as Explorer from "@toolscope/testing/Explorer"
+import { alike } from "../../../testing/src/internal/explorer/bisimulation.ts"
+import { proofs, suites } from "../../src/explorer/suites.ts"
 
 describe("the decision core, in every reachable state", () => {
   for (const suite of suites.filter(({ size }) => size === "quick" || size === "small")) {

@@ -5,9 +5,9 @@
  * arguments.
  */
 import { parseArgs } from "node:util"
-import { type Cell, limits, moments, type Result } from "../internal/matrix/cell.ts"
-import { animals, type Counts, policies, runAll, type Summary } from "../internal/matrix/matrix.ts"
-import * as Laws from "../Laws.ts"
+import * as Laws from "@toolscope/testing/Laws"
+import { type Cell, limits, moments, type Result } from "../matrix/cell.ts"
+import { animals, type Counts, policies, runAll, type Summary } from "../matrix/matrix.ts"
 
 const usage =
   "usage: matrix [--animal NAME] [--policy NAME] [--moment NAME] [--by plan|user|parent|nobody] [--every N] [--keep DIR] [--json]"

@@ -4,10 +4,10 @@
  */
 import { Fanout, Journal, PlanDocument, Quarantine } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import * as Laws from "../../Laws.ts"
-import * as Ledger from "../../Ledger.ts"
-import * as Sweep from "../../Sweep.ts"
-import * as Zoo from "../../Zoo.ts"
+import * as Laws from "@toolscope/testing/Laws"
+import * as Ledger from "@toolscope/testing/Ledger"
+import * as Sweep from "@toolscope/testing/Sweep"
+import * as Zoo from "@toolscope/testing/Zoo"
 
 const { animals, node } = Zoo
 const child = (id: string, of: object) => ({ id, ...of })

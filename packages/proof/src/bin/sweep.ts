@@ -4,9 +4,9 @@
  */
 import * as Effect from "effect/Effect"
 import { parseArgs } from "node:util"
-import * as fanouts from "../internal/sweep/fanouts.ts"
-import * as sessions from "../internal/sweep/sessions.ts"
-import type { Options, SweepError, Swept } from "../Sweep.ts"
+import type { Options, SweepError, Swept } from "@toolscope/testing/Sweep"
+import * as fanouts from "../sweep/fanouts.ts"
+import * as sessions from "../sweep/sessions.ts"
 
 const names = [...fanouts.names, ...sessions.names]
 const sweep = (name: string, options: Options) =>

@@ -53,7 +53,7 @@ const vitest = [
   "node_modules/vitest/vitest.mjs",
   "run",
   "--config=vitest.workspace.ts",
-  "--reporter=./packages/testing/mutants/reporter.mjs",
+  "--reporter=./packages/proof/mutants/reporter.mjs",
   "--maxWorkers=1",
   "--bail=1",
   "--fsModuleCache"

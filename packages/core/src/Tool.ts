@@ -234,8 +234,13 @@ export interface UndoOptions<P, RCompensate = never, RProbe = never> {
   readonly probe?: (done: Done<unknown, P>) => Effect.Effect<boolean, unknown, RProbe>
 }
 
-/** An undo and a probe each run in a scope of their own. A tool without them must not infer services from its use. */
-type UndoServices<RCompensate, RProbe> = Exclude<Types.NoInfer<RCompensate | RProbe>, Scope.Scope>
+/**
+ * The services that a tool needs for its undo and its probe. Each runs in a `Scope` of its own, and a tool without them
+ * infers no services from its use.
+ *
+ * @since 0.2.0
+ */
+export type UndoServices<RCompensate, RProbe> = Exclude<Types.NoInfer<RCompensate | RProbe>, Scope.Scope>
 
 /** No value has this type. The compiler prints it when a handler fails with an undeclared error, where it would print `never`. */
 interface DeclaredInFailure {

@@ -86,6 +86,8 @@ const maxRedirects = 5
  *
  * With `commit: "marked"`, the request passes the gate: a stop then waits for the answer instead of closing the connection.
  *
+ * `compensate` and `probe` may stand beside `request`, with typed parameters, as in `Tool.make`.
+ *
  * Throws `HttpBadOptions` if options are invalid.
  *
  * @example
@@ -123,11 +125,13 @@ const maxRedirects = 5
 export const tool = <
   const Name extends string,
   P extends Tool.AnySchema = Schema.Struct<{}>,
-  S extends Tool.AnySchema = typeof Schema.Unknown
+  S extends Tool.AnySchema = typeof Schema.Unknown,
+  RCompensate = never,
+  RProbe = never
 >(
   name: Name,
-  options: Options<P, S>
-): Tool.Tool<Name, Tool.Input<P>, Tool.Value<S>, HttpError, never> => {
+  options: Options<P, S> & Tool.UndoOptions<Tool.Value<P>, RCompensate, RProbe>
+): Tool.Tool<Name, Tool.Input<P>, Tool.Value<S>, HttpError, Tool.UndoServices<RCompensate, RProbe>> => {
   const { agent, maxBytes = defaultMaxBytes, request: describe, statuses = {}, ...rest } = options
   const faults = [
     ...(typeof (describe as unknown) === "function" ? [] : ["request: expected a function that describes it"]),

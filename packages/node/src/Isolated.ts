@@ -78,6 +78,8 @@ export interface Options<
  * function was never called, the call fails with `IsolatedNotStarted`. If the process ends without an answer, the call fails
  * with `CallError` (`Rejected`), which contains `IsolatedNoAnswer`.
  *
+ * `compensate` and `probe` may stand beside `module`, with typed parameters, as in `Tool.make`. They run in this process.
+ *
  * Throws `IsolatedBadOptions` if options are invalid or the file does not exist. Also throws if a bundler has merged this
  * package into your program: mark `@toolscope/node` as external.
  *
@@ -110,11 +112,13 @@ export const tool = <
   const Name extends string,
   P extends Tool.AnySchema = Schema.Struct<{}>,
   S extends Tool.AnySchema = typeof Schema.Unknown,
-  F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never
+  F extends Schema.ConstraintCodec<any, any> = typeof Schema.Never,
+  RCompensate = never,
+  RProbe = never
 >(
   name: Name,
-  options: Options<P, S, F>
-): Tool.Tool<Name, Tool.Input<P>, Tool.Value<S>, F["Type"] | NotStarted, never> => {
+  options: Options<P, S, F> & Tool.UndoOptions<Tool.Value<P>, RCompensate, RProbe>
+): Tool.Tool<Name, Tool.Input<P>, Tool.Value<S>, F["Type"] | NotStarted, Tool.UndoServices<RCompensate, RProbe>> => {
   const { env = {}, export: exported = "default", in: where = "process", memory, module, ...rest } = options
   const { failure, parameters } = rest
   const href = hrefOf(module)

@@ -3,7 +3,9 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract } from "@toolscope/core"
-import { Isolated, IsolatedError } from "@toolscope/node"
+import { Http, Isolated, IsolatedError } from "@toolscope/node"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
@@ -20,6 +22,31 @@ describe("options", () => {
       assert.strictEqual(Isolated.tool("it", { module: one, contract }).name, "it")
     }
   })
+
+  it.effect("include an undo and a probe with typed parameters, as those of an HTTP tool do", () =>
+    Effect.gen(function* () {
+      const options = { parameters: Schema.Struct({ seat: Schema.String }), contract: acts }
+      const tools = [
+        Isolated.tool("it", {
+          ...options,
+          module,
+          compensate: ({ params }) => Effect.succeed(params.seat.toUpperCase()),
+          probe: ({ params }) => Effect.succeed(params.seat === "1a")
+        }),
+        Http.tool("it", {
+          ...options,
+          request: () => ({ method: "POST", url: "http://127.0.0.1" }),
+          compensate: ({ params }) => Effect.succeed(params.seat.toUpperCase()),
+          probe: ({ params }) => Effect.succeed(params.seat === "1a")
+        })
+      ]
+      for (const { contract } of tools) {
+        const { compensate, probe } = contract as any
+        const done = { params: { seat: "1a" } }
+        assert.deepStrictEqual(yield* Effect.all([compensate(done), probe(done)]) as Effect.Effect<unknown>, ["1A", true])
+      }
+    })
+  )
 
   it("are all checked when the tool is made, and all faults are reported at once", () => {
     const bad = () =>

@@ -6,6 +6,7 @@ import { Contract, Fanout, Log, Plan, Questions, Session, Tool } from "@toolscop
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import * as z from "zod"
+import { atEveryCrash } from "../steps/shop.ts"
 import { no, outcomes, prng, untilQuiet } from "../support.ts"
 import { inSession, reply, resume, resumeAndPause, suspend } from "./stored.ts"
 
@@ -102,6 +103,44 @@ describe("with approveFirst", () => {
       assert.deepStrictEqual(ran, ["mail", "cache"])
     })
   )
+
+  for (const isApproved of [true, false])
+    it.effect(`a write that waits for a permit is held once a fallback asks, until a ${isApproved ? "yes" : "no"}`, () =>
+      Effect.gen(function* () {
+        const { asks, ran, write } = world()
+        const fallback = Plan.firstSuccess([no("empty", 10), asks("buy")], { stagger: "infinity" })
+        const slow = Plan.effect(Effect.sleep(20), Contract.make({ effect: "additive" }))
+        const plan = Plan.all({ fallback, slow, mail: write("mail") })
+        const handle = yield* Fanout.start(plan, { ...options, limits: { concurrency: 2 } })
+        yield* untilQuiet
+        yield* TestClock.adjust(100)
+        assert.deepStrictEqual(ran, [])
+        yield* handle.answer(handle.questions()[0]!.id, isApproved)
+        const report = yield* handle.report
+        assert.sameMembers(ran, isApproved ? ["mail", "buy"] : [])
+        assert.strictEqual(outcomes(report)["/mail"], isApproved ? "Succeeded" : "Skipped")
+      })
+    )
+
+  it("such a write stays held after a crash at any tick", () =>
+    atEveryCrash(
+      ({ Approved, Full, Mail }) => {
+        const full = (millis: number) => Plan.call(Full, { what: "seat", millis })
+        const fallback = Plan.firstSuccess([full(10), Plan.call(Approved, { what: "buy", millis: 1 })], {
+          stagger: "infinity"
+        })
+        const plan = Plan.all([fallback, Plan.settled(full(20)), Plan.settled(full(20)), Plan.call(Mail)])
+        return Fanout.run(plan, { ...options, limits: { concurrency: 2 } })
+      },
+      async (session, when) => {
+        await session.run()
+        assert.deepStrictEqual(session.ledger, [], when)
+        session.answer(true)
+        await session.run()
+        assert.sameMembers(session.ledger, ["mail", "book buy"], when)
+        assert.deepStrictEqual(session.violations(), [], when)
+      }
+    ))
 
   it.effect("a held call asks once a deployment gives it an approval", () =>
     Effect.gen(function* () {

@@ -336,6 +336,7 @@ const startCalls = ({ commands: { approvals, requests, resumes, starts }, live }
     if (waiting.hasChildren(live, index)) waiting.resume(live, index)
     else waiting.requestPermits(live, calls.get(index)!)
   }
+  if (approvals.length > 0) for (const index of live.run.toRecall) waiting.recall(live, index)
   for (const index of starts) attempts.start(live, index)
   for (const index of resumes) waiting.resume(live, index)
 }

@@ -33,7 +33,7 @@ import { asleep, restoreQuestion } from "./questions.ts"
 import { compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./recordEnd.ts"
 import { adoptInside, restoreUndos, unfinishedInside } from "./restoreChildRuns.ts"
 import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
-import { arm, requestPermits, watchBudget } from "./waiting.ts"
+import { arm, recall, requestPermits, watchBudget } from "./waiting.ts"
 
 export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { engine, run } = live
@@ -187,7 +187,9 @@ const restoreStart = (live: LiveRun, call: CallFacts): void => {
     default:
       return decideApproval(live, spec)
   }
-  if (phase === "running" && run.isShared) requestPermits(live, call)
+  if (phase !== "running" || !run.isShared) return
+  if (run.toRecall.includes(node)) recall(live, node)
+  else requestPermits(live, call)
 }
 
 const notes = new Set<string>([

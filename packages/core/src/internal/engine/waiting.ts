@@ -269,6 +269,13 @@ export const requestPermits = (live: LiveRun, { attempts, history, isRunning, sp
   })
 }
 
+/** Takes a call that has not begun out of the queue for permits, and returns it to the queue of its run, which may hold it. */
+export const recall = (live: LiveRun, node: number): void => {
+  live.member?.pause(node)
+  live.push({ type: "asks", node })
+  live.push({ type: "answered", node })
+}
+
 /** Detaches a closed child run. Calls `then` once the caller has its permits again. */
 export const childHasClosed = (child: LiveRun, then: () => void): void => {
   const { live, own } = child.caller!

@@ -6,6 +6,7 @@
  *   The approval of a fallback that is not needed yet does not count.
  * - **Decided with its consequences.** An approval counts until its event is applied. So a refusal that fails the plan
  *   stops the held calls before any of them starts.
+ * - **Recalled from the queue.** A write that already waits for a permit when a fallback asks leaves that queue, and is held.
  * - **No deadlock.** A call that needs an approval is never held before it has asked.
  */
 import type { Holds } from "../../Decision.ts"
@@ -19,6 +20,9 @@ export class ApproveFirst {
   private readonly fresh: Array<number> = []
   /** The held calls that the decision core must look at again. */
   private changed: Array<number> = []
+  /** The calls that have passed this hold, and wait for a permit of the session. */
+  private readonly requested = new Set<number>()
+  private readonly recalled = new Set<number>()
 
   /** An active call needs an approval. A deployment may give one to a held call, which must then ask. */
   expect(call: number): void {
@@ -26,14 +30,32 @@ export class ApproveFirst {
     if (this.held.delete(call)) this.changed.push(call)
   }
 
-  /** A call has asked a person. */
-  asks(): void {
+  /** Records whether the first attempt of a call waits for a permit of the session. */
+  setRequested(call: number, isRequested: boolean): void {
+    if (isRequested) this.requested.add(call)
+    else this.requested.delete(call)
+  }
+
+  /** The calls that wait for a permit, and must not start with it. */
+  toRecall(factsOf: (call: number) => CallFacts): ReadonlyArray<number> {
+    return this.undecided.size === 0 ? [] : [...this.requested].filter((call) => wouldAct(factsOf(call)))
+  }
+
+  /** A call has asked a person, or was recalled. */
+  asks(call: number): void {
+    if (this.requested.delete(call)) this.recalled.add(call)
     this.changed = this.changed.concat(this.fresh.splice(0))
+  }
+
+  /** A call joins the queue of its run. Returns whether it only comes back from a recall. */
+  returns(call: number): boolean {
+    return this.recalled.delete(call)
   }
 
   /** A call was approved, or is over. */
   decide(call: number): void {
     this.undecided.delete(call)
+    this.requested.delete(call)
   }
 
   /** Adds this rule to the other holds of the run. */

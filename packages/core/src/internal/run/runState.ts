@@ -232,6 +232,11 @@ export class Run {
     return this.opening.approvals.get(call) ?? this.addedApprovals.get(call)
   }
 
+  /** The writes that wait for a permit of the session, although `approveFirst` now holds them. */
+  get toRecall(): ReadonlyArray<number> {
+    return this.approveFirst?.toRecall((call) => this.calls.get(call)!) ?? []
+  }
+
   timeoutOf({ terms }: CallSpec): number {
     return terms.timeout ?? this.opening.timeout
   }
@@ -251,7 +256,8 @@ export class Run {
     queued: (index) => {
       this.lines?.join(index)
       if (this.approveFirst !== undefined && this.needsApproval(index)) this.approveFirst.expect(index)
-      this.trace?.queued(index, this.calls.queuedAttempt(index))
+      // for the journal, a recalled call has been queued all the time
+      if (this.approveFirst?.returns(index) !== true) this.trace?.queued(index, this.calls.queuedAttempt(index))
     },
     arm: (type, node) => {
       this.arm(type, node, this.compiled.nodes[node]!.millis)
@@ -277,11 +283,11 @@ export class Run {
     undo: (scope) => void this.commands.undos.push(scope),
     start: (index) => {
       if (this.needsApproval(index)) this.commands.approvals.push(index)
-      else if (this.isShared) this.commands.requests.push(index)
+      else if (this.isShared) this.request(index)
       else this.begin(index, undefined)
     },
     resume: (index) => {
-      if (this.isShared) this.commands.requests.push(index)
+      if (this.isShared) this.request(index)
       else if (this.calls.get(index)!.isRunning) this.commands.resumes.push(index)
       else this.begin(index, undefined)
     },
@@ -300,7 +306,13 @@ export class Run {
     this.commands.timers.push(due)
   }
 
+  private request(index: number): void {
+    this.approveFirst?.setRequested(index, this.calls.get(index)!.attempts === 0)
+    this.commands.requests.push(index)
+  }
+
   private begin(index: number, reserved: Parameters<Trace["started"]>[1]): void {
+    this.approveFirst?.setRequested(index, false)
     const call = this.calls.get(index)!
     call.attempts++
     call.isRunning = true
@@ -338,7 +350,7 @@ export class Run {
         if (this.calls.get(event.node)!.isRunning) this.lines?.leave(event.node)
         else this.lines?.setAwaitsApproval(event.node, event.type === "asks")
         if (event.type === "answered") this.approveFirst?.decide(event.node)
-        else this.approveFirst?.asks()
+        else this.approveFirst?.asks(event.node)
         break
       case "undone":
         this.changed.push(event.node)

@@ -130,7 +130,8 @@ export const start = <A, E, R, O>(
  * match it. {@link reportOf} finds the report, which says what the other calls did.
  *
  * Only an error that the tool declares comes out. The `FanoutError` stays if the call timed out, died or was denied,
- * and if a stop, a deadline or the budget ended the fan-out. `Report.deciderOf` says which call counts if several failed.
+ * if a stop, a deadline or the budget ended the fan-out, and if an undo has failed. `Report.deciderOf` says which call
+ * counts if several failed.
  *
  * An `AtomicError` gives way to the error of its effect, but only if everything was undone.
  *

@@ -2,7 +2,7 @@
  * Values and errors come out of reports.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { all, call, contract, openLog, reportOf, run, runCall, RunError, tool, unwrap } from "@toolscope/promise"
+import { all, atomic, call, contract, openLog, reportOf, run, runCall, RunError, tool, unwrap } from "@toolscope/promise"
 import * as z from "zod"
 
 class NotFound extends Error {
@@ -59,4 +59,25 @@ it("unwrap throws the error of the call that decided a plan", async () => {
 it("an undo beside execute needs a contract with side effects", () => {
   const options = { name: "look", contract: contract.readOnly, execute: () => 1, compensate: () => {} }
   assert.throws(() => tool(options), /compensate needs a contract with side effects/)
+})
+
+it("unwrap does not hide a failed undo behind the tool's own error", async () => {
+  const compensate = () => Promise.reject(new Error("no refunds"))
+  const book = tool({ name: "book", contract: { effect: "additive" }, execute: () => 1, compensate })
+  const report = run(atomic(all([call(book), call(find, { id: "b" })])), { concurrency: 1 })
+  const error = await errorOf(report.then(unwrap))
+  assert.instanceOf(error, RunError)
+  assert.match(error.message, /no such order.*; not undone: \/0 \(book\)$/)
+})
+
+it("a probe beside execute gets the typed parameters, and settles a change in doubt", async () => {
+  const book = tool({
+    name: "book",
+    parameters: z.object({ seat: z.string() }),
+    contract: { effect: "additive" },
+    execute: () => Promise.reject(new Error("connection reset")),
+    probe: async ({ params }) => params.seat.startsWith("booked")
+  })
+  const statesOf = async (seat: string) => (await run(call(book, { seat }))).calls[0]!.effects.map(({ state }) => state)
+  assert.deepStrictEqual([await statesOf("booked 1A"), await statesOf("lost 1B")], [["committed"], []])
 })

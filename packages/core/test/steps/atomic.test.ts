@@ -212,6 +212,19 @@ describe("an atomic scope in a handler", () => {
     assert.deepStrictEqual(linesOf(call), ["book Succeeded committed", "book Succeeded compensated"])
   })
 
+  it("keeps the FanoutError around that error if an undo has failed, as Plan.atomic does", async () => {
+    const Stuck = Tool.make("stuck", {
+      contract: Contract.compensable({ compensate: () => Effect.fail("no refunds") }),
+      handler: () => Effect.void
+    })
+    const { Full, soldOut } = shopOf()
+    const handler = () => Fanout.atomic(Effect.andThen(Fanout.call(Stuck), Fanout.unwrap(soldOut("car"))))
+    const trip = Plan.call(Tool.composite("trip", { tools: [Stuck, Full], failure: SoldOut, handler }))
+    const plan = Plan.atomic(Plan.all([Plan.call(Stuck), Plan.call(Full, { what: "car", millis: 10 })]))
+    for (const one of [trip, plan] as Array<Plan.Plan<unknown, unknown>>)
+      assert.strictEqual((await lawful(Fanout.unwrap(Fanout.run(one))))._tag, "FanoutError")
+  })
+
   it("is undone when its call is stopped", async () => {
     const shop = shopOf()
     const [call] = (await lawful(Fanout.run(Plan.deadline(Plan.call(tripOf(shop, Effect.never)), 50)))).report.calls

@@ -13,7 +13,7 @@ import type { Tool } from "./tool.ts"
 
 /**
  * A run did not succeed, and no tool threw the error that decided it. For example, a call timed out, a person said no, or the plan was
- * refused.
+ * refused. If an undo has failed, this error also stands in for the one that the tool threw.
  *
  * @since 0.2.0
  */
@@ -37,15 +37,21 @@ const messageOf = (report: Report): string => {
   const calls = report.calls.flatMap(({ error, id, outcome }) =>
     causes.has(id) ? [`${id}: ${error === undefined ? outcome : error.message}`] : []
   )
-  return `${report.reason?._tag ?? report.status}${calls.length === 0 ? "" : ` (${calls.join("; ")})`}`
+  const stuck = notUndoneIn(report).map(({ id, tool }) => `${id} (${tool})`)
+  const remaining = stuck.length === 0 ? "" : `; not undone: ${stuck.join(", ")}`
+  return `${report.reason?._tag ?? report.status}${calls.length === 0 ? "" : ` (${calls.join("; ")})`}${remaining}`
 }
+
+const notUndoneIn = ({ calls }: Report): Report["calls"] =>
+  calls.filter(({ effects }) => effects.some(({ state }) => state === "compensationFailed"))
 
 const reports = new WeakMap<object, Report>()
 
 /**
  * Returns the value of a report, or throws what the tool threw whose call made the plan fail.
  *
- * Every other failure throws a {@link RunError}. In both cases {@link reportOf} finds the report, which says what the other calls did. After
+ * Every other failure throws a {@link RunError}, as does one with a failed undo.
+ * In both cases {@link reportOf} finds the report, which says what the other calls did. After
  * a restart of a stored session, the error is rebuilt from the log: it has its name, message and fields, but not its class.
  *
  * @example
@@ -66,7 +72,8 @@ export const unwrap = <A>(report: Report<A>): A => {
   if (!Array.isArray((report as Partial<Report> | undefined)?.calls))
     throw mustBe("unwrap()", "the argument", "a report (await the run first)", report)
   if (report.status === "succeeded") return report.value
-  const failure = deciderOf(report)?.error
+  // a caller that catches the error of a tool would never learn of an undo that has failed
+  const failure = notUndoneIn(report).length > 0 ? undefined : deciderOf(report)?.error
   const error = failure !== undefined && "cause" in failure ? failure.cause : new RunError(report)
   if (typeof error === "object" && error !== null) reports.set(error, report)
   throw error

@@ -18,7 +18,9 @@ class Unwrapped extends Context.Service<Unwrapped, Report>()("@toolscope/core/Fa
 
 const isFanoutError = (u: unknown): u is FanoutError<unknown> => isTagged(u, "FanoutError") && "report" in u
 
+/** A caller that catches the error of a call would never learn of an undo that has failed. */
 const declaredIn = ({ reason, report }: FanoutError<unknown>): unknown => {
+  if (report.calls.some(({ effects }) => effects.some(({ state }) => state === "compensationFailed"))) return undefined
   const decider = deciderOf(report)
   const error = reason.calls.find(({ id }) => id === decider?.id)?.error
   return isCallError(error) ? undefined : error

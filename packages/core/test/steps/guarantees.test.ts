@@ -169,6 +169,18 @@ describe("while a write of an earlier child run is left behind", () => {
     })
   )
 
+  it.effect("so is a write after an atomic scope whose undo is left behind", () =>
+    Effect.gen(function* () {
+      const { landed, write } = file()
+      const compensate = () => Effect.uninterruptible(Effect.sleep(500))
+      const change = Fanout.run(Plan.effect(Effect.void, Contract.compensable({ compensate })))
+      const scope = Effect.ignore(Fanout.atomic(Effect.andThen(change, Effect.fail("no")), { undo: 20 }))
+      const steps = Effect.all([scope, Fanout.run(write("new")), Effect.sleep(500), Fanout.run(write("later"))])
+      yield* played(Plan.effect(steps, Contract.make({ effect: "mutating", commit: "marked" })), options)
+      assert.deepStrictEqual(landed, ["later"])
+    })
+  )
+
   it.effect("that holds at any depth and for any handler, but not inside one plan or for another caller", () =>
     Effect.gen(function* () {
       const { landed, write } = file()
@@ -261,6 +273,32 @@ describe("a retry of a handler that claims to be repeatable", () => {
   it.effect.each(Object.entries(allowed))("follows %s", ([, first]) =>
     Effect.map(attemptsOf(flakyAfter(first)), (attempts) => assert.strictEqual(attempts, 2))
   )
+
+  describe("after a keyed change was undone", () => {
+    const Book = Tool.make("book", {
+      contract: Contract.compensable({ repeat: "keyed", compensate }),
+      handler: () => Effect.void
+    })
+    const inScope = Fanout.atomic(Effect.andThen(Fanout.call(Book), Effect.fail("no car")))
+    const inPlan = Fanout.run(Plan.atomic(Plan.all([Plan.call(Book), no("no car", 5)])))
+    const trip = (steps: Effect.Effect<unknown, any>) =>
+      Plan.call(Tool.composite("trip", { tools: [Book], retry: 1, handler: () => steps }))
+
+    it.effect("does not follow, because the service would answer the old key with the cancelled change", () =>
+      Effect.gen(function* () {
+        const plain = flakyAfter(Effect.ignore(inScope))
+        for (const plan of [trip(inScope), trip(inPlan), plain, flakyAfter(Effect.ignore(Fanout.run(plain)))])
+          assert.strictEqual(yield* attemptsOf(plan), 1)
+      })
+    )
+
+    it.effect("follows if a session gives the change a new key", () =>
+      Effect.gen(function* () {
+        const steps = Fanout.atomic(Effect.andThen(inSession(Plan.call(Book)), Effect.fail("no car")))
+        assert.strictEqual(yield* attemptsOf(flakyAfter(Effect.ignore(steps))), 2)
+      })
+    )
+  })
 
   it("sends no mail twice after a crash at any tick", () =>
     atEveryCrash(

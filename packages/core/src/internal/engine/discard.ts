@@ -21,6 +21,7 @@ import type { CallFacts } from "../run/facts.ts"
 import { type AtomicScope, mayHaveChanges, newsForCaller, noteTogether } from "./atomic.ts"
 import { suspension } from "./attempt.ts"
 import type { Caller, Engine, LiveRun, Undoing } from "./liveRun.ts"
+import { blockWrites } from "./strays.ts"
 import { bounded } from "./timers.ts"
 import { preventRetries, undoLate } from "./undo.ts"
 
@@ -152,6 +153,7 @@ const undoOne = Effect.fnUntraced(function* ({ call, effect, live }: Item, limit
 /** Gives up on an undo that ignores its interruption. Its own run has reported already, so only a caller can list it. */
 const leaveBehind = (live: LiveRun, { attempts, spec }: CallFacts, fiber: Fiber.Fiber<unknown, unknown>): void => {
   live.keepInQuarantine(spec, { attempt: attempts, undo: true, mayAct: true }, fiber)
+  blockWrites(live, spec, "undo", fiber)
   preventRetries(live, fiber)
   if (live.caller === undefined || live.caller.own.isOver) return
   const { live: parent, own } = live.caller

@@ -13,11 +13,10 @@ import * as Decision from "../../Decision.ts"
 import { ceiling, counted } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
-import { hasActed } from "../run/effects.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
 import { actedOf, asSeen, asUndoneLate, type CallFacts, withImplicit } from "../run/facts.ts"
 import { asReplayed, type AttemptEnd, mayHaveActed, timedOut } from "../run/outcomeRules.ts"
-import { markedOnce } from "../run/repeats.ts"
+import { forbidsRetry, markedOnce } from "../run/repeats.ts"
 import * as Retry from "../run/retrySchedule.ts"
 import type { Answer, Attempt } from "./attempt.ts"
 import { chooseRetry, isOpen } from "./decideRetry.ts"
@@ -59,8 +58,8 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
 }
 
 /** Whether a child run has made a change that a retry would make again, and must not. */
-const wouldRepeatInside = ({ history }: CallFacts, { inside = [] }: Draft): boolean =>
-  [...history.adopted, ...inside].some((effect) => effect.isOnce === true && hasActed(effect))
+const wouldRepeatInside = ({ history, spec }: CallFacts, { inside = [] }: Draft): boolean =>
+  [...history.adopted, ...inside].some((effect) => forbidsRetry(effect, spec.contract.composite === true))
 
 /** Adds the effects of the call so far to the event. */
 const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Draft, probed?: ProbeAnswer): void => {

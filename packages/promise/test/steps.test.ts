@@ -121,17 +121,44 @@ describe("runAtomic", () => {
     await using log = await openLog()
     const stored = await errorOf(runAtomic(() => runSession(() => {}, { id: "s", log, tools: [] })))
     assert.match(stored.message, /runSession\(\): the atomic scope around this call could not undo it/)
-    const trip = composite({
+    const trip = tool({
       name: "trip",
-      tools: [book],
+      contract: { effect: "additive" },
       execute: (_, { fanout }) => runAtomic(() => fanout(call(book, { what: "hotel" })))
     })
-    assert.match((await errorOf(runCall(trip))).message, /a tool uses the atomic\(\) and fanout\(\) of its context/)
+    assert.match((await errorOf(runCall(trip, {}, { tools: [book] }))).message, /a tool uses the atomic\(\) and fanout\(\) of its context/)
     assert.deepStrictEqual(ledger, [])
   })
 })
 
 describe("a tool made of tools", () => {
+  it("refuses a run of its own, whose changes neither its report nor a scope around it would know", async () => {
+    const { book, ledger } = shop()
+    const hotel = () => runCall(book, { what: "hotel" })
+    for (const execute of [hotel, () => run(call(book, { what: "hotel" })), () => runAtomic(hotel)]) {
+      const error = await errorOf(runCall(composite({ name: "trip", tools: [book], execute })))
+      assert.match(error.message, /cannot be called inside the composite "trip".*fanout\(\)/)
+    }
+    assert.deepStrictEqual(ledger, [])
+  })
+
+  it("lets the tools that it calls, and their undos, start runs of their own", async () => {
+    const { book, ledger } = shop()
+    const inner = tool({
+      name: "inner",
+      contract: { effect: "additive" },
+      execute: () => runCall(book, { what: "hotel" }),
+      compensate: () => runCall(book, { what: "refund" })
+    })
+    const trip = composite({
+      name: "trip",
+      tools: [inner, book],
+      execute: (_, { fanout }) => fanout(atomic(all([call(inner), call(book, { what: "car" })])), { concurrency: 1 })
+    })
+    await run(call(trip))
+    assert.deepStrictEqual(ledger, ["book hotel", "book refund"])
+  })
+
   const tripOf = ({ approved, book }: ReturnType<typeof shop>, last: "car" | "slow" | "approved" | "taxi") =>
     composite({
       name: "trip",

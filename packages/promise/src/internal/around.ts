@@ -48,18 +48,36 @@ export interface Enclosing {
   hasSucceeded: boolean
 }
 
-const scopes: AsyncLocalStorage<Enclosing | undefined> | undefined = hooks && new hooks.AsyncLocalStorage()
+/** The function of a tool made of tools, outside its atomic scopes. It has a name only while it runs. */
+interface Hosting {
+  composite: string | undefined
+}
+
+const scopes: AsyncLocalStorage<Enclosing | Hosting | undefined> | undefined = hooks && new hooks.AsyncLocalStorage()
 
 export const canTrackScopes: boolean = scopes !== undefined
 
 /** A scope that has failed still counts: the other branches of a `Promise.all` continue, and must start nothing. */
 export const currentScope = (): Enclosing | undefined => {
-  let scope = scopes?.getStore()
+  const store = scopes?.getStore()
+  let scope = store !== undefined && "composite" in store ? undefined : store
   while (scope?.hasSucceeded === true) scope = scope.parent
   return scope
 }
 
 export const inScope = <A>(scope: Enclosing | undefined, call: () => A): A => scopes!.run(scope, call)
+
+export const inComposite = async (name: string, call: () => unknown): Promise<unknown> => {
+  const store: Hosting = { composite: name }
+  try {
+    return await (scopes === undefined ? call() : scopes.run(store, call))
+  } finally {
+    store.composite = undefined
+  }
+}
+
+/** The name of the tool made of tools whose own code is running. */
+export const currentComposite = (): string | undefined => (scopes?.getStore() as Partial<Hosting> | undefined)?.composite
 
 /** The engine calls tools and callbacks in the context of whichever code woke it, which may be any scope. */
 export const outsideScopes = <A>(call: () => A): A =>

@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { checkDuration, checkOptions, mustBe, wrong } from "./arguments.ts"
-import { canTrackScopes, currentScope, type Enclosing, inScope } from "./around.ts"
+import { canTrackScopes, currentComposite, currentScope, type Enclosing, inScope } from "./around.ts"
 import { type Atomic, AtomicError, type AtomicOptions } from "./atomicTypes.ts"
 import { checkSignal, onAbort } from "./signals.ts"
 
@@ -31,6 +31,13 @@ export const servicesOfScope = (where: string, owner?: object): Context.Context<
   if (scope.owner !== owner) throw wrong(where, `the atomic scope around this call could not undo it: ${advice}`)
   scope.signal.throwIfAborted()
   return scope.services
+}
+
+/** A run of its own would escape the contract, the approvals and the report of the tool, and every scope around it. @internal */
+export const checkOutsideComposite = (where: string, instead: string): void => {
+  const name = currentComposite()
+  if (name !== undefined)
+    throw wrong(where, `cannot be called inside the composite ${JSON.stringify(name)}: use the ${instead} of its context`)
 }
 
 export const checkAtomic = (where: string, steps: unknown, options: AtomicOptions): void => {
@@ -113,6 +120,7 @@ export const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
  */
 export const runAtomic: Atomic = async (steps, options = {}): Promise<any> => {
   checkAtomic("runAtomic()", steps, options)
+  checkOutsideComposite("runAtomic()", "atomic() and fanout()")
   const services = servicesOfScope("runAtomic()") ?? Context.empty()
   return valueOf(await Effect.runPromiseExitWith(services)(scopeOf(steps, options)))
 }

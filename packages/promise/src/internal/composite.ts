@@ -5,6 +5,7 @@ import { CallError, Denied, InnerFailed } from "@toolscope/core/CallError"
 import * as Core from "@toolscope/core/Tool"
 import * as Context from "effect/Context"
 import { checkOptions, mustBe, wrong } from "./arguments.ts"
+import { inComposite } from "./around.ts"
 import { AtomicError } from "./atomicTypes.ts"
 import { checkTools, coreTools, Tools } from "./fanout.ts"
 import type { Report } from "./report.ts"
@@ -44,7 +45,9 @@ const known = [...knownToolOptions.filter((name) => !ofContracts.some((own) => o
  * apply to the calls inside. Its report lists those `calls`. In a stored session, `execute` runs again after a suspension or a crash, so it
  * must run the same plans in the same order.
  *
- * A plan that calls any other tool is refused. `execute` need not catch what `unwrap` throws. If a person has refused the call that decided
+ * A plan that calls any other tool is refused. So are `run`, `runCall` and `runAtomic`, whose calls would not belong to this tool.
+ *
+ * `execute` need not catch what `unwrap` throws. If a person has refused the call that decided
  * the plan, the outcome is `Denied`. Otherwise the call fails.
  *
  * Throws a `TypeError` if an option is missing, misspelt or wrong.
@@ -87,7 +90,12 @@ export const composite: {
   checkTools(where, tools)
   const twice = tools.find((tool) => tools.find(({ name }) => name === tool.name) !== tool)
   if (twice !== undefined) throw wrong(where, `two tools are named ${JSON.stringify(twice.name)}: rename one`)
-  const { execute, ...settings } = readTool(where, options)
+  const own = options.execute
+  if (typeof own !== "function") throw mustBe(where, "execute", "a function", own)
+  const { execute, ...settings } = readTool(where, {
+    ...options,
+    execute: (params: unknown, context: ExecuteContext) => inComposite(name, () => own(params, context))
+  })
   return Core.composite(name, {
     ...settings,
     tools: coreTools(tools),

@@ -5,7 +5,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { checkOptions, checkText, isObject, mustBe } from "./arguments.ts"
 import { CurrentSession } from "./around.ts"
-import { servicesOfScope } from "./atomic.ts"
+import { checkOutsideComposite, servicesOfScope } from "./atomic.ts"
 import { checkFanout, coreTools, knownOptions, start } from "./fanout.ts"
 import { checkStored, coreLog, logError, sessionRunOf } from "./logOf.ts"
 import type { LogError } from "./logError.ts"
@@ -46,6 +46,7 @@ export const run: {
   (plan: unknown, options: RunOptions): Promise<Report>
 } = async (plan: unknown, options: Partial<RunOptions> = {}): Promise<any> => {
   check(options)
+  checkOutsideComposite("run()", "fanout()")
   const { session, tools: _, ...settings } = options
   const refusedId = options.runId ?? session?.id ?? newRunId()
   const started = start(plan, settings, refusedId, session !== undefined)

@@ -3,6 +3,7 @@
  */
 import { deciderOf } from "@toolscope/core/Report"
 import { checkOptions, mustBe } from "./arguments.ts"
+import { checkOutsideComposite } from "./atomic.ts"
 import { knownOptions, pick } from "./fanout.ts"
 import { ownerOptions } from "./owner.ts"
 import { call, type CallOptions } from "./plan.ts"
@@ -112,6 +113,7 @@ export const runCall = async <I, A>(
     : [params: I, options?: Partial<RunOptions> & CallOptions]
 ): Promise<A> => {
   checkOptions("runCall()", options, [...new Set([...knownOptions, ...ownerOptions, ...ofCall]), "runId", "session"])
+  checkOutsideComposite("runCall()", "fanout()")
   const { idempotencyKey: _key, retry: _retry, tools = [], totalTimeout: _total, ...settings } = options
   const plan = call(tool as Tool<string, unknown, A>, params, pick(options, ofCall))
   return unwrap(await run(plan, { ...settings, tools: tools.includes(tool) ? tools : [tool, ...tools] }))

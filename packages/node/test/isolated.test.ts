@@ -43,7 +43,10 @@ describe("options", () => {
       for (const { contract } of tools) {
         const { compensate, probe } = contract as any
         const done = { params: { seat: "1a" } }
-        assert.deepStrictEqual(yield* Effect.all([compensate(done), probe(done)]) as Effect.Effect<unknown>, ["1A", true])
+        assert.deepStrictEqual(yield* Effect.all([compensate(done), probe(done)]) as Effect.Effect<unknown>, [
+          "1A",
+          true
+        ])
       }
     })
   )

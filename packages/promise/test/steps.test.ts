@@ -126,7 +126,10 @@ describe("runAtomic", () => {
       contract: { effect: "additive" },
       execute: (_, { fanout }) => runAtomic(() => fanout(call(book, { what: "hotel" })))
     })
-    assert.match((await errorOf(runCall(trip, {}, { tools: [book] }))).message, /a tool uses the atomic\(\) and fanout\(\) of its context/)
+    assert.match(
+      (await errorOf(runCall(trip, {}, { tools: [book] }))).message,
+      /a tool uses the atomic\(\) and fanout\(\) of its context/
+    )
     assert.deepStrictEqual(ledger, [])
   })
 })

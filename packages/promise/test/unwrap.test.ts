@@ -2,7 +2,19 @@
  * Values and errors come out of reports.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { all, atomic, call, contract, openLog, reportOf, run, runCall, RunError, tool, unwrap } from "@toolscope/promise"
+import {
+  all,
+  atomic,
+  call,
+  contract,
+  openLog,
+  reportOf,
+  run,
+  runCall,
+  RunError,
+  tool,
+  unwrap
+} from "@toolscope/promise"
 import * as z from "zod"
 
 class NotFound extends Error {

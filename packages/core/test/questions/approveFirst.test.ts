@@ -105,21 +105,23 @@ describe("with approveFirst", () => {
   )
 
   for (const isApproved of [true, false])
-    it.effect(`a write that waits for a permit is held once a fallback asks, until a ${isApproved ? "yes" : "no"}`, () =>
-      Effect.gen(function* () {
-        const { asks, ran, write } = world()
-        const fallback = Plan.firstSuccess([no("empty", 10), asks("buy")], { stagger: "infinity" })
-        const slow = Plan.effect(Effect.sleep(20), Contract.make({ effect: "additive" }))
-        const plan = Plan.all({ fallback, slow, mail: write("mail") })
-        const handle = yield* Fanout.start(plan, { ...options, limits: { concurrency: 2 } })
-        yield* untilQuiet
-        yield* TestClock.adjust(100)
-        assert.deepStrictEqual(ran, [])
-        yield* handle.answer(handle.questions()[0]!.id, isApproved)
-        const report = yield* handle.report
-        assert.sameMembers(ran, isApproved ? ["mail", "buy"] : [])
-        assert.strictEqual(outcomes(report)["/mail"], isApproved ? "Succeeded" : "Skipped")
-      })
+    it.effect(
+      `a write that waits for a permit is held once a fallback asks, until a ${isApproved ? "yes" : "no"}`,
+      () =>
+        Effect.gen(function* () {
+          const { asks, ran, write } = world()
+          const fallback = Plan.firstSuccess([no("empty", 10), asks("buy")], { stagger: "infinity" })
+          const slow = Plan.effect(Effect.sleep(20), Contract.make({ effect: "additive" }))
+          const plan = Plan.all({ fallback, slow, mail: write("mail") })
+          const handle = yield* Fanout.start(plan, { ...options, limits: { concurrency: 2 } })
+          yield* untilQuiet
+          yield* TestClock.adjust(100)
+          assert.deepStrictEqual(ran, [])
+          yield* handle.answer(handle.questions()[0]!.id, isApproved)
+          const report = yield* handle.report
+          assert.sameMembers(ran, isApproved ? ["mail", "buy"] : [])
+          assert.strictEqual(outcomes(report)["/mail"], isApproved ? "Succeeded" : "Skipped")
+        })
     )
 
   it("such a write stays held after a crash at any tick", () =>

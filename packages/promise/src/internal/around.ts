@@ -77,7 +77,8 @@ export const inComposite = async (name: string, call: () => unknown): Promise<un
 }
 
 /** The name of the tool made of tools whose own code is running. */
-export const currentComposite = (): string | undefined => (scopes?.getStore() as Partial<Hosting> | undefined)?.composite
+export const currentComposite = (): string | undefined =>
+  (scopes?.getStore() as Partial<Hosting> | undefined)?.composite
 
 /** The engine calls tools and callbacks in the context of whichever code woke it, which may be any scope. */
 export const outsideScopes = <A>(call: () => A): A =>

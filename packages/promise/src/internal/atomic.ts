@@ -37,7 +37,10 @@ export const servicesOfScope = (where: string, owner?: object): Context.Context<
 export const checkOutsideComposite = (where: string, instead: string): void => {
   const name = currentComposite()
   if (name !== undefined)
-    throw wrong(where, `cannot be called inside the composite ${JSON.stringify(name)}: use the ${instead} of its context`)
+    throw wrong(
+      where,
+      `cannot be called inside the composite ${JSON.stringify(name)}: use the ${instead} of its context`
+    )
 }
 
 export const checkAtomic = (where: string, steps: unknown, options: AtomicOptions): void => {

@@ -23,7 +23,8 @@ export const markedOnce =
 const keepsKey = ({ isOnce, keyedBy }: EffectFact): boolean => keyedBy !== undefined && isOnce !== true
 
 /** Marks an effect of a run whose atomic scope was discarded. */
-export const markedSpent = <E extends EffectFact>(effect: E): E => (keepsKey(effect) ? { ...effect, isSpent: true } : effect)
+export const markedSpent = <E extends EffectFact>(effect: E): E =>
+  keepsKey(effect) ? { ...effect, isSpent: true } : effect
 
 /**
  * Whether this effect of a child run forbids a retry of its caller. The service of a keyed change that was undone may

@@ -40,7 +40,7 @@ const programs = [
 ]
 const suites = [
   { name: "core tests", files: tests("core", /\/test\/(?!decision\/)/) },
-  { name: "log tests", files: tests("durable", /\/test\/(?!live\/|proof\/)/) },
+  { name: "log tests", files: tests("durable", /\/test\/(?!live\/|proof\/(?!boundaries))/) },
   { name: "decision tests", files: tests("core", /\/test\/decision\//) },
   { name: "laws over the zoo", files: tests("{testing,proof}", /laws|zoo/) },
   { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }

@@ -116,7 +116,9 @@ const parts = [
     witnesses: ["packages/core/test/**/*.ts"],
     judge: async (cwd) => {
       const first = tested(await run(cwd, tests("commit")))
-      return first === "survived" ? tested(await run(cwd, tests("--exclude", "**/commit/**"))) : first
+      const second = first === "survived" ? tested(await run(cwd, tests("--exclude", "**/commit/**"))) : first
+      const proofs = ["proof/crash", "proof/sessionCrashes", "proof/nestedQuestions"]
+      return second === "survived" ? tested(await run(cwd, tests("--project", "core:proof", ...proofs))) : second
     }
   }
 ]

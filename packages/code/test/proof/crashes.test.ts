@@ -1,6 +1,8 @@
-import "../../../../vitest.virtualTime.ts"
 import { it } from "vitest"
 import { survivesCrashes } from "../crashes.ts"
+import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+
+useVirtualTime()
 
 const [first = 13, last = 100] = process.env["SEEDS"]?.split("-").map(Number) ?? []
 

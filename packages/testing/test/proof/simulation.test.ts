@@ -3,8 +3,11 @@ import { PlanDocument } from "@toolscope/core"
 import { Arbitraries, Laws, Simulation } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { smaller } from "../src/internal/simulation/shrink.ts"
-import { plain } from "./plain.ts"
+import { smaller } from "../../src/internal/simulation/shrink.ts"
+import { plain } from "../plain.ts"
+import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+
+useVirtualTime()
 
 const text = (run: Simulation.Run) => run.events.map((event) => JSON.stringify(event)).join("\n")
 

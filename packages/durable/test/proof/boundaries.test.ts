@@ -5,9 +5,12 @@ import { Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { assert, describe, it } from "vitest"
-import { judge } from "./chaos/judge.ts"
-import { programOf, type Request } from "./chaos/plans.ts"
-import type { Entry } from "./chaos/vendor.ts"
+import { judge } from "../chaos/judge.ts"
+import { programOf, type Request } from "../chaos/plans.ts"
+import type { Entry } from "../chaos/vendor.ts"
+import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+
+useVirtualTime()
 
 interface Crash {
   /** The tick at which the process ends. */

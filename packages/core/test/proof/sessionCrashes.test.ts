@@ -1,8 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Decision, Fanout, Plan } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import { faultsOf, type Shape } from "./crashes.ts"
-import { play, type World } from "./everyCrash.ts"
+import { faultsOf, type Shape } from "../session/crashes.ts"
+import { play, type World } from "../session/everyCrash.ts"
+import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+
+useVirtualTime()
 
 const booking: Shape = ["gate", 0, 0]
 /** A crash leaves this call in doubt, so it fails at the restart. */

@@ -4,15 +4,15 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Laws from "@toolscope/testing/Laws"
 import * as Effect from "effect/Effect"
-import { bases } from "./bases.ts"
-import { atomicBases, faults as atomic } from "./faults.atomic.ts"
-import { faults as decisions } from "./faults.decisions.ts"
-import { faults as effects } from "./faults.effects.ts"
-import { faults as lifecycle } from "./faults.lifecycle.ts"
-import { faults as questions } from "./faults.questions.ts"
-import { faults as reports } from "./faults.reports.ts"
-import { faults as sessions } from "./faults.sessions.ts"
-import { faults as undo } from "./faults.undo.ts"
+import { bases } from "../laws/bases.ts"
+import { atomicBases, faults as atomic } from "../laws/faults.atomic.ts"
+import { faults as decisions } from "../laws/faults.decisions.ts"
+import { faults as effects } from "../laws/faults.effects.ts"
+import { faults as lifecycle } from "../laws/faults.lifecycle.ts"
+import { faults as questions } from "../laws/faults.questions.ts"
+import { faults as reports } from "../laws/faults.reports.ts"
+import { faults as sessions } from "../laws/faults.sessions.ts"
+import { faults as undo } from "../laws/faults.undo.ts"
 import {
   alter,
   check,
@@ -26,9 +26,12 @@ import {
   type Material,
   renumber,
   started
-} from "./material.ts"
-import { questionBases } from "./questionBases.ts"
-import { sessionBases } from "./sessionBases.ts"
+} from "../laws/material.ts"
+import { questionBases } from "../laws/questionBases.ts"
+import { sessionBases } from "../laws/sessionBases.ts"
+import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+
+useVirtualTime()
 
 const all = { ...bases, ...sessionBases, ...questionBases, ...atomicBases }
 const faults = [...lifecycle, ...reports, ...decisions, ...effects, ...undo, ...atomic, ...sessions, ...questions]

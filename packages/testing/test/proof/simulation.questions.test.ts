@@ -5,6 +5,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { type Arbitraries, Laws, Simulation } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
+import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+
+useVirtualTime()
 
 /**
  * Runs a plan with people who answer, deny or stay silent, differently for each seed. Every law must hold. Returns the runs that show the

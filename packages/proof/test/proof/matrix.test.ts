@@ -8,9 +8,12 @@ import type * as Ledger from "@toolscope/testing/Ledger"
 import * as Laws from "@toolscope/testing/Laws"
 import * as Zoo from "@toolscope/testing/Zoo"
 import * as Effect from "effect/Effect"
-import { observe } from "../../testing/test/zooSupport.ts"
-import { judge, moments, type Trace } from "../src/matrix/cell.ts"
-import { runAll } from "../src/matrix/matrix.ts"
+import { observe } from "../../../testing/test/zooSupport.ts"
+import { judge, moments, type Trace } from "../../src/matrix/cell.ts"
+import { runAll } from "../../src/matrix/matrix.ts"
+import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+
+useVirtualTime()
 
 describe("every animal under every policy, stopped at every moment", () => {
   it("lets nothing pass the gate after a stop, and every report about an effect is true", async () => {

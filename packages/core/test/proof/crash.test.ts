@@ -20,7 +20,10 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
-import { wrapLog } from "./session/process.ts"
+import { wrapLog } from "../session/process.ts"
+import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+
+useVirtualTime()
 
 interface Crash {
   /** The tick at which the process ends, counted from its start. */

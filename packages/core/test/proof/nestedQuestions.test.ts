@@ -9,8 +9,11 @@ import * as Fiber from "effect/Fiber"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { inSession, reply as post, resume, resumeAndPause, suspend, suspendedBy } from "../questions/stored.ts"
 import { knownIds, prng } from "../support.ts"
-import { inSession, reply as post, resume, resumeAndPause, suspend, suspendedBy } from "./stored.ts"
+import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+
+useVirtualTime()
 
 knownIds()
 

@@ -98,7 +98,7 @@ describe("the model reads each call that failed or changed something once", () =
 
   it("within the limits on results", async () => {
     const code = `await Promise.all([...Array(200).keys()].map((i) => tools.mail({ to: "p" + i }))); throw 1`
-    const result = await read(code, { resultLimits: { call: 2_000 } })
+    const result = await read(code, { session: { limits: { tools: { mail: 4 } } }, resultLimits: { call: 2_000 } })
     assert.isAtMost(result.length, 2_000)
     assert.include(result, "toolscope_read_more")
   })

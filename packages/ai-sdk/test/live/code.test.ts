@@ -72,7 +72,11 @@ describe("the model reads each call that failed or changed something once", () =
   })
 
   it("within the limits on results", async () => {
-    await using ts = await toolscope(office(), { code: codeTool, resultLimits: { call: 2_000 } })
+    await using ts = await toolscope(office(), {
+      code: codeTool,
+      limits: { tools: { mail: 4 } },
+      resultLimits: { call: 2_000 }
+    })
     const code = `await Promise.all([...Array(200).keys()].map((i) => tools.mail({ to: "p" + i })))`
     for (const end of ["", "; throw 1"]) {
       const text = await read(ts.tools, code + end)

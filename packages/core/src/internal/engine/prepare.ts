@@ -21,6 +21,7 @@ import { linesOf } from "../run/lines.ts"
 import { approvalOf } from "../run/questions.ts"
 import { Run } from "../run/runState.ts"
 import { Telemetry } from "../telemetry/spans.ts"
+import { toolsInside } from "../tool/composite.ts"
 import { assign, atomicOf, checkUndoable } from "./atomic.ts"
 import { checkListed, compositeOf, withInheritedLimits } from "./composite.ts"
 import { TickEngine } from "./engine.ts"
@@ -140,9 +141,14 @@ const ownPermits = (
     return undefined
   }
   const calls = program?.typical ?? []
+  const tools = calls.map(({ tool }) => tool)
+  const inside = toolsInside([...new Set(tools)])
+  const resources = [...calls.map(({ terms }) => terms.resource), ...inside.map(({ contract }) => contract.resource)]
   const names = {
-    tools: new Set(calls.map(({ tool }) => tool.name)),
-    resources: new Set(calls.flatMap(({ terms }) => terms.resource ?? []))
+    tools: new Set([...tools, ...inside].map(({ name }) => name)),
+    resources: resources.some((resource) => typeof resource === "function")
+      ? undefined
+      : new Set(resources.filter((resource) => typeof resource === "string"))
   }
   return permitsOf(limits, faults, program && names)
 }

@@ -3,6 +3,7 @@
  */
 import type * as Tool from "../../Tool.ts"
 import { Faults, limitsOfBudget, mustBe, type Names, type Permits, permitsOf } from "../plan/limits.ts"
+import { toolsInside } from "../tool/composite.ts"
 import type { Options } from "./types.ts"
 
 export interface Checked extends Permits {
@@ -32,7 +33,8 @@ export const settingsOf = (options: Options, isLimited: boolean, faults: Faults)
   return { ...permits, budget, loop, retryRatio, keep, limits: finite(named) ?? {} }
 }
 
-const namesOf = (tools: ReadonlyArray<Tool.Any>): Names => {
+const namesOf = (listed: ReadonlyArray<Tool.Any>): Names => {
+  const tools = [...listed, ...toolsInside(listed)]
   const resources = tools.flatMap(({ contract: { resource } }) => (resource === undefined ? [] : [resource]))
   return {
     isSession: true,

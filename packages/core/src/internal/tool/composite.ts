@@ -52,6 +52,11 @@ export const contractOf = (tools: ReadonlyArray<Listed>): Contract.Contract => {
   })
 }
 
+/** The tools inside these tools, at any depth. */
+export const toolsInside = <T extends { readonly tools?: ReadonlyArray<T> | undefined }>(
+  tools: ReadonlyArray<T>
+): ReadonlyArray<T> => tools.flatMap(({ tools = [] }) => [...tools, ...toolsInside(tools)])
+
 /** Indexes a list of tools once, because a handler may begin thousands of fan-outs. */
 export const byName: <T extends Listed>(tools: ReadonlyArray<T>) => ReadonlyMap<string, T> = memoize(
   (tools: ReadonlyArray<any>) => new Map(tools.map((tool) => [tool.name, tool]))

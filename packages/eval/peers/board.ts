@@ -92,6 +92,9 @@ ${layers.map(lineOf).join("\n")}
 scenario, and all failures. To repeat one scenario and keep its ledger, run
 \`npx toolscope eval --runner packages/eval/peers/ADAPTER.ts --scenario NAME --journal DIR\`.
 
+The two code modes run each turn as a program. The AI SDK's asks for one approval at a time, so it fails every scenario
+that has several questions.
+
 Toolscope for the AI SDK leaves approvals to the AI SDK, so \`partial\` does not count for it. \`@cloudflare/codemode\` is
 not measured, because its runtime needs Cloudflare Workers.
 `

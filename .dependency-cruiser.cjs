@@ -36,7 +36,6 @@ const layers = [
     "Contract",
     "Outcome",
     "Attempt",
-    "ExactJson",
     "Excerpt",
     "Judgement"
   ],
@@ -49,7 +48,8 @@ const layers = [
   ["report", "Journal"],
   ["telemetry", "Telemetry"],
   ["engine", "Quarantine"],
-  ["session", "Fanout", "Session", "SessionError"]
+  ["program", "SessionError"],
+  ["session", "Fanout", "Session"]
 ]
 const pathOf = ([folder, ...modules]) => `^packages/core/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`
 

@@ -2,6 +2,8 @@
  * The **decision core** decides, from the events of one instant, what the policies of a plan decide, and which calls
  * must stop or start.
  *
+ * This module is a tool for maintainers of Toolscope. Programs use `Plan` and `Fanout`.
+ *
  * The core is pure: it knows policies and permits, but no fibers, clock, contracts or values. The engine passes in the
  * facts that the core needs.
  *

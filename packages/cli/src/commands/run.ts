@@ -9,7 +9,6 @@ import type * as Scope from "effect/Scope"
 import { approvalOptions } from "../internal/args/approvals.ts"
 import type { RunFlags } from "../internal/args/arguments.ts"
 import { checkJournal, type JournalFile } from "../internal/journal/journalFile.ts"
-import { decodeProgram } from "../internal/programFile.ts"
 import { type Fault, fault, Refusal } from "../internal/refusal.ts"
 import {
   launch,
@@ -20,6 +19,7 @@ import {
   runToEnd
 } from "../internal/run/launch.ts"
 import { decodePlan, type IsEarlier, readPlan } from "../internal/run/planFile.ts"
+import { decodeProgram } from "../internal/run/programFile.ts"
 import { newRunId } from "../internal/run/runId.ts"
 import type { Foreign } from "../internal/run/uncaughtErrors.ts"
 import { continuesEarlier, openSession, post } from "../internal/sessions/openSession.ts"

@@ -14,7 +14,7 @@ import { programOf } from "./identity.ts"
 import { callerOf, type LiveRun } from "./liveRun.ts"
 import { isPause } from "./places.ts"
 import type { ReplayOrder } from "./replayOrder.ts"
-import type { Closed } from "./runStates.ts"
+import type { Closed } from "./runLifecycle.ts"
 import { bounded } from "./timers.ts"
 import { childHasClosed } from "./waiting.ts"
 

@@ -47,7 +47,7 @@ import { Board } from "./board.ts"
 import { outsideAtomic } from "./enclosing.ts"
 import { flatFor } from "./flatContext.ts"
 import type { ProgramHost } from "./programHost.ts"
-import type { Closed, Owner, RunState } from "./runStates.ts"
+import type { Closed, Owner, RunState } from "./runLifecycle.ts"
 
 /** The stored contracts that differ from the current ones. */
 export interface EarlierContracts {

@@ -12,13 +12,11 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import { type Attempt as AttemptInfo, Current } from "../../Attempt.ts"
-import { CallError, isCallError, Threw } from "../../CallError.ts"
+import { CallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
-import * as codec from "../data/codec.ts"
 import { defined, describeCause } from "../data/json.ts"
 import { mustBe, wrongAmounts } from "../plan/limits.ts"
 import { keyOf } from "../plan/node.ts"
@@ -46,6 +44,7 @@ import {
 import { newTimeSlice } from "./replayOrder.ts"
 import { blockedWrite, blockWrites } from "./strays.ts"
 import { isWaiting, quiet, reasonForChildren, release, showLife, startTimeouts, stopChildren } from "./waiting.ts"
+import { warnOfDefect, warnOfSchema } from "./warnings.ts"
 
 export const start = (live: LiveRun, index: number): void => {
   const { attempts, spec } = live.run.calls.get(index)!
@@ -366,24 +365,6 @@ const offerUndo = (live: LiveRun, { answer, spec }: Attempt): void => {
 /** Refuses the effects that still wait for the store, so that no report lists them as unknown. */
 const refusePending = ({ gate }: Attempt, why: EffectRefusal): void => {
   if (gate !== undefined) for (const refuse of [...gate.pending.values()]) refuse(why)
-}
-
-const warnOfDefect = (
-  live: LiveRun,
-  { spec }: Attempt,
-  { error }: AttemptEnd & { readonly _tag: "noAnswer" }
-): void => {
-  const reason = error?.reason
-  if (reason?._tag === "Defect" || reason?._tag === "Threw")
-    live.warn(spec, "died: its handler has a bug", Cause.die(reason.defect))
-}
-
-/** Warns if the `failure` schema throws. The caller still gets the typed error, so the bug would otherwise go unnoticed. */
-const warnOfSchema = (live: LiveRun, { spec }: Attempt, error: unknown): void => {
-  const { failure } = spec.tool
-  if (failure === Schema.Never || isCallError(error)) return
-  const defect = codec.defectIn(codec.of(failure).encode(error))
-  if (defect !== undefined) live.warn(spec, `has a bug in its failure schema: ${defect}`)
 }
 
 /** Gives up on an attempt at its bound. The attempt stays fenced and quarantined until it ends. */

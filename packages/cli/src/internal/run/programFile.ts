@@ -3,8 +3,8 @@
  */
 import { PlanDocument, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import { type Fault, fault, type FaultTag } from "./refusal.ts"
-import type { Decoded } from "./run/planFile.ts"
+import { type Fault, fault, type FaultTag } from "../refusal.ts"
+import type { Decoded } from "./planFile.ts"
 
 const tags = {
   Invalid: "BadProgram",

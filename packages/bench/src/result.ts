@@ -73,9 +73,8 @@ export const checksOf = (rows: ReadonlyArray<Row>, memory: ReadonlyArray<Memory>
   const [fewer, most] = watched.slice(-2)
   return [
     ...rows
-      .filter(({ name }) => isChecked(name))
-      // a promise cannot answer at once
-      .filter(({ kind, name }) => kind === "waits" || name !== ("Toolscope, fromPromise" satisfies Name))
+      // `forEach` never suspends for a handler that answers at once, so that ratio is reported but has no limit
+      .filter(({ kind, name }) => kind === "waits" && isChecked(name))
       .map(({ calls, kind, name, toForEach }) =>
         check(
           `${name}, ${handlers[kind]}: a call among ${calls.toLocaleString("en")}, beside forEach`,

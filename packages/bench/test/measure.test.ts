@@ -55,6 +55,13 @@ describe("measuring", () => {
     assert.include(table, "| waits once |  1,000 | Toolscope |")
     assert.include(table, "OVER 1.20 (at most 1)")
   })
+
+  it("reports a handler that answers at once, and sets no limit for it", () => {
+    const rows = rowsOf("atOnce", 1_000, [samples("forEach", 10), samples("Toolscope", 30)])
+    const checks = checksOf(rows, [])
+    assert.deepStrictEqual(checks, [])
+    assert.match(tableOf({ rows, memory: [], checks }), /answers at once \| 1,000 \| Toolscope \|.* 3\.00/)
+  })
 })
 
 describe("the contenders", () => {

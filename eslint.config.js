@@ -1,15 +1,15 @@
 import tseslint from "typescript-eslint"
 import toolscope from "./packages/lint/src/index.ts"
 
+const peers = "packages/eval/peers/**/*.ts"
+
 // What `Effect.gen` and typed errors make meaningless is off; floating and misused promises stay on, everywhere.
 export default tseslint.config(
-  // the adapters of the eval are written against packages that are not installed here
   {
     ignores: [
       "**/dist/**",
       "**/node_modules/**",
       "**/.cache/**",
-      "packages/eval/peers/**",
       "packages/*/test/frameworks/**",
       "packages/examples/demo/trip.ts",
       "packages/core/legacy/**",
@@ -17,7 +17,34 @@ export default tseslint.config(
     ]
   },
   {
+    // without types: scripts have none, and the peers of the eval are written against packages that are not installed here
+    files: ["**/*.{js,mjs,cjs}", peers],
+    extends: [tseslint.configs.strict],
+    rules: {
+      "@typescript-eslint/no-unused-vars": ["error", { argsIgnorePattern: "^_", varsIgnorePattern: "^_" }],
+      "@typescript-eslint/no-non-null-assertion": "off",
+      "@typescript-eslint/no-explicit-any": "off",
+      "@typescript-eslint/no-dynamic-delete": "off"
+    }
+  },
+  {
+    // mistakes that the compiler would find in TypeScript
+    files: ["**/*.{js,mjs,cjs}"],
+    languageOptions: {
+      globals: Object.fromEntries(Object.getOwnPropertyNames(globalThis).map((name) => [name, "readonly"]))
+    },
+    rules: {
+      "no-undef": "error",
+      "no-const-assign": "error",
+      "no-dupe-keys": "error",
+      "no-unreachable": "error",
+      "prefer-const": "error"
+    }
+  },
+  { files: ["**/*.cjs"], languageOptions: { sourceType: "commonjs" } },
+  {
     files: ["**/*.ts"],
+    ignores: [peers],
     extends: [tseslint.configs.strictTypeChecked],
     languageOptions: {
       parserOptions: {

@@ -5,6 +5,7 @@ import "./check-node.mjs"
 const bin = (name) => `node_modules/.bin/${name}`
 const steps = [
   ["types", "node", ["node_modules/ts7/bin/tsc", "-b"]],
+  ["types of the documentation's examples", "node", ["scripts/check-examples.mjs"]],
   ["manifests", "node", ["scripts/manifests.mjs", "--check"]],
   ["compatibility", "node", ["packages/compat/src/check.ts"]],
   ["lint", bin("eslint"), [".", "--max-warnings", "0"]],

@@ -87,7 +87,10 @@ const wrongWithCode = (tools: ToolSet, { onQuestion, plan }: Options<any>): Read
   ...(plan === undefined ? [] : ["remove plan: with code, each program is its own plan"]),
   ...(Object.hasOwn(tools, "run_code") ? ["code needs the name run_code: rename your tool"] : []),
   ...Object.entries(tools)
-    .filter(([, tool]) => onQuestion === undefined && tool.execute !== undefined && Boolean(tool.needsApproval))
+    .filter(
+      ([, tool]) =>
+        onQuestion === undefined && tool.execute !== undefined && Boolean(Reflect.get(tool, "needsApproval"))
+    )
     .map(([name]) => `${name} needs approvals, which the AI SDK cannot ask for inside a program: pass onQuestion`)
 ]
 

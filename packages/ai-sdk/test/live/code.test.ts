@@ -104,6 +104,7 @@ describe("a tool that needs an approval", () => {
   const paying = (paid: Array<number>) => ({
     pay: tool({
       inputSchema: z.object({ euros: z.number() }),
+      // eslint-disable-next-line @typescript-eslint/no-deprecated -- existing tools still use it
       needsApproval: ({ euros }) => euros > 10,
       execute: async ({ euros }) => paid.push(euros)
     })

@@ -25,7 +25,7 @@ export default [
     parameters: room,
     contract: { effect: "additive" },
     compensate: async ({ params }) => rooms.delete(await sleep(100, params.hotel)),
-    execute: async ({ hotel }) => void rooms.add(await sleep(150, hotel))
+    execute: async ({ hotel }, { signal }) => void rooms.add(await sleep(150, hotel, { signal }))
   }),
   tool({
     name: "confirmRoom",

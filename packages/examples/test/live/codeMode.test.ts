@@ -57,7 +57,7 @@ describe("a bundle", () => {
       configFile: false,
       logLevel: "error",
       ssr: { noExternal: true, resolve: { conditions: ["@toolscope/source", "node"] } },
-      build: { ssr: `${name}.mjs`, outDir: name, rollupOptions: { output: { entryFileNames: "[name].mjs" } } }
+      build: { ssr: `${name}.mjs`, outDir: name, rolldownOptions: { output: { entryFileNames: "[name].mjs" } } }
     })
     assert("output" in built)
     return built.output.flatMap((chunk) => (chunk.type === "chunk" ? chunk.moduleIds : []))

@@ -35,22 +35,22 @@ export * as ExactJson from "@toolscope/core/ExactJson"
 export * as Excerpt from "@toolscope/core/Excerpt"
 export * as Judgement from "@toolscope/core/Judgement"
 export { checkAnswer, maskSecrets, millisOf } from "./internal/checks.ts"
-export { runAtomic } from "./internal/atomic.ts"
-export { AtomicError } from "./internal/atomicTypes.ts"
-export type { Atomic, AtomicOptions } from "./internal/atomicTypes.ts"
-export { composite } from "./internal/composite.ts"
-export type { CompositeContext, CompositeOptions } from "./internal/composite.ts"
-export { contract } from "./internal/contract.ts"
-export type { Contract, Done } from "./internal/contract.ts"
-export type { FanoutInside, FanoutOptions, InsideOptions } from "./internal/fanoutTypes.ts"
+export { runAtomic } from "./internal/run/atomic.ts"
+export { AtomicError } from "./internal/run/atomicTypes.ts"
+export type { Atomic, AtomicOptions } from "./internal/run/atomicTypes.ts"
+export { composite } from "./internal/tool/composite.ts"
+export type { CompositeContext, CompositeOptions } from "./internal/tool/composite.ts"
+export { contract } from "./internal/tool/contract.ts"
+export type { Contract, Done } from "./internal/tool/contract.ts"
+export type { FanoutInside, FanoutOptions, InsideOptions } from "./internal/run/fanoutTypes.ts"
 export { resume, type ResumeOptions } from "./internal/legacy/resume.ts"
 export { SnapshotError } from "./internal/legacy/snapshot.ts"
 export type { ResumeAnswers, Snapshot, SnapshotRefusal } from "./internal/legacy/snapshot.ts"
-export { answer, deny, openLog } from "./internal/log.ts"
-export { LogError, SuspendedError } from "./internal/logError.ts"
-export type { LogRefusal } from "./internal/logError.ts"
-export type { Log, StoredSession } from "./internal/logTypes.ts"
-export { advisory, all, atomic, call, deadline, firstSuccess, quorum, settled } from "./internal/plan.ts"
+export { answer, deny, openLog } from "./internal/durable/log.ts"
+export { LogError, SuspendedError } from "./internal/durable/logError.ts"
+export type { LogRefusal } from "./internal/durable/logError.ts"
+export type { Log, StoredSession } from "./internal/durable/logTypes.ts"
+export { advisory, all, atomic, call, deadline, firstSuccess, quorum, settled } from "./internal/plan/plan.ts"
 export type {
   Advisory,
   CallOptions,
@@ -62,7 +62,7 @@ export type {
   SomeValues,
   ValueOf,
   Values
-} from "./internal/plan.ts"
+} from "./internal/plan/plan.ts"
 export type {
   Answers,
   Approval,
@@ -72,9 +72,9 @@ export type {
   AskOptions,
   AskResult,
   QuestionOptions
-} from "./internal/question.ts"
-export { DeniedError, QuestionError } from "./internal/questionError.ts"
-export type { QuestionRefusal } from "./internal/questionError.ts"
+} from "./internal/questions/question.ts"
+export { DeniedError, QuestionError } from "./internal/questions/questionError.ts"
+export type { QuestionRefusal } from "./internal/questions/questionError.ts"
 export type {
   CallFailure,
   CallReport,
@@ -84,10 +84,10 @@ export type {
   Report,
   SucceededReport,
   SuspendedReport
-} from "./internal/report.ts"
-export { run } from "./internal/run.ts"
-export { runSession } from "./internal/runSession.ts"
-export type { RunOptions, RunSessionOptions, SessionContext } from "./internal/runTypes.ts"
+} from "./internal/run/report.ts"
+export { run } from "./internal/run/runPlan.ts"
+export { runSession } from "./internal/durable/runSession.ts"
+export type { RunOptions, RunSessionOptions, SessionContext } from "./internal/run/runTypes.ts"
 export type {
   AnySchema,
   InputOf,
@@ -96,10 +96,10 @@ export type {
   StandardIssue,
   StandardResult,
   StandardSchema
-} from "./internal/schema.ts"
-export { checkSessionOptions, openSession } from "./internal/session.ts"
-export { SessionError } from "./internal/sessionError.ts"
-export type { SessionRefusal } from "./internal/sessionError.ts"
+} from "./internal/tool/schema.ts"
+export { checkSessionOptions, openSession } from "./internal/session/openSession.ts"
+export { SessionError } from "./internal/session/sessionError.ts"
+export type { SessionRefusal } from "./internal/session/sessionError.ts"
 export type {
   ReplanOptions,
   Session,
@@ -108,7 +108,7 @@ export type {
   SessionResumeOptions,
   SettledCall,
   WaitOptions
-} from "./internal/sessionTypes.ts"
-export { tool } from "./internal/tool.ts"
-export type { CommitOptions, ExecuteContext, ModelOutput, Tool, ToolOptions } from "./internal/tool.ts"
-export { reportOf, runCall, RunError, unwrap } from "./internal/unwrap.ts"
+} from "./internal/session/sessionTypes.ts"
+export { tool } from "./internal/tool/tool.ts"
+export type { CommitOptions, ExecuteContext, ModelOutput, Tool, ToolOptions } from "./internal/tool/tool.ts"
+export { reportOf, runCall, RunError, unwrap } from "./internal/run/unwrap.ts"

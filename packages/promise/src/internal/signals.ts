@@ -7,7 +7,7 @@ import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import { checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
 import { handled } from "./promises.ts"
-import type { WaitOptions } from "./sessionTypes.ts"
+import type { WaitOptions } from "./session/sessionTypes.ts"
 
 export const checkSignal = (where: string, signal: unknown, option = "signal"): void => {
   if (signal !== undefined && !(isObject(signal) && typeof signal.addEventListener === "function")) {

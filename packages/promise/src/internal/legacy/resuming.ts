@@ -6,7 +6,7 @@ import * as Core from "@toolscope/core/Snapshot"
 import * as Effect from "effect/Effect"
 import { checkText, isObject, isTextList, mustBe } from "../arguments.ts"
 import { fromFunction } from "../promises.ts"
-import { questionError } from "../questionErrorOf.ts"
+import { questionError } from "../questions/questionErrorOf.ts"
 import { type ResumeAnswers, SnapshotError, type SnapshotOptions } from "./snapshot.ts"
 
 export const replyOptions = ["answers", "deny", "by"] as const

@@ -1,0 +1,117 @@
+/**
+ * `openLog`, and the replies that people put beside a log.
+ */
+import * as Core from "@toolscope/core/Log"
+import type { QuestionError as CoreQuestionError } from "@toolscope/core/QuestionError"
+import * as Session from "@toolscope/core/Session"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
+import * as Scope from "effect/Scope"
+import { checkOptions, checkText, mustBe } from "../arguments.ts"
+import { questionError } from "../questions/questionErrorOf.ts"
+import { asJson } from "./json.ts"
+import { checkStored, coreLog, keepLog, logError } from "./logOf.ts"
+import type { Log } from "./logTypes.ts"
+
+/**
+ * Opens the log in an SQLite file, and creates the file if it is missing. Without a file the log is in memory, and ends with the process.
+ *
+ * Several processes may use one file. Each session in it belongs to the process that ran it last. Protect the file: it holds parameters,
+ * values and answers. The promise rejects with a `LogError` if the file cannot be used, as in a browser or an edge worker.
+ *
+ * @example
+ * ```ts
+ * import { answer, call, contract, openLog, run, tool } from "@toolscope/promise"
+ * import * as z from "zod"
+ *
+ * const book = tool({
+ *   name: "book",
+ *   contract: contract.readOnly,
+ *   execute: async (_params, { ask }) => `room ${await ask({ prompt: "Which room?", schema: z.number() })}`
+ * })
+ * await using log = await openLog() // or openLog("trips.db")
+ * const options = { tools: [book], session: { id: "trip-7", log } }
+ * const today = await run(call(book), options)
+ * console.log(today.status) // => suspended
+ *
+ * await answer(log, "trip-7", today.questions[0]!.id, 101, { by: "Ada" })
+ * const tomorrow = await run(call(book), options)
+ * console.log(tomorrow.value) // => room 101
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const openLog = async (file?: string): Promise<Log> => {
+  checkText("openLog()", "file", file)
+  const scope = Scope.makeUnsafe()
+  const close = () => Effect.runPromise(Scope.close(scope, Exit.void))
+  const log: Log = { close, [Symbol.asyncDispose]: close }
+  if (file === undefined) keepLog(log, Core.memory(), Session.run)
+  else {
+    const { make } = await import("#sqlite")
+    const opened = await Effect.runPromise(Effect.result(Scope.provide(make(file), scope)))
+    if (Result.isFailure(opened)) {
+      await close()
+      throw logError(opened.failure)
+    }
+    keepLog(log, opened.success, Session.run)
+  }
+  return log
+}
+
+/**
+ * Answers a question of a stored session with JSON, from any process. The session takes the answer when it runs again.
+ *
+ * The promise rejects with a `QuestionError` if nobody asked the question or it has a reply already, with a `LogError` if the log cannot
+ * be used, and with a `TypeError` if the answer is not JSON. If the answer does not match the schema of the question, the question stays
+ * open, and the session is suspended again.
+ *
+ * @since 0.1.0
+ */
+export const answer = (
+  log: Log,
+  session: string,
+  question: string,
+  answer: unknown,
+  options: { readonly by?: string } = {}
+): Promise<void> =>
+  reply("answer()", log, session, question, options, ["by"], (core) =>
+    Session.answer(core, session, question, asJson("answer()", "the answer", answer), options)
+  )
+
+/**
+ * Refuses to answer a question of a stored session. The call that asked ends as `Denied`, unless its handler used `askResult` or caught the
+ * refusal. Rejects as {@link answer} does.
+ *
+ * @since 0.1.0
+ */
+export const deny = (
+  log: Log,
+  session: string,
+  question: string,
+  options: { readonly by?: string; readonly reason?: string } = {}
+): Promise<void> =>
+  reply("deny()", log, session, question, options, ["by", "reason"], (core) =>
+    Session.deny(core, session, question, options)
+  )
+
+const reply = async (
+  where: string,
+  log: Log,
+  session: string,
+  question: string,
+  options: { readonly by?: string; readonly reason?: string },
+  known: ReadonlyArray<"by" | "reason">,
+  post: (log: Core.Log) => Effect.Effect<void, CoreQuestionError | Core.LogError>
+): Promise<void> => {
+  checkStored(where, { id: session, log })
+  if (typeof question !== "string") throw mustBe(where, "the id of the question", "a string", question)
+  checkOptions(where, options, known)
+  for (const name of known) checkText(where, name, options[name])
+  await Effect.runPromise(
+    Effect.mapError(post(coreLog(log)), (error) =>
+      error._tag === "QuestionError" ? questionError(error) : logError(error)
+    )
+  )
+}

@@ -1,0 +1,54 @@
+/**
+ * Errors of stored sessions. Their reasons are plain data.
+ */
+import type { Question } from "@toolscope/core/Format"
+import { ReasonError } from "../reasonError.ts"
+
+/**
+ * Why a stored session cannot continue here.
+ *
+ * | `_tag` | means | what to do |
+ * | --- | --- | --- |
+ * | `Diverged` | the program asks for something else than the log has | run each session with the program that began it |
+ * | `Replaced` | another process has taken the session over | nothing: the other process continues |
+ * | `Unavailable` | the log cannot be read or written | repair it, and run the session again |
+ * | `Full` | the disk is full | make space, and run the session again |
+ * | `NewerSchema` | a newer version of Toolscope has used this log | update Toolscope |
+ * | `Unreadable` | the log is encrypted | open it with `@toolscope/durable` and its key |
+ * | `InvalidId` | the id of the session is not well-formed text | choose another id |
+ *
+ * @since 0.1.0
+ */
+export type LogRefusal =
+  | { readonly _tag: "Diverged"; readonly run: string; readonly why: string }
+  | { readonly _tag: "Replaced"; readonly session: string }
+  | { readonly _tag: "Unavailable" | "Full"; readonly cause: unknown }
+  | { readonly _tag: "NewerSchema"; readonly found: number; readonly supported: number }
+  | { readonly _tag: "Unreadable"; readonly session: string; readonly row: string; readonly why: string }
+  | { readonly _tag: "InvalidId"; readonly session: string; readonly why: string }
+
+/**
+ * A stored session cannot continue here. `reason._tag` says why.
+ *
+ * @since 0.1.0
+ */
+export class LogError extends ReasonError<LogRefusal> {
+  readonly _tag = "LogError"
+  override readonly name = "LogError"
+}
+
+/**
+ * Only unanswered questions remain in a session. Answer them, and run the session again.
+ *
+ * @since 0.1.0
+ */
+export class SuspendedError extends Error {
+  readonly _tag = "SuspendedError"
+  override readonly name = "SuspendedError"
+  readonly questions: ReadonlyArray<Question>
+
+  constructor(questions: ReadonlyArray<Question>, message: string) {
+    super(message)
+    this.questions = questions
+  }
+}

@@ -1,0 +1,32 @@
+/**
+ * The core's logs and their errors, behind those of this package.
+ */
+import type * as Core from "@toolscope/core/Log"
+import type * as Session from "@toolscope/core/Session"
+import type { Diverged } from "@toolscope/core/SessionError"
+import { isObject, mustBe } from "../arguments.ts"
+import { LogError } from "./logError.ts"
+import type { Log, StoredSession } from "./logTypes.ts"
+
+/** The core's log behind each {@link Log}, whose type names no Effect. */
+const logs = new WeakMap<object, { readonly core: Core.Log; readonly run: typeof Session.run }>()
+
+export const keepLog = (log: Log, core: Core.Log, run: typeof Session.run): void => {
+  logs.set(log, { core, run })
+}
+
+export const coreLog = (log: Log): Core.Log => logs.get(log)!.core
+
+/** `run` gets `Session.run` from its log, so that the bundle of a program without a log leaves it out. */
+export const sessionRunOf = (log: Log): typeof Session.run => logs.get(log)!.run
+
+export const checkStored = (where: string, { id, log }: { readonly [K in keyof StoredSession]?: unknown }): void => {
+  if (typeof id !== "string" || id === "") throw mustBe(where, "the id of the session", "a non-empty string", id)
+  if (!isObject(log) || !logs.has(log)) throw mustBe(where, "log", "opened by openLog()", log)
+}
+
+export const logError = (error: Core.LogError | Diverged): LogError => {
+  if (error._tag === "LogError") return new LogError(Object.assign({}, error.reason), error.message)
+  const { message, run, why } = error
+  return new LogError({ _tag: "Diverged", run, why }, message)
+}

@@ -1,0 +1,42 @@
+/**
+ * Turns the core's report into that of this package.
+ */
+import { isCallError } from "@toolscope/core/CallError"
+import type { PlanError } from "@toolscope/core/PlanError"
+import * as CoreReport from "@toolscope/core/Report"
+import { addSnapshot } from "../legacy/suspended.ts"
+import type { CallFailure, CallReport, Report } from "./report.ts"
+import { type Part, plainValue } from "./value.ts"
+
+export const refused = (runId: string, { faults }: PlanError): Report =>
+  CoreReport.refused(runId, faults) as unknown as Report
+
+export const plainReport = (report: CoreReport.Report, parts: ReadonlyArray<Part>): Report => {
+  const { value: _, ...rest } = report
+  const data = CoreReport.toJson({ ...rest, calls: [] })
+  const calls = report.calls.map(plainCall)
+  const common = { ...data, ...("value" in report ? { value: plainValue(parts, report, calls) } : {}), calls }
+  // The value consists of what the tools answered. `JSON.stringify` writes the public format.
+  const toJSON = () => ("value" in common ? CoreReport.toJson({ ...report, value: common.value }) : { ...common })
+  if (report.status === "suspended") addSnapshot(common, report)
+  return Object.defineProperty(common, "toJSON", { value: toJSON }) as unknown as Report
+}
+
+/** The report of a call, with the original error as the `cause` of its error. */
+export const plainCall = (call: CoreReport.CallReport): CallReport => {
+  const { afterStop, calls: _, error, ...rest } = CoreReport.callToJson(call)
+  const { calls, outcome } = call
+  return {
+    ...rest,
+    ...(error === undefined || !("error" in outcome) ? {} : { error: withCause(error, outcome.error) }),
+    ...(afterStop === undefined ? {} : { afterStop: withCause(afterStop, call.afterStop) }),
+    ...(calls === undefined ? {} : { calls: calls.map((inner) => ({ ...plainCall(inner), runId: inner.runId })) })
+  }
+}
+
+const withCause = (failure: CallFailure, error: unknown): CallFailure => {
+  const reason = isCallError(error) ? error.reason : undefined
+  if (reason?._tag === "Rejected") return Object.defineProperty({ ...failure }, "cause", { value: reason.error })
+  if (reason?._tag === "Threw") return Object.defineProperty({ ...failure }, "cause", { value: reason.defect })
+  return failure
+}

@@ -1,0 +1,91 @@
+/**
+ * `run`: a plan from start to report.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { checkOptions, checkText, isObject, mustBe } from "../arguments.ts"
+import { CurrentSession } from "../asyncContext.ts"
+import type { LogError } from "../durable/logError.ts"
+import { checkStored, coreLog, logError, sessionRunOf } from "../durable/logOf.ts"
+import type { StoredSession } from "../durable/logTypes.ts"
+import type { Plan } from "../plan/plan.ts"
+import { toolsIn } from "../plan/planTools.ts"
+import type { Tool } from "../tool/tool.ts"
+import { checkOutsideComposite, servicesOfScope } from "./atomic.ts"
+import { checkFanout, coreTools, knownOptions, start } from "./fanout.ts"
+import { checkOwner, ownerOptions, provideOwner } from "./owner.ts"
+import type { Report } from "./report.ts"
+import type { RunOptions } from "./runTypes.ts"
+
+/**
+ * Runs a plan and returns its report, once every call that started has ended or been left behind at its bound.
+ *
+ * Build the plan with `call`, `all`, `quorum` and the others, or pass data in the public plan format, for example from `JSON.parse`. The
+ * options take precedence over the settings of a plan document.
+ *
+ * A plan from `call` knows its tools. Pass `tools` if the plan is data, or to allow only those tools.
+ *
+ * The promise is fulfilled even if the plan fails: look at the `status` of the report. If the plan itself is wrong (unknown tools, bad
+ * parameters, an impossible quorum), nothing starts, and the status is `"refused"`. The promise rejects only with a `TypeError`, if an
+ * option is missing, misspelt or wrong, and with a `LogError`, if a stored `session` cannot continue.
+ *
+ * @example
+ * ```ts
+ * import { call, contract, quorum, run, tool } from "@toolscope/promise"
+ *
+ * const ask = (name: string, answer: number) => tool({ name, contract: contract.readOnly, execute: async () => answer })
+ * const [a, b, c] = [ask("a", 1), ask("b", 2), ask("c", 3)]
+ * const report = await run(quorum(2, [call(a), call(b), call(c)]))
+ * console.log(report.status, report.value, report.drained) // => succeeded [ 1, 2 ] true
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const run: {
+  <A, O>(plan: Plan<A, O>, options?: Partial<RunOptions>): Promise<Report<A>>
+  (plan: unknown, options: RunOptions): Promise<Report>
+} = async (plan: unknown, options: Partial<RunOptions> = {}): Promise<any> => {
+  check(options)
+  checkOutsideComposite("run()", "fanout()")
+  const { session, tools: _, ...settings } = options
+  const refusedId = options.runId ?? session?.id ?? newRunId()
+  const started = start(plan, settings, refusedId, session !== undefined)
+  const report =
+    session === undefined
+      ? Effect.scoped(Effect.flatten(started))
+      : stored(started, session, options.tools ?? toolsIn(plan))
+  return Effect.runPromiseWith(servicesOfScope("run()") ?? Context.empty())(provideOwner(report, options))
+}
+
+/** A suspension interrupts the program that waits for the report. Then the report is complete. */
+const stored = (
+  started: ReturnType<typeof start>,
+  { id, log }: StoredSession,
+  tools: ReadonlyArray<Tool>
+): Effect.Effect<Report, LogError> => {
+  let report: Effect.Effect<Report> = Effect.never
+  const program = Effect.scoped(Effect.flatMap(started, (itsReport) => (report = itsReport)))
+  return sessionRunOf(log)(Effect.provideService(program, CurrentSession, {}), {
+    id,
+    log: coreLog(log),
+    tools: coreTools(tools)
+  }).pipe(
+    Effect.catchTag("Suspended", () => report),
+    Effect.mapError(logError)
+  )
+}
+
+/** For the report of a plan that is refused: it never ran. */
+const newRunId = (): string =>
+  `run_${Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => (byte & 31).toString(32)).join("")}`
+
+const check = (options: Partial<RunOptions>): void => {
+  checkOptions("run()", options, [...new Set([...knownOptions, ...ownerOptions]), "runId", "session"])
+  checkOwner("run()", options)
+  checkFanout("run()", options)
+  checkText("run()", "runId", options.runId)
+  const { session } = options
+  if (session === undefined) return
+  if (!isObject(session)) throw mustBe("run()", "session", "an object with id and log", session)
+  checkStored("run()", session)
+}

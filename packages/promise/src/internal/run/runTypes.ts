@@ -1,0 +1,86 @@
+/**
+ * The options of `run` and `runSession`.
+ */
+import type { Duration, RunEvent } from "@toolscope/core/Format"
+import type { StoredSession } from "../durable/logTypes.ts"
+import type { Plan } from "../plan/plan.ts"
+import type { QuestionOptions } from "../questions/question.ts"
+import type { Tool } from "../tool/tool.ts"
+import type { Atomic } from "./atomicTypes.ts"
+import type { FanoutOptions } from "./fanoutTypes.ts"
+import type { Report } from "./report.ts"
+
+/** The common options of `run` and `runSession`. */
+export interface OwnerOptions extends QuestionOptions {
+  /** The tools that the plans call. Others may be among them. */
+  readonly tools: ReadonlyArray<Tool>
+  /** Called with every event, in order, as it happens. We never wait for it, and ignore its errors. */
+  readonly onEvent?: (event: RunEvent) => unknown
+}
+
+/**
+ * @since 0.1.0
+ */
+export interface RunOptions extends Omit<FanoutOptions, "tools">, OwnerOptions {
+  /**
+   * Idempotency keys start with the run id. A run that repeats another one, in this process or another, can therefore use the same keys.
+   * Default: a random id; in a stored session, the id of the session with the number of the run.
+   */
+  readonly runId?: string
+  /** Stores the run in a log. Run it again with the same session, plan and tools, and it continues. Default: not stored. */
+  readonly session?: StoredSession
+}
+
+/**
+ * @since 0.1.0
+ */
+export interface RunSessionOptions extends StoredSession, OwnerOptions {
+  /** Ends the program when it is aborted. The promise rejects with the reason of the signal, as soon as the log has everything. */
+  readonly signal?: AbortSignal
+  /**
+   * Decides between two reactions to an abort:
+   *
+   * - `"stop"` stops all calls for good. This is the default.
+   * - `"handOver"` ends the work in this process. Whoever runs the session next continues it, as after a crash.
+   *
+   * A function gets the reason of the signal, and decides.
+   */
+  readonly onAbort?: OnAbort | ((reason: unknown) => OnAbort)
+  /**
+   * Decides what happens if this process already runs the session with the same `log` object:
+   *
+   * - `"takeOver"` ends the earlier run as if its process had died. This is the default.
+   * - `"wait"` waits until the earlier run has ended. If `signal` aborts before the program has begun, the session stays as it was.
+   */
+  readonly ifRunning?: "takeOver" | "wait"
+  /** How long a handover waits for running calls to end, and how long a stop waits for a replay to catch up. Default 2 seconds. */
+  readonly drain?: Duration
+}
+
+export type OnAbort = "stop" | "handOver"
+
+/**
+ * The argument of a program that `runSession` runs. If the session is suspended or its log fails, pending promises reject with the error of
+ * `runSession`. Let it through.
+ *
+ * @since 0.1.0
+ */
+export interface SessionContext {
+  /** Runs a plan, as `run` does. After a restart it returns the stored report, or continues the run. */
+  readonly run: {
+    <A, O>(plan: Plan<A, O>, options?: FanoutOptions): Promise<Report<A>>
+    (plan: unknown, options?: FanoutOptions): Promise<Report>
+  }
+  /**
+   * Calls a function once in the life of the session, and stores its answer, which must be JSON, or its error. Use it for everything that
+   * may differ from run to run, such as a model, the clock or random numbers.
+   */
+  readonly step: <A>(name: string, call: () => A | PromiseLike<A>) => Promise<A>
+  /**
+   * Runs a function whose runs succeed or are undone together, as `runAtomic` does. A suspension or a crash undoes nothing: the function runs
+   * again and finds its runs in the log, and an undo that was cut off continues.
+   *
+   * @since 0.2.0
+   */
+  readonly atomic: Atomic
+}

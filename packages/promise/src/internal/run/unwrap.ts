@@ -1,0 +1,120 @@
+/**
+ * Turns reports into values and thrown errors, for code whose steps depend on each other.
+ */
+import { deciderOf } from "@toolscope/core/Report"
+import { checkOptions, mustBe } from "../arguments.ts"
+import { call, type CallOptions } from "../plan/plan.ts"
+import type { Tool } from "../tool/tool.ts"
+import { checkOutsideComposite } from "./atomic.ts"
+import { knownOptions, pick } from "./fanout.ts"
+import { ownerOptions } from "./owner.ts"
+import type { Report } from "./report.ts"
+import { run } from "./runPlan.ts"
+import type { RunOptions } from "./runTypes.ts"
+
+/**
+ * A run did not succeed, and no tool threw the error that decided it. For example, a call timed out, a person said no, or the plan was
+ * refused. If an undo has failed, this error also stands in for the one that the tool threw.
+ *
+ * @since 0.2.0
+ */
+export class RunError extends Error {
+  readonly _tag = "RunError"
+  override readonly name = "RunError"
+  readonly report: Report
+
+  constructor(report: Report) {
+    super(messageOf(report))
+    this.report = report
+  }
+}
+
+const messageOf = (report: Report): string => {
+  if (report.status === "refused")
+    return `the plan was refused: ${report.faults.map(({ message, pointer }) => `${pointer}: ${message}`).join("; ")}`
+  if (report.status === "suspended")
+    return `the run waits for answers to ${report.questions.flatMap(({ id, state }) => (state === "open" ? [id] : [])).join(", ")}`
+  const causes = new Set(report.reason?.calls)
+  const calls = report.calls.flatMap(({ error, id, outcome }) =>
+    causes.has(id) ? [`${id}: ${error === undefined ? outcome : error.message}`] : []
+  )
+  const stuck = notUndoneIn(report).map(({ id, tool }) => `${id} (${tool})`)
+  const remaining = stuck.length === 0 ? "" : `; not undone: ${stuck.join(", ")}`
+  return `${report.reason?._tag ?? report.status}${calls.length === 0 ? "" : ` (${calls.join("; ")})`}${remaining}`
+}
+
+const notUndoneIn = ({ calls }: Report): Report["calls"] =>
+  calls.filter(({ effects }) => effects.some(({ state }) => state === "compensationFailed"))
+
+const reports = new WeakMap<object, Report>()
+
+/**
+ * Returns the value of a report, or throws what the tool threw whose call made the plan fail.
+ *
+ * Every other failure throws a {@link RunError}, as does one with a failed undo.
+ * In both cases {@link reportOf} finds the report, which says what the other calls did. After
+ * a restart of a stored session, the error is rebuilt from the log: it has its name, message and fields, but not its class.
+ *
+ * @example
+ * ```ts
+ * import { all, call, contract, reportOf, run, tool, unwrap } from "@toolscope/promise"
+ *
+ * const find = tool({ name: "find", contract: contract.readOnly, execute: () => Promise.reject(new RangeError("no such order")) })
+ * try {
+ *   unwrap(await run(all({ order: call(find) }), { tools: [find] }))
+ * } catch (error) {
+ *   console.log(error instanceof RangeError, reportOf(error)?.calls[0]?.id) // => true /order
+ * }
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const unwrap = <A>(report: Report<A>): A => {
+  if (!Array.isArray((report as Partial<Report> | undefined)?.calls))
+    throw mustBe("unwrap()", "the argument", "a report (await the run first)", report)
+  if (report.status === "succeeded") return report.value
+  // a caller that catches the error of a tool would never learn of an undo that has failed
+  const failure = notUndoneIn(report).length > 0 ? undefined : deciderOf(report)?.error
+  const error = failure !== undefined && "cause" in failure ? failure.cause : new RunError(report)
+  if (typeof error === "object" && error !== null) reports.set(error, report)
+  throw error
+}
+
+/**
+ * Returns the report behind an error that {@link unwrap} or {@link runCall} threw, or `undefined`. If several runs throw the same object, this is
+ * the report of the latest one. An error that is no object has no report.
+ *
+ * @since 0.2.0
+ */
+export const reportOf = (error: unknown): Report | undefined => reports.get(error as object)
+
+const ofCall = ["timeout", "totalTimeout", "retry", "idempotencyKey"] as const
+
+/**
+ * Runs one call, and returns its value. Rejects as {@link unwrap} throws. Takes the options of `run` and those of a call.
+ *
+ * Inside a handler or a stored session, write `unwrap(await fanout(call(tool, params)))` with its own `fanout`, so that the call belongs to it.
+ *
+ * @example
+ * ```ts
+ * import { contract, runCall, tool } from "@toolscope/promise"
+ * import * as z from "zod"
+ *
+ * const double = tool({ name: "double", parameters: z.object({ n: z.number() }), contract: contract.readOnly, execute: ({ n }) => 2 * n })
+ * console.log(await runCall(double, { n: 21 })) // => 42
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const runCall = async <I, A>(
+  tool: Tool<string, I, A>,
+  ...[params, options = {}]: {} extends I
+    ? [params?: I, options?: Partial<RunOptions> & CallOptions]
+    : [params: I, options?: Partial<RunOptions> & CallOptions]
+): Promise<A> => {
+  checkOptions("runCall()", options, [...new Set([...knownOptions, ...ownerOptions, ...ofCall]), "runId", "session"])
+  checkOutsideComposite("runCall()", "fanout()")
+  const { idempotencyKey: _key, retry: _retry, tools = [], totalTimeout: _total, ...settings } = options
+  const plan = call(tool as Tool<string, unknown, A>, params, pick(options, ofCall))
+  return unwrap(await run(plan, { ...settings, tools: tools.includes(tool) ? tools : [tool, ...tools] }))
+}

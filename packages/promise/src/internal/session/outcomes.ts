@@ -1,0 +1,46 @@
+/**
+ * The streams of a session for `for await` loops: calls as they settle, and questions as they are asked. Each loop sees everything from the
+ * moment in which it starts. Its buffer is released when the loop is left or the session closes.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type * as Core from "@toolscope/core/Session"
+import { plainCall } from "../run/plainReport.ts"
+import type { SettledCall } from "./sessionTypes.ts"
+
+export const outcomesOf = ({ outcomes }: Core.Session): AsyncIterable<SettledCall> =>
+  iterable(
+    Effect.map(outcomes, (stream) =>
+      Stream.map(stream, ({ call, epoch, runId }) => ({ runId, epoch, call: plainCall(call) }))
+    )
+  )
+
+export const iterable = <A>(observe: Effect.Effect<Stream.Stream<A>, never, Scope.Scope>): AsyncIterable<A> => ({
+  [Symbol.asyncIterator]: () => {
+    // Subscribe now and not with the first `next()`, so that the loop misses nothing in between.
+    const scope = Scope.makeUnsafe()
+    const stream = Effect.runSync(Scope.provide(observe, scope))
+    const inner = Stream.toAsyncIterable(stream)[Symbol.asyncIterator]()
+    const end = () => Effect.runPromise(Scope.close(scope, Exit.void))
+    let last: Promise<unknown> = Promise.resolve()
+    return {
+      // Answer one `next()` after the other, even if the reader does not wait.
+      next: () => {
+        const next = last.then(async () => {
+          const result = await inner.next()
+          if (result.done === true) await end()
+          return result
+        })
+        last = next
+        return next
+      },
+      return: async () => {
+        await inner.return!()
+        await end()
+        return { done: true, value: undefined }
+      }
+    }
+  }
+})

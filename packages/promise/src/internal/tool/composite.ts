@@ -1,0 +1,121 @@
+/**
+ * `composite`: a tool whose function calls other tools.
+ */
+import { CallError, Denied, InnerFailed } from "@toolscope/core/CallError"
+import * as Core from "@toolscope/core/Tool"
+import * as Context from "effect/Context"
+import { checkOptions, mustBe, wrong } from "../arguments.ts"
+import { inComposite } from "../asyncContext.ts"
+import { AtomicError } from "../run/atomicTypes.ts"
+import { checkTools, coreTools, Tools } from "../run/fanout.ts"
+import type { Report } from "../run/report.ts"
+import { RunError } from "../run/unwrap.ts"
+import type { CheckedAgainst } from "./resultType.ts"
+import type { AnySchema, InputOf, OutputOf, StandardSchema } from "./schema.ts"
+import { type ExecuteContext, knownToolOptions, readTool, type Tool, type ToolOptions } from "./tool.ts"
+
+/**
+ * The second argument of a composite's `execute`. It has no `commit`, because only the tools inside change the world.
+ *
+ * @since 0.2.0
+ */
+export type CompositeContext = Omit<ExecuteContext, "commit">
+
+const ofContracts = ["contract", "compensate", "probe"] as const
+
+/**
+ * @since 0.2.0
+ */
+export interface CompositeOptions<Name extends string, P extends AnySchema> extends Omit<
+  ToolOptions<Name, P>,
+  (typeof ofContracts)[number] | "timeout"
+> {
+  /** The tools that `execute` may call with the `fanout` of its context. */
+  readonly tools: ReadonlyArray<Tool>
+  /** How long an attempt may take while nothing happens in its fan-outs. Default: no limit. */
+  readonly timeout?: NonNullable<ToolOptions<Name, P>["timeout"]>
+}
+
+const known = [...knownToolOptions.filter((name) => !ofContracts.some((own) => own === name)), "tools"]
+
+/**
+ * Makes a tool that calls other tools, in fan-outs with ordinary code between them.
+ *
+ * Its contract follows from those of its `tools`. It has no timeout and needs no approval, unless you give it one: the settings of the run
+ * apply to the calls inside. Its report lists those `calls`. In a stored session, `execute` runs again after a suspension or a crash, so it
+ * must run the same plans in the same order.
+ *
+ * A plan that calls any other tool is refused. So are `run`, `runCall` and `runAtomic`, whose calls would not belong to this tool.
+ *
+ * `execute` need not catch what `unwrap` throws. If a person has refused the call that decided
+ * the plan, the outcome is `Denied`. Otherwise the call fails.
+ *
+ * Throws a `TypeError` if an option is missing, misspelt or wrong.
+ *
+ * @example
+ * ```ts
+ * import { call, composite, contract, runCall, tool, unwrap } from "@toolscope/promise"
+ *
+ * const pay = tool({ name: "pay", contract: contract.irreversible, execute: () => "paid" })
+ * const mail = tool({ name: "mail", contract: contract.irreversible, execute: () => "sent" })
+ * const settle = composite({
+ *   name: "settle",
+ *   tools: [pay, mail],
+ *   execute: async (_, { fanout }) => [unwrap(await fanout(call(pay))), unwrap(await fanout(call(mail)))]
+ * })
+ * console.log(await runCall(settle)) // => [ 'paid', 'sent' ]
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const composite: {
+  <const Name extends string, A, P extends AnySchema = StandardSchema<{}>>(
+    options: CompositeOptions<Name, P> & {
+      readonly result?: undefined
+      readonly execute: (params: OutputOf<P>, context: CompositeContext) => A | PromiseLike<A>
+    }
+  ): Tool<Name, InputOf<P>, A>
+  <const Name extends string, S extends AnySchema, P extends AnySchema = StandardSchema<{}>, Answer = unknown>(
+    options: CompositeOptions<Name, P> & {
+      /** Checks what the tool answers. */
+      readonly result: S
+      readonly execute: (params: OutputOf<P>, context: CompositeContext) => Answer
+    } & CheckedAgainst<Answer, S>
+  ): Tool<Name, InputOf<P>, OutputOf<S>>
+} = (options: CompositeOptions<string, any> & { readonly result?: unknown; readonly execute: unknown }): any => {
+  checkOptions("composite()", options, known)
+  const { name, tools } = options
+  if (typeof name !== "string" || name === "") throw mustBe("composite()", "name", "a non-empty string", name)
+  const where = `composite(${JSON.stringify(name)})`
+  checkTools(where, tools)
+  const twice = tools.find((tool) => tools.find(({ name }) => name === tool.name) !== tool)
+  if (twice !== undefined) throw wrong(where, `two tools are named ${JSON.stringify(twice.name)}: rename one`)
+  const own = options.execute
+  if (typeof own !== "function") throw mustBe(where, "execute", "a function", own)
+  const { execute, ...settings } = readTool(where, {
+    ...options,
+    execute: (params: unknown, context: ExecuteContext) => inComposite(name, () => own(params, context))
+  })
+  return Core.composite(name, {
+    ...settings,
+    tools: coreTools(tools),
+    execute: (params, context) =>
+      execute(params, { ...context, services: Context.add(context.services, Tools, tools) }).catch(rethrow)
+  })
+}
+
+/** Gives the core the errors that it knows. The report of the call says what a scope has undone. */
+const rethrow = (rejection: unknown): never => {
+  const error = rejection instanceof AtomicError ? rejection.reason : rejection
+  throw error instanceof RunError ? new CallError({ reason: reasonOf(error) }) : error
+}
+
+const reasonOf = ({ message, report }: RunError): Denied | InnerFailed => {
+  const ids = new Set(report.reason?.calls)
+  const calls = report.calls.filter(({ id }) => ids.has(id))
+  if (calls.length > 0 && calls.every(({ outcome }) => outcome === "Denied")) return new Denied({ expired: false })
+  const why = calls.map(describe).join("; ")
+  return new InnerFailed({ why: why === "" ? message : why })
+}
+
+const describe = ({ error, outcome, tool }: Report["calls"][number]): string => `${tool}: ${error?.message ?? outcome}`

@@ -1,0 +1,53 @@
+/**
+ * Reads a contract, fills in the defaults, and turns its functions into Effects for the core.
+ */
+import * as Core from "@toolscope/core/Contract"
+import type { PromiseDone } from "@toolscope/core/Tool"
+import type * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import { asCallback, within } from "../asyncContext.ts"
+import { fromFunction } from "../promises.ts"
+
+const AnyFunction = Schema.declare((u: unknown): u is (done: PromiseDone) => unknown => typeof u === "function", {
+  expected: "a function"
+})
+
+const AnyResource = Schema.declare((u: unknown): u is (params: unknown) => string => typeof u === "function", {
+  expected: "a function"
+})
+
+const read = Schema.decodeUnknownResult(
+  Schema.Struct({
+    ...Core.Data.fields,
+    compensate: Schema.optionalKey(Schema.Union([AnyFunction, Schema.Literal("atCommit")])),
+    probe: Schema.optionalKey(AnyFunction),
+    resource: Schema.optionalKey(Schema.Union([AnyResource, Schema.String])),
+    asserted: Schema.optionalKey(Core.Data.fields.asserted)
+  }),
+  { errors: "all", onExcessProperty: "error" }
+)
+
+const asEffect =
+  (call: (done: PromiseDone) => unknown) =>
+  ({ key, params, value }: Core.Done): Effect.Effect<any, unknown> =>
+    asCallback((around) =>
+      fromFunction(() =>
+        within(around, () => call({ key, params, ...(Option.isSome(value) ? { value: value.value } : {}) }))
+      )
+    )
+
+/** The core's contract, or a message that says what is wrong. */
+export const toCore = (fields: unknown): Result.Result<Core.Contract, string> =>
+  Result.map(
+    Result.mapError(read(fields), (error) => error.message),
+    ({ compensate, probe, ...data }) =>
+      Core.make({
+        ...data,
+        ...(compensate === undefined
+          ? {}
+          : { compensate: compensate === "atCommit" ? compensate : asEffect(compensate) }),
+        ...(probe === undefined ? {} : { probe: asEffect(probe) })
+      })
+  )

@@ -1,0 +1,328 @@
+/**
+ * `tool`: a function, the schemas of its parameters and result, and a contract.
+ */
+import * as Context from "effect/Context"
+import * as Result from "effect/Result"
+import * as Core from "@toolscope/core/Tool"
+import { checkFunction, checkOptions, isObject, mustBe, wrong } from "../arguments.ts"
+import { CurrentSession, outsideScopes, within } from "../asyncContext.ts"
+import { approvalOf, checkApproval } from "../questions/answering.ts"
+import { askingOf, refusalOf } from "../questions/asking.ts"
+import type { Atomic } from "../run/atomicTypes.ts"
+import { answerSchema, check } from "./answer.ts"
+import type { Amounts, Duration, Progress } from "@toolscope/core/Format"
+import type { Approval, Ask, AskForResult } from "../questions/question.ts"
+import { pick } from "../run/fanout.ts"
+import type { FanoutInside } from "../run/fanoutTypes.ts"
+import type { Contract, Done } from "./contract.ts"
+import { toCore } from "./contractOf.ts"
+import { atomicInside, commitIn, fanoutInside } from "./handlerContext.ts"
+import { readSchema } from "./jsonSchema.ts"
+import { busyIn, pauseIn } from "./pausing.ts"
+import type { CheckedAgainst } from "./resultType.ts"
+import type { AnySchema, InputOf, OutputOf, StandardSchema } from "./schema.ts"
+
+/**
+ * A tool: pass it to `call`, and to `run` or `openSession` in their list of tools.
+ *
+ * @since 0.1.0
+ */
+export interface Tool<out Name extends string = string, in I = never, out A = unknown> {
+  readonly "~@toolscope/core/Tool": { readonly input: (_: I) => void; readonly value: A }
+  readonly name: Name
+  readonly description: string
+}
+
+/**
+ * The second argument of `execute`.
+ *
+ * @since 0.1.0
+ */
+export interface ExecuteContext {
+  /**
+   * Aborted when the attempt should stop. Pass it on to `fetch`, timers and child processes. We then still wait for the promise, until the
+   * bound. The `reason` of the signal is a `StopReason`.
+   */
+  readonly signal: AbortSignal
+  /** Path of the call in the plan. */
+  readonly call: string
+  /** Number of the attempt, counted from 1. */
+  readonly attempt: number
+  /** The same for all attempts of a call, and different in every run, unless the plan sets it. */
+  readonly idempotencyKey: string
+  readonly runId: string
+  /**
+   * The gate, for tools whose contract says `commit: "marked"`. Runs `effect`, the part of the tool that changes the world, and gives it
+   * its idempotency key. After a stop, `effect` does not run, and the promise rejects with the reason of the stop. The report lists every
+   * effect that ran as committed, compensated, compensation failed or unknown.
+   */
+  readonly commit: <A>(effect: (key: string) => A | PromiseLike<A>, options?: CommitOptions<A>) => Promise<A>
+  /**
+   * Adds to what the attempt has cost. The budget is charged with the sum when the attempt ends. If you never call it, the `cost` that the
+   * tool declares is charged. Throws if an amount is not a finite number of at least 0.
+   */
+  readonly spend: (amounts: Amounts) => void
+  /**
+   * Reports how far the attempt has come, to `onEvent` or the `--progress` of the command. No journal keeps it. Throws if `done` or `total`
+   * is not a finite number.
+   */
+  readonly progress: (progress: Progress) => void
+  /**
+   * Runs a plan as part of this call, and returns its report as `run` does. The plan may call the tools of the run or session, and those
+   * that you pass in `tools`. The fan-out stops when this attempt stops, uses the permits of this attempt and the budgets of the run, and
+   * its effects count as effects of this call.
+   *
+   * If this attempt is stopped before the plan is decided, the promise rejects with the reason of the stop, once everything in the plan has
+   * ended.
+   */
+  readonly fanout: FanoutInside
+  /**
+   * Runs a function whose `fanout`s succeed or are undone together, as `runAtomic` does. If this attempt is stopped, the scope is undone
+   * within `drain`, and the promise rejects with the reason of the stop. A suspension of a stored session undoes nothing.
+   *
+   * @since 0.2.0
+   */
+  readonly atomic: Atomic
+  /**
+   * Asks a person and waits for the answer. Meanwhile the attempt holds no permit, and its timeout is paused. Further attempts, and a
+   * stored run that continues, do not ask again what has been answered: questions are recognised by the order in which the handler asks them.
+   *
+   * The promise rejects with a `DeniedError` if the person refuses or nobody answers in time, and with the reason of the stop if the
+   * attempt is stopped or the run is suspended. Let both errors through: the call then ends as `Denied`, `Cancelled` or `Suspended`.
+   *
+   * A tool whose contract says `commit: "atStart"` may not ask, because it would act again when the run continues.
+   */
+  readonly ask: Ask
+  /** Asks a person. Unlike `ask`, it returns a refusal as a value. */
+  readonly askResult: AskForResult
+  /**
+   * Waits without keeping the run from being suspended, and without using up the attempt's `timeout`. Resolves with `true` when the time has
+   * elapsed, and with `false` as soon as `signal` aborts. A stored run that continues skips a finished pause, and waits for the time that an
+   * open one had left. Rejects with the reason of the stop if the attempt is stopped or suspended.
+   */
+  readonly pause: (duration: Duration, options?: { readonly signal?: AbortSignal }) => Promise<boolean>
+  /**
+   * Keeps the run from being suspended while `work` runs, for at most the attempt's `timeout`. Use it for asynchronous work beside an open
+   * question, if that work may still lead to a call. Stores nothing.
+   */
+  readonly busy: <A>(work: () => A | PromiseLike<A>) => Promise<A>
+}
+
+/**
+ * @since 0.1.0
+ */
+export interface CommitOptions<in A> {
+  /**
+   * Undoes this effect, by its key. May return a promise, and must accept that nothing had happened. Default: `compensate` of the contract.
+   */
+  readonly compensate?: (done: { readonly key: string; readonly params: any; readonly value?: A }) => unknown
+  /** Finds out whether the effect has happened, if that is in doubt. Default: `probe` of the contract. */
+  readonly probe?: (done: {
+    readonly key: string
+    readonly params: any
+    readonly value?: A
+  }) => boolean | PromiseLike<boolean>
+  /** If the effect does not answer within this time, it is in doubt. We still wait for it, until the bound. Default: no limit. */
+  readonly timeout?: Duration
+}
+
+/**
+ * @since 0.1.0
+ */
+export interface ToolOptions<Name extends string, P extends AnySchema> {
+  /** The name that plans call. */
+  readonly name: Name
+  /** A sentence that helps a planner to choose the tool. */
+  readonly description?: string
+  /** The schema of the parameters, which must be synchronous, because plans are checked before anything starts. Default: no parameters. */
+  readonly parameters?: P
+  /** Says what the tool does to the world, what its failure means, and how it stops. */
+  readonly contract: Contract
+  /** The `compensate` of the contract, with typed parameters. It takes precedence over the one in the contract. */
+  readonly compensate?: (done: Done<OutputOf<P>>) => unknown
+  /** The `probe` of the contract, with typed parameters. It takes precedence over the one in the contract. */
+  readonly probe?: (done: Done<OutputOf<P>>) => boolean | PromiseLike<boolean>
+  /** How long an attempt may take without progress. Default: the timeout of the run, 30 seconds. */
+  readonly timeout?: Duration
+  /** How long an attempt may take, whatever its progress. Default: no limit. */
+  readonly totalTimeout?: Duration
+  /**
+   * How many further attempts may follow, if the contract allows them: after 100 ms, 200 ms, 400 ms, and so on up to 10 s. Throw an error
+   * with a field `retryAfterMillis` to say how long to wait at least. Default 0.
+   */
+  readonly retry?: number
+  /**
+   * The most that one attempt may cost, in named units. The attempt reserves this much of the budget before it starts, and is charged with
+   * it unless `execute` calls `spend`. Default: nothing.
+   */
+  readonly cost?: Amounts | ((params: OutputOf<P>) => Amounts)
+  /** Says which calls a person must approve before they start. We ask once for each call, not for each attempt. Default `"never"`. */
+  readonly approval?: Approval<OutputOf<P>>
+  /** How long a person has to approve a call. After that, the call is `Denied`, and a late yes is refused. Default: no limit. */
+  readonly approvalExpires?: Duration
+  /** Makes what a language model reads of the result: text, or texts and files. Default: the result as JSON. */
+  readonly toModelOutput?: (result: any) => ModelOutput
+}
+
+/**
+ * A result, in the form that a language model reads. The `data` of a file is base64 text, bytes, or an address.
+ *
+ * @since 0.1.0
+ */
+export type ModelOutput =
+  | string
+  | ReadonlyArray<
+      | { readonly type: "text"; readonly text: string }
+      | {
+          readonly type: "file"
+          readonly mediaType: string
+          readonly data: string | Uint8Array | URL
+          readonly fileName?: string
+        }
+    >
+
+export const knownToolOptions: ReadonlyArray<string> = [
+  "name",
+  "description",
+  "parameters",
+  "result",
+  "contract",
+  "compensate",
+  "probe",
+  "timeout",
+  "totalTimeout",
+  "retry",
+  "cost",
+  "approval",
+  "approvalExpires",
+  "toModelOutput",
+  "execute"
+]
+
+/**
+ * Makes a tool from a function. Its schemas are Standard Schemas (zod, valibot, arktype, …) or JSON Schemas.
+ *
+ * With `result`, the schema checks what the function returns, and may transform it. Without, any value is accepted as it is.
+ * A function whose return type can never pass `result` does not compile; `unknown` and wider types do.
+ *
+ * When a call is stopped, we abort its `signal` and wait for the promise until the bound (`drain`). A promise that ignores the signal is
+ * then left behind, and the report says so.
+ *
+ * Throws a `TypeError` if an option is missing, misspelt or wrong, or if a JSON Schema cannot be checked.
+ *
+ * @example
+ * ```ts
+ * import { call, contract, run, tool } from "@toolscope/promise"
+ * import * as z from "zod"
+ *
+ * const greet = tool({
+ *   name: "greet",
+ *   description: "Greets a person",
+ *   parameters: z.object({ name: z.string() }),
+ *   result: z.string(),
+ *   contract: contract.readOnly,
+ *   execute: async ({ name }, { attempt }) => `Hello, ${name} (${attempt})`
+ * })
+ * console.log((await run(call(greet, { name: "Ada" }), { tools: [greet] })).value) // => Hello, Ada (1)
+ * ```
+ *
+ * @since 0.1.0
+ */
+export const tool: {
+  <const Name extends string, A, P extends AnySchema = StandardSchema<{}>>(
+    options: ToolOptions<Name, P> & {
+      readonly result?: undefined
+      readonly execute: (params: OutputOf<P>, context: ExecuteContext) => A | PromiseLike<A>
+    }
+  ): Tool<Name, InputOf<P>, A>
+  // last, because TypeScript 7 explains only why the last overload does not fit
+  <const Name extends string, S extends AnySchema, P extends AnySchema = StandardSchema<{}>, Answer = unknown>(
+    options: ToolOptions<Name, P> & {
+      /** Checks what the tool answers. */
+      readonly result: S
+      readonly execute: (params: OutputOf<P>, context: ExecuteContext) => Answer
+    } & CheckedAgainst<Answer, S>
+  ): Tool<Name, InputOf<P>, OutputOf<S>>
+} = (options: ToolOptions<string, any> & { readonly result?: unknown; readonly execute: unknown }): any => {
+  checkOptions("tool()", options, knownToolOptions)
+  const { name } = options
+  if (typeof name !== "string" || name === "") throw mustBe("tool()", "name", "a non-empty string", name)
+  const where = `tool(${JSON.stringify(name)})`
+  const settings = readTool(where, options)
+  if ((options as { readonly contract?: unknown }).contract === undefined) {
+    throw wrong(where, "contract is required: it says what the tool does to the world, for example contract.readOnly")
+  }
+  const undo = pick(options, ["compensate", "probe"])
+  for (const [key, callback] of Object.entries(undo)) {
+    checkFunction(where, key, callback)
+    if (options.contract.effect === "none")
+      throw wrong(where, `${key} needs a contract with side effects, such as { effect: "additive" }`)
+  }
+  const contract = toCore(isObject(options.contract) ? { ...options.contract, ...undo } : options.contract)
+  if (Result.isFailure(contract)) throw wrong(where, `contract is not valid: ${contract.failure}`)
+  return Core.fromPromise(name, { ...settings, contract: contract.success })
+}
+
+/** The options of a core tool, without its contract. */
+interface Settings extends Omit<Core.Options<any, any, never>, "contract" | "failure"> {
+  readonly execute: (params: unknown, context: Core.PromiseContext) => Promise<unknown>
+}
+
+/** Checks the options that `tool` and `composite` share, and turns them into those of the core. @internal */
+export const readTool = (
+  where: string,
+  options: Omit<ToolOptions<string, any>, "contract"> & { readonly result?: unknown; readonly execute: unknown }
+): Settings => {
+  const { approval, cost, description, execute, retry, timeout, toModelOutput, totalTimeout } = options
+  if (typeof execute !== "function") throw mustBe(where, "execute", "a function", execute)
+  if (description !== undefined && typeof description !== "string") {
+    throw mustBe(where, "description", "a string", description)
+  }
+  if (cost !== undefined && typeof cost !== "function" && !isObject(cost)) {
+    throw mustBe(where, "cost", "an object of amounts or a function of the parameters", cost)
+  }
+  if (toModelOutput !== undefined && typeof toModelOutput !== "function") {
+    throw mustBe(where, "toModelOutput", "a function of the result", toModelOutput)
+  }
+  checkApproval(where, approval)
+  const parameters = readSchema(where, "parameters", options.parameters)
+  const result = readSchema(where, "result", options.result)
+  return {
+    ...(description === undefined ? {} : { description }),
+    ...(parameters === undefined ? {} : { parameters }),
+    ...(timeout === undefined ? {} : { timeout }),
+    ...(totalTimeout === undefined ? {} : { totalTimeout }),
+    ...(retry === undefined ? {} : { retry }),
+    ...(cost === undefined ? {} : { cost }),
+    ...(toModelOutput === undefined ? {} : { toModelOutput }),
+    ...(approval === undefined ? {} : { approval: approvalOf(approval) }),
+    ...pick(options, ["approvalExpires"]),
+    success: answerSchema(result),
+    execute: (params, context) => {
+      const { attempt, call, idempotencyKey, progress, runId, services, signal, spend } = context
+      const around = { kind: "tool", session: Context.get(services, CurrentSession) } as const
+      const given: ExecuteContext = {
+        atomic: atomicInside(context),
+        attempt,
+        call,
+        commit: commitIn(context, around),
+        fanout: fanoutInside(context),
+        ...askingOf(context),
+        pause: pauseIn(context),
+        busy: busyIn(context),
+        idempotencyKey,
+        progress,
+        runId,
+        signal,
+        spend
+      }
+      const run = (): unknown => execute(params, given)
+      return check(around.session === undefined ? outsideScopes(run) : within(around, run), result).catch(rethrow)
+    }
+  }
+}
+
+/** Defined at module level, because a closure would keep the call's whole context in memory while the tool waits. */
+const rethrow = (rejection: unknown): never => {
+  throw refusalOf(rejection)
+}

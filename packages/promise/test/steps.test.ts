@@ -138,7 +138,8 @@ describe("a tool made of tools", () => {
   it("refuses a run of its own, whose changes neither its report nor a scope around it would know", async () => {
     const { book, ledger } = shop()
     const hotel = () => runCall(book, { what: "hotel" })
-    for (const execute of [hotel, () => run(call(book, { what: "hotel" })), () => runAtomic(hotel)]) {
+    const ways: Array<() => unknown> = [hotel, () => run(call(book, { what: "hotel" })), () => runAtomic(hotel)]
+    for (const execute of ways) {
       const error = await errorOf(runCall(composite({ name: "trip", tools: [book], execute })))
       assert.match(error.message, /cannot be called inside the composite "trip".*fanout\(\)/)
     }

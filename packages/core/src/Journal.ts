@@ -10,8 +10,8 @@
 
 // A journal owns the numbering of its events, and one queue per observer.
 //
-// - **C1 No gaps.** Each stored event takes the next number, whether it is built at once or when somebody reads it.
-// - **C2 Observers never block.** A full queue drops events, and its last entry counts them.
+// - **No gaps.** Each stored event takes the next number, whether it is built at once or when somebody reads it.
+// - **Observers never block.** A full queue drops events, and its last entry counts them.
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
@@ -109,7 +109,7 @@ interface Observer {
   notice: { -readonly [K in keyof Dropped]: Dropped[K] } | undefined
 }
 
-/** The queue has one extra place for the notice that counts the missed events (C2). */
+/** The queue has one extra place for the notice that counts the missed events ("Observers never block"). */
 const tell = (observer: Observer, event: Event): void => {
   const { capacity, queue } = observer
   if (Queue.sizeUnsafe(queue) < capacity) {
@@ -134,7 +134,7 @@ export const make = (store: Store): Journal => numbered(store).journal
 interface Numbered {
   readonly journal: Journal
   readonly isObserved: () => boolean
-  /** Reserves the next number for an event that is built later (C1). */
+  /** Reserves the next number for an event that is built later ("No gaps"). */
   readonly skip: () => void
 }
 

@@ -3,7 +3,7 @@
  * is a sequence of *ticks*. Each tick holds all events of one instant, as JSON. Replies from people wait in a *mailbox*
  * beside the log until the session's *owner*, the process that opened it last, reads them.
  *
- * - **I7 One writer.** The process that opened a session last owns it. An earlier owner can store nothing more.
+ * - **One writer.** The process that opened a session last owns it. An earlier owner can store nothing more.
  *
  * Protect a log as you protect your data: it contains parameters, values and answers.
  *
@@ -195,7 +195,7 @@ export const memory = (): Log => {
         return {
           ticks: session.ticks.map(parse),
           append: (tick) => {
-            // drop the ticks of a replaced owner, which finds out when it calls `flush` (I7)
+            // drop the ticks of a replaced owner, which finds out when it calls `flush` ("One writer")
             if (owner === session.owner) session.ticks.push(JSON.stringify(tick))
           },
           flush: Effect.suspend(() => (owner === session.owner ? Effect.void : replaced)),

@@ -8,7 +8,7 @@
  * A quarantine owns only its list of members. A run adds each fiber that it leaves behind, and removes the fiber
  * when the fiber ends.
  *
- * - **G1 A quarantine only observes.** The engine never waits for it. Code that waits for it runs in its own fiber,
+ * - **A quarantine only observes.** The engine never waits for it. Code that waits for it runs in its own fiber,
  *   so its exceptions cannot reach the engine.
  *
  * @since 0.1.0
@@ -66,7 +66,7 @@ export const make = (): Quarantine => {
   const members = new Set<LeftBehind>()
   const waiting = new Set<() => void>()
   const list = () => [...members]
-  // `which` runs in the fiber that waits, so its exceptions cannot reach the engine (G1)
+  // `which` runs in the fiber that waits, so its exceptions cannot reach the engine ("A quarantine only observes")
   const awaitEmpty: Quarantine["awaitEmpty"] = (which = () => true) =>
     Effect.callback((resume) => {
       if (!list().some(which)) return resume(Effect.void)

@@ -2,7 +2,7 @@
  * A log in an SQL database, through `effect/sql`: SQLite or PostgreSQL 15 and later.
  *
  * - **The database is the fence.** The statement that stores ticks locks their sessions, and leaves out the ticks of those that belong to another
- *   process by now. So a process that was replaced can store nothing, however late it wakes up (invariant I7).
+ *   process by now. So a process that was replaced can store nothing, however late it wakes up ("One writer").
  * - **An old confirmation proves nothing.** The database's answer may reach a frozen or cut-off process after its session has moved. So `flush`
  *   asks who the owner is unless a recent statement has shown that.
  * - **Group commit.** All ticks that wait share one statement. Ticks that nobody waits for are stored within milliseconds. If the

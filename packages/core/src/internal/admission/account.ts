@@ -2,8 +2,8 @@
  * An `Account` owns the used and reserved amounts of one budget. Callers pass the age of the session as the
  * time, so this module is pure, and time without a process does not count.
  *
- * - **B1 All or nothing.** A reservation succeeds in every account from a fan-out up to its session, or in none.
- * - **B2 Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
+ * - **All or nothing.** A reservation succeeds in every account from a fan-out up to its session, or in none.
+ * - **Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
  */
 import type { Amounts, Shortage, Usage } from "../../Budget.ts"
 import { defined } from "../data/json.ts"
@@ -35,7 +35,7 @@ export class Account {
     this.openedAt = openedAt
   }
 
-  /** Reserves all amounts, or returns the first shortage (B1). */
+  /** Reserves all amounts, or returns the first shortage ("All or nothing"). */
   reserve(amounts: Amounts, now: number): Shortage | undefined {
     for (const account of this.chain) {
       const shortage = account.shortageOf(amounts, now)
@@ -45,7 +45,10 @@ export class Account {
     return undefined
   }
 
-  /** Replaces a reservation by the amounts that were really used (B2). `known` and its ancestors already count them. */
+  /**
+   * Replaces a reservation by the amounts that were really used ("Charges are never refused"). `known` and its
+   * ancestors already count them.
+   */
   settle(reserved: Amounts, used: Amounts, known?: Account): void {
     this.change(reserved, -1)
     for (const account of this.chain) {

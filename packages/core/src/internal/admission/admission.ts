@@ -10,14 +10,15 @@
  *
  * A **paused** attempt keeps its reservation and holds no permit: it waits for people, or for a child run.
  *
- * - **A1 All or nothing.** An attempt gets all its permits and its reservation in one step. No limit is exceeded.
- * - **A2 No starvation.** Essential calls are served before advisory ones, and older requests before newer ones. A
+ * - **All or nothing.** An attempt gets all its permits and its reservation in one step. No limit is exceeded.
+ * - **No starvation.** Essential calls are served before advisory ones, and older requests before newer ones. A
  *   newer request may overtake if everything it needs is free. Once the first request has missed a permit because
  *   another one was taken, one permit of each kind that it needs is set aside for it.
- * - **A3 Waiting costs no permit.** So a child run can always get the permits of its caller.
- * - **A4 Refusals first.** Grants follow all refusals of the instant, which may stop calls that were about to start.
- * - **A5 One change at a time.** Two calls that change the same resource never hold its permit together, unless the
- *   application allows it. A handler gives that permit back while it waits for a person or a child run (A3).
+ * - **Waiting costs no permit.** So a child run can always get the permits of its caller.
+ * - **Refusals first.** Grants follow all refusals of the instant, which may stop calls that were about to start.
+ * - **One change at a time.** Two calls that change the same resource never hold its permit together, unless the
+ *   application allows it. A handler gives that permit back while it waits for a person or a child run ("Waiting costs
+ *   no permit").
  *
  * Pure: the state follows from the requests alone. It is updated in place.
  */
@@ -195,7 +196,10 @@ export class Member {
     this.admission.enqueue(ticket)
   }
 
-  /** Releases the permits of an attempt that waits (A3). Returns whether it was still queued for them. */
+  /**
+   * Releases the permits of an attempt that waits ("Waiting costs no permit"). Returns whether it was still queued for
+   * them.
+   */
   pause(call: number): boolean {
     const ticket = this.tickets.get(call)
     const wasQueued = ticket?.phase === "queued"
@@ -289,11 +293,14 @@ export class Admission {
     this.fresh.push(ticket)
   }
 
-  /** Serves the queue up to the next refusal. Pass that to its run, and call again until none is left (A4). */
+  /**
+   * Serves the queue up to the next refusal. Pass that to its run, and call again until none is left ("Refusals
+   * first").
+   */
   serve(now: number): Refusal | undefined {
     for (const ticket of this.servable()) {
       this.free(ticket)
-      // reserve first, so that a refused attempt takes no permit (A1)
+      // reserve first, so that a refused attempt takes no permit ("All or nothing")
       const reserves = !ticket.hasBegun
       const shortage = reserves ? this.reserve(ticket, now) : undefined
       if (shortage !== undefined) return this.refuse(ticket, shortage)
@@ -350,7 +357,7 @@ export class Admission {
     return shortage
   }
 
-  /** Without a limit of its own, a resource is locked by each call that changes it (invariant A5). */
+  /** Without a limit of its own, a resource is locked by each call that changes it ("One change at a time"). */
   private permitsOf({ contract: { effect }, terms: { resource }, tool }: CallSpec): ReadonlyArray<string> {
     if (resource === undefined && !this.hasLimits) return none
     const names = [sessionPermit, toolPermit(tool.name)].filter((name) => this.limits.has(name))
@@ -403,7 +410,9 @@ export class Admission {
     }
   }
 
-  /** Yields the requests to serve, in order (invariant A2). The caller must grant each one before it takes the next. */
+  /**
+   * Yields the requests to serve, in order ("No starvation"). The caller must grant each one before it takes the next.
+   */
   private *servable(): Generator<Ticket> {
     for (;;) {
       const first = this.queues[0].first ?? this.queues[1].first

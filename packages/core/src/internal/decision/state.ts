@@ -3,9 +3,9 @@
  *
  * A `State` belongs to one run, and only the decision core changes it. Flat arrays hold the nodes, so a copy is a memory copy.
  *
- * - **D1 Decided once.** Only `decide` fixes a decision, and only for an undecided node.
- * - **D2 Children first.** Nodes decide from the bottom up, so a rule sees everything that has happened below it.
- * - **D3 Counts stay current.** Each change below a scope updates its counts, so a step need not search the plan.
+ * - **Decided once.** Only `decide` fixes a decision, and only for an undecided node.
+ * - **Children first.** Nodes decide from the bottom up, so a rule sees everything that has happened below it.
+ * - **Counts stay current.** Each change below a scope updates its counts, so a step need not search the plan.
  */
 import type { Commands, Decision, Phase, Program } from "./types.ts"
 
@@ -250,7 +250,7 @@ export const markDirty = (state: State, node: number): void => {
   heap[i] = node
 }
 
-/** The dirty node with the highest index, which is never an ancestor of another dirty one (D2). */
+/** The dirty node with the highest index, which is never an ancestor of another dirty one ("Children first"). */
 export const takeDirty = (state: State): number => {
   const heap = state.dirty
   const top = heap[0]!
@@ -276,8 +276,8 @@ const markChanged = (state: State, node: number): void => {
 }
 
 /**
- * Updates a count in every scope that contains a node, innermost first (D3). When an attempt or an undo ends, a
- * `firstSuccess` above must decide again. A drop in `undoableBelow` only means that an undo has started.
+ * Updates a count in every scope that contains a node, innermost first ("Counts stay current"). When an attempt or an
+ * undo ends, a `firstSuccess` above must decide again. A drop in `undoableBelow` only means that an undo has started.
  */
 const countBelow = (state: State, counts: Int32Array, node: number, by: number): void => {
   const isNews = by < 0 && counts !== state.undoableBelow
@@ -379,7 +379,7 @@ export const activateNext = (state: State, commands: Commands, race: number): vo
 
 // ---- the end of nodes
 
-/** Fixes a decision (D1). That may discard the node, or its children. */
+/** Fixes a decision ("Decided once"). That may discard the node, or its children. */
 const decide = (state: State, node: number, status: number, by: number): void => {
   state.status[node] = status
   state.by[node] = by

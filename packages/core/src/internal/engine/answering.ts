@@ -1,8 +1,8 @@
 /**
  * Passes each question to the application's `asked` callback. `Answering` owns one fiber per question.
  *
- * - **W1 Failure denies.** If the callback fails, its question is denied.
- * - **W2 Closing interrupts.** The callback is interrupted when its run closes, or when anything but its own reply
+ * - **Failure denies.** If the callback fails, its question is denied.
+ * - **Closing interrupts.** The callback is interrupted when its run closes, or when anything but its own reply
  *   closes its question.
  */
 import * as Cause from "effect/Cause"
@@ -16,7 +16,7 @@ import { messageOf } from "../data/json.ts"
 import type { Board, Listener } from "./board.ts"
 
 interface Asked {
-  /** The callback is replying, so the close of its question must not interrupt it (W2). */
+  /** The callback is replying, so the close of its question must not interrupt it ("Closing interrupts"). */
   replies: boolean
   fiber: Fiber.Fiber<unknown, unknown> | undefined
 }
@@ -53,7 +53,7 @@ export class Answering implements Listener {
         ? failed("nobody answered, and the call cannot be suspended")
         : Effect.void
     )
-    // a callback that fails denies (W1)
+    // a callback that fails denies ("Failure denies")
     const fiber = Effect.runForkWith(services)(Effect.catchCause(asked, (cause) => failed(Cause.squash(cause))))
     fibers.add((one.fiber = fiber))
     fiber.addObserver(() => {

@@ -135,7 +135,10 @@ export const newsForCaller = ({ caller, engine, isOver, run }: LiveRun): Readonl
   return [[caller.live, { type: "childClosed", node: caller.own.spec.index, effects, hasLeftBehind: false }]]
 }
 
-/** Applies notes to several runs, and stores them in one tick, so that no crash separates them (invariant I9). */
+/**
+ * Applies notes to several runs, and stores them in one tick, so that no crash separates them ("Together or not at
+ * all").
+ */
 export const noteTogether = (notes: ReadonlyArray<readonly [LiveRun, Note]>): void => {
   const engine = notes[0]?.[0].engine
   if (engine === undefined) return

@@ -8,8 +8,8 @@
  *       └──▶ ended, and its handler never begins
  * ```
  *
- * - **V1 The first reason stays.** A stop is asked for once. Later reasons change nothing.
- * - **V4 One end.** An attempt ends, or is left behind, once. A later answer is only recorded as late.
+ * - **The first reason stays.** A stop is asked for once. Later reasons change nothing.
+ * - **One end.** An attempt ends, or is left behind, once. A later answer is only recorded as late.
  */
 import * as Cause from "effect/Cause"
 import type * as Exit from "effect/Exit"
@@ -30,7 +30,7 @@ class StopSignal {
   reason: StopReason | undefined
   /** Whether the attempt's own timeout caused the stop. */
   isTimeout = false
-  /** Whether a stop blocked the attempt before any tick applied that stop (V3). */
+  /** Whether a stop blocked the attempt before any tick applied that stop ("Causes come first"). */
   isAhead = false
   private isTold = false
   private controller: AbortController | undefined
@@ -102,7 +102,7 @@ export class Timeouts {
   }
 }
 
-/** The exit of a handler, fixed before its cleanup runs (H2). */
+/** The exit of a handler, fixed before its cleanup runs ("The answer comes first"). */
 export interface Answer {
   readonly exit: Exit.Exit<unknown, unknown>
   /** The error of the cleanup. */
@@ -117,7 +117,7 @@ type Begun =
   /** `finished`: the handler's effects, its child runs and its cleanup have ended too. */
   | { readonly _tag: "answered" | "finished"; readonly answer: Answer }
 
-/** A handler that was left behind keeps running, so it may still answer (V4). */
+/** A handler that was left behind keeps running, so it may still answer ("One end"). */
 type State = { readonly _tag: "starting" | "ended" } | Begun | { readonly _tag: "leftBehind"; readonly handler: Begun }
 
 const starting: State = { _tag: "starting" }
@@ -184,7 +184,7 @@ export class Attempt {
     return this.gate?.passing ?? 0
   }
 
-  /** Whether the run has stopped waiting for this attempt (V4). */
+  /** Whether the run has stopped waiting for this attempt ("One end"). */
   get isOver(): boolean {
     return this.phase === "ended" || this.phase === "leftBehind"
   }

@@ -18,7 +18,10 @@ import type { Closed } from "./runLifecycle.ts"
 import { bounded } from "./timers.ts"
 import { childHasClosed } from "./waiting.ts"
 
-/** Nobody learns a result before it is stored (invariant I4). A program whose log fails ends, and never sees the result. */
+/**
+ * Nobody learns a result before it is stored ("Stored first"). A program whose log fails ends, and never sees the
+ * result.
+ */
 const stored = ({ caller, engine: { storage } }: LiveRun): Effect.Effect<void> =>
   storage === undefined || caller !== undefined ? Effect.void : Effect.ignore(storage.flush)
 
@@ -78,8 +81,8 @@ export const execute = (
 }
 
 /**
- * Delivers a result once it is stored and its turn has come (R1). Nothing can run between the delivery and the owner's
- * next step.
+ * Delivers a result once it is stored and its turn has come ("Same order"). Nothing can run between the delivery and
+ * the owner's next step.
  */
 const inTurn = (live: LiveRun, turns: ReplayOrder, watch: Watch) => {
   const { place } = live.run.opening
@@ -112,8 +115,8 @@ const inTurn = (live: LiveRun, turns: ReplayOrder, watch: Watch) => {
 
 /**
  * Waits for the owner to be interrupted as it was before. Gives up about a second after the replay reaches this point,
- * because the cause, such as a client disconnecting, may not recur (R3). We never give up in a handler, which has its
- * own timeout.
+ * because the cause, such as a client disconnecting, may not recur ("No silent hang"). We never give up in a handler,
+ * which has its own timeout.
  */
 const notInterrupted = ({ caller, engine, run }: LiveRun, turns: ReplayOrder): Effect.Effect<void> => {
   const look = (wasDue: boolean): Effect.Effect<void> =>

@@ -2,10 +2,10 @@
  * The board shows the questions of a session and its child runs, and accepts replies. The `Run` that asked owns the
  * state of a question. The board owns only the handlers and approvals that wait for a reply in this process.
  *
- * - **Q1 One reply.** Only an open question accepts a reply, and not while its run is suspended.
- * - **Q2 Checked first.** An answer that does not match the schema is refused, and the question stays open.
- * - **Q3 The handler decodes.** After a restart, an answer waits until its handler asks again and supplies the schema.
- * - **Q4 Closed stays closed.** A question opens again only if it is put on the board again. The board keeps only
+ * - **One reply.** Only an open question accepts a reply, and not while its run is suspended.
+ * - **Checked first.** An answer that does not match the schema is refused, and the question stays open.
+ * - **The handler decodes.** After a restart, an answer waits until its handler asks again and supplies the schema.
+ * - **Closed stays closed.** A question opens again only if it is put on the board again. The board keeps only
  *   a copy of a closed question, so the garbage collector can free the question's run.
  */
 import type * as Cause from "effect/Cause"
@@ -55,7 +55,7 @@ export interface Asker {
   readonly refused?: (why: string) => void
   /** Called once, unless the question is withdrawn before. `value`: the decoded answer. */
   readonly replied: (reply: Reply, value: unknown) => void
-  /** Reruns the handler after a restart (Q3). Returns `false` if it is already running. */
+  /** Reruns the handler after a restart ("The handler decodes"). Returns `false` if it is already running. */
   readonly wake?: () => boolean
 }
 
@@ -70,7 +70,7 @@ interface Waiter extends Asker {
   readonly prompt: string
   /** Whether observers have been notified of the question. */
   isAnnounced: boolean
-  /** Holds answers back until the handler asks again (Q3). */
+  /** Holds answers back until the handler asks again ("The handler decodes"). */
   unread?: Deferred.Deferred<void, QuestionError> | undefined
 }
 
@@ -86,14 +86,17 @@ export class Board implements Answers {
   private readonly byCaller = new ByCaller()
   /** The same entries, by the place of their outermost run. */
   private readonly byTop = new Map<string, Map<string, Entry>>()
-  /** The ids that may still be open. `listOpen` removes the others, so that a long session need not search them again (Q4). */
+  /**
+   * The ids that may still be open. `listOpen` removes the others, so that a long session need not search them again
+   * ("Closed stays closed").
+   */
   private readonly maybeOpen = new Set<string>()
   private readonly hub = new Hub<Question>()
   /** Returns whether a reply is already in the mailbox. If so, the question is not announced. */
   onReady: ((question: Question) => boolean) | undefined
   /** Routes a reply through the mailbox, where other processes reply too. Returns whether it was the first. */
   onReply: ((question: Question, reply: Mail["reply"]) => Effect.Effect<boolean, QuestionError>) | undefined
-  /** Whether a reply waits in the mailbox. If so, its question does not expire (M6). */
+  /** Whether a reply waits in the mailbox. If so, its question does not expire ("Judged when posted"). */
   hasReply: ((id: string) => boolean) | undefined
   /** By the place of an outermost run. A stored program may have several, each with its own callback. */
   readonly listeners = new Map<string, Listener>()
@@ -104,7 +107,7 @@ export class Board implements Answers {
     const before = this.entries.get(id)?.waiter
     const waiter: Waiter = { ...asker, prompt, isAnnounced: false }
     this.put(source, waiter)
-    // the handler is running again, and can decode answers now (Q3)
+    // the handler is running again, and can decode answers now ("The handler decodes")
     const isSame = before?.wake !== undefined && before.prompt === prompt
     release(before, isSame ? undefined : new Withdrawn({ id, why: "its handler now asks something else" }))
     if (this.onReady?.(question) === true) return
@@ -138,7 +141,7 @@ export class Board implements Answers {
     return this.entries.get(id)
   }
 
-  /** Returns the asker while the question accepts a reply (Q1). */
+  /** Returns the asker while the question accepts a reply ("One reply"). */
   askerOf(id: string): Asker | undefined {
     const entry = this.entries.get(id)
     return entry?.question().state === "open" ? entry.waiter : undefined
@@ -185,7 +188,7 @@ export class Board implements Answers {
     release(waiter)
   }
 
-  /** Stops accepting replies for a run and its child runs (Q1). Their questions stay open. */
+  /** Stops accepting replies for a run and its child runs ("One reply"). Their questions stay open. */
   suspend(of: string): void {
     for (const entry of this.byTop.get(of)?.values() ?? []) {
       if (entry.question().state !== "open") continue
@@ -230,7 +233,7 @@ export class Board implements Answers {
   readonly deny: Answers["deny"] = (id, { by, reason: denied = "" } = {}) =>
     this.reply(id, { denied, ...defined({ by }) }, this.onReply)
 
-  /** Checks a reply (Q1, Q2) and delivers it, through `first` if that is given. */
+  /** Checks a reply ("One reply", "Checked first") and delivers it, through `first` if that is given. */
   reply(id: string, mail: Mail["reply"], first?: Board["onReply"]): Effect.Effect<void, QuestionError> {
     return Effect.suspend(() => {
       const entry = this.entries.get(id)
@@ -310,7 +313,7 @@ export class Hub<A> {
   }
 }
 
-/** Releases the answers that wait for a handler (Q3), or refuses them with `why`. */
+/** Releases the answers that wait for a handler ("The handler decodes"), or refuses them with `why`. */
 const release = (waiter: Waiter | undefined, why?: Reason): void => {
   if (waiter?.unread === undefined) return
   const { unread } = waiter

@@ -41,7 +41,7 @@ export const discard = (scope: AtomicScope, reason: string, millis: number | und
     const id = `${first.run.opening.place}~atomic${scope.depth}`
     const undone = undoAll(scope, id, reason, millis)
     if (storage === undefined) return undone
-    // the undo takes time and its replay does not, so its end takes a turn (R5)
+    // the undo takes time and its replay does not, so its end takes a turn ("Waits take turns too")
     return storage
       .turnsOf(scope.caller)
       .waitAt(id, () => storage.whileBusy(undone), { isFinal: (exit) => exit._tag === "Success" })
@@ -79,7 +79,10 @@ const undoAll = Effect.fnUntraced(function* (scope: AtomicScope, id: string, rea
 
 // ---- who undoes
 
-/** Whether no later owner continues this handler, because it or a caller above it was left behind or has ended (U4). */
+/**
+ * Whether no later owner continues this handler, because it or a caller above it was left behind or has ended ("A
+ * detached run undoes itself").
+ */
 const isDetached = (caller: Caller | undefined): boolean => {
   if (caller === undefined) return false
   const { live, own } = caller
@@ -175,7 +178,10 @@ const journaled = (runs: ReadonlyArray<LiveRun>): Effect.Effect<void> => {
     : Effect.ignore(Effect.provideService(bounded(recorder.kept, context.limits.drain), Clock.Clock, engine.clock))
 }
 
-/** The time limit of all undos of a scope together. In a handler, it ends before the bound of the attempt (I12). */
+/**
+ * The time limit of all undos of a scope together. In a handler, it ends before the bound of the attempt ("One bound
+ * per tree").
+ */
 class Limit {
   isOver = false
   /** Why the remaining effects are not undone, once the time is up. */

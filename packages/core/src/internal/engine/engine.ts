@@ -4,10 +4,10 @@
  *
  * The engine owns the timers, the open runs, and the order of ticks. Apart from replay, nothing else calls `Run.apply`.
  *
- * - **I3 Sorted.** All fibers that are ready run first; then one tick applies their events together.
- * - **I4 Stored first.** No handler begins, no effect passes the gate and no caller receives a result before the ticks
+ * - **Sorted.** All fibers that are ready run first; then one tick applies their events together.
+ * - **Stored first.** No handler begins, no effect passes the gate and no caller receives a result before the ticks
  *   that led to it are stored. Each of these waits for the store itself, so a slow store delays no stop.
- * - **I12 One bound per tree.** Child runs end before the bound of their caller, so it can report their effects.
+ * - **One bound per tree.** Child runs end before the bound of their caller, so it can report their effects.
  *
  * Ticks never nest. User code that a tick starts may push events and request stops, which the next round handles.
  */
@@ -50,7 +50,10 @@ export class TickEngine implements Engine {
   readonly storage: ProgramHost<LiveRun> | undefined
   private readonly dispatcher: SchedulerDispatcher
   private readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
-  /** Created on demand. `limits` times attempts and undos, and pauses while they cannot make progress (T3). */
+  /**
+   * Created on demand. `limits` times attempts and undos, and pauses while they cannot make progress ("Stalls do not
+   * count").
+   */
   private armed: readonly [plain: Timers, limits: Timers] | undefined
   private readonly admissions = new Set<Admission>()
   /** `news`: runs with events to apply. `changed`: runs that may have closed or become idle. */
@@ -106,7 +109,7 @@ export class TickEngine implements Engine {
     this.isAwaited = true
     if (this.phase !== "idle") return
     this.phase = "scheduled"
-    // the ends of one instant are decided together (I3)
+    // the ends of one instant are decided together ("Sorted")
     this.later(this.tick)
   }
 
@@ -161,7 +164,7 @@ export class TickEngine implements Engine {
       live.run.steps = []
     if (past !== undefined) {
       recover(live, past)
-      // the result may have come at once the first time, before a parallel branch began its run (R1)
+      // the result may have come at once the first time, before a parallel branch began its run ("Same order")
       if (live.run.isClosed) advance()
       return
     }
@@ -200,7 +203,7 @@ export class TickEngine implements Engine {
     // fire both sets of timers together, whichever woke first
     if (this.armed?.some(({ hasElapsed }) => hasElapsed) === true)
       for (const timers of this.armed) for (const elapsed of timers.takeDue()) elapsed()
-    // a caller whose child run closes asks for its permits again, before they are granted to others (invariant A2)
+    // a caller whose child run closes asks for its permits again, before they are granted to others ("No starvation")
     return this.applyAll() || this.look() || this.admit() || this.isAwaited
   }
 
@@ -250,7 +253,7 @@ export class TickEngine implements Engine {
     applied.forEach(startCalls)
   }
 
-  /** Grants free permits once the rest of the instant is decided. Refusals come first (invariant A4). */
+  /** Grants free permits once the rest of the instant is decided. Refusals come first ("Refusals first"). */
   private admit(): boolean {
     for (const admission of this.admissions) {
       if (this.refuseAll(() => admission.serve(this.age()))) return true
@@ -332,7 +335,7 @@ const startCalls = ({ commands: { approvals, requests, resumes, starts }, live }
   const { calls } = live.run
   for (const index of approvals) approve(live, calls.get(index)!.spec)
   for (const index of requests) {
-    // an attempt with an open child run holds no permit of the session (invariant A3)
+    // an attempt with an open child run holds no permit of the session ("Waiting costs no permit")
     if (waiting.hasChildren(live, index)) waiting.resume(live, index)
     else waiting.requestPermits(live, calls.get(index)!)
   }

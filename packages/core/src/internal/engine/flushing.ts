@@ -1,7 +1,7 @@
 /** Tells whether the log has stalled. */
 import * as Effect from "effect/Effect"
 
-/** Tracks the oldest pending flush, because time limits pause while the log stalls (T3). */
+/** Tracks the oldest pending flush, because time limits pause while the log stalls ("Stalls do not count"). */
 export class Flushing {
   /** Pending flushes, oldest first. */
   private readonly waiting = new Set<{ readonly since: number }>()

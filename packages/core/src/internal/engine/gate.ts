@@ -1,8 +1,8 @@
 /**
  * The gate: the one place where a tool that marks its commits changes the world.
  *
- * - **I5 Gate.** We store the intent, check the fence and start the effect. The last two are one synchronous step, even if the store was slow.
- * - **I13 In doubt.** An effect whose start is stored and whose end is not stays in doubt until a probe, a repetition under its key, or an
+ * - **Gate.** We store the intent, check the fence and start the effect. The last two are one synchronous step, even if the store was slow.
+ * - **In doubt.** An effect whose start is stored and whose end is not stays in doubt until a probe, a repetition under its key, or an
  *   undo settles it.
  *
  * No effect starts after a stop has been requested. An effect that has started runs in a fiber of its own, which no stop reaches.
@@ -138,7 +138,7 @@ const pass = (
   )
   return Effect.flatMap(stored, () =>
     Effect.suspend(() => {
-      // invariant I5: from here to the fork nothing else can run
+      // Gate: from here to the fork nothing else can run
       if (live.isPutOff(attempt) || !live.mayPass(attempt)) {
         refuse("stop")
         return Effect.interrupt

@@ -1,7 +1,7 @@
 /**
  * Names a run: its id, its place in the log, and the program to which it belongs.
  *
- * - **I14 Place is identity.** The place of a child run is that of its caller, with the path of the call, the attempt and a number. Idempotency
+ * - **Place is identity.** The place of a child run is that of its caller, with the path of the call, the attempt and a number. Idempotency
  *   keys and ids of questions omit the attempt, so they are the same in all of them.
  */
 import type * as Fiber from "effect/Fiber"

@@ -8,8 +8,8 @@
  *
  * Rules, beside those of an attempt:
  *
- * - **V2 A stop counts at once.** From the moment it is asked for, before any tick, nothing begins in the run or in its child runs.
- * - **V3 Causes come first.** An attempt may end because of a stop that no tick has applied. That end is deferred until the stop is applied.
+ * - **A stop counts at once.** From the moment it is asked for, before any tick, nothing begins in the run or in its child runs.
+ * - **Causes come first.** An attempt may end because of a stop that no tick has applied. That end is deferred until the stop is applied.
  */
 import type * as Cause from "effect/Cause"
 import { Clock } from "effect/Clock"
@@ -314,11 +314,13 @@ export class LiveRun {
   readonly undoings = new Set<Undoing>()
   /** The late undos of child runs at any depth, each with the call that contains it. An undo in another process has no fiber. */
   readonly lateUndos: Array<{ readonly node: number; readonly fiber: Fiber.Fiber<unknown, unknown> | undefined }> = []
-  /** How many milliseconds the drain and an undo may take. The caller's bound may shorten both (I12). */
+  /**
+   * How many milliseconds the drain and an undo may take. The caller's bound may shorten both ("One bound per tree").
+   */
   readonly bounds: { drain: number; undo: number }
   /** Open calls whose handlers ended in a suspension, or died while waiting for people. A reply reruns them. */
   readonly asleep = new Set<number>()
-  /** Calls that recovery is probing or undoing. The run applies no events meanwhile (invariant I10). */
+  /** Calls that recovery is probing or undoing. The run applies no events meanwhile ("Recovery looks first"). */
   readonly orphans = new Set<number>()
   /** The retry schedules that have been asked. */
   readonly retries = new Map<number, Retries>()
@@ -327,11 +329,11 @@ export class LiveRun {
   /** `idle`: only unanswered questions remain. `paused`: it is a pause. `held`: events wait for the caller's permits. */
   inCaller: "busy" | "idle" | "paused" | "held" = "busy"
   inbox: Array<Event> = []
-  /** Ends that followed from a stop which no tick has applied yet (V3). */
+  /** Ends that followed from a stop which no tick has applied yet ("Causes come first"). */
   deferred: Array<Event> = []
   /** Tasks that run after the next tick of this run. If that tick is the last one, they run after the run has closed. */
   readonly afterTick: Array<() => void> = []
-  /** The first stop that somebody asked for (V1, V2). */
+  /** The first stop that somebody asked for ("The first reason stays", "A stop counts at once"). */
   stopAsked: StopReason | undefined
   owner: Owner | undefined
   /** Present if the application answers questions with a callback. */
@@ -378,13 +380,15 @@ export class LiveRun {
     if (this.phase !== "new") this.engine.hasNews(this)
   }
 
-  /** Pushes the end of an attempt, or defers it until the stop that caused it is applied (V3). */
+  /** Pushes the end of an attempt, or defers it until the stop that caused it is applied ("Causes come first"). */
   pushEnd(attempt: Attempt | undefined, event: Event): void {
     if (attempt?.signal.isAhead === true && this.run.stopped === undefined) this.deferred.push(event)
     else this.push(event)
   }
 
-  /** Takes the events of this instant, including a stop that was requested in a parent run (V2). */
+  /**
+   * Takes the events of this instant, including a stop that was requested in a parent run ("A stop counts at once").
+   */
   takeInbox(): Array<Event> {
     const { stopping } = this
     if (stopping !== undefined) this.requestStop(stopping)
@@ -403,7 +407,7 @@ export class LiveRun {
 
   // ---- stops
 
-  /** Asks everything to stop (V1). */
+  /** Asks everything to stop ("The first reason stays"). */
   requestStop(reason: StopReason): void {
     // a suspension stops no call
     if (this.stopAsked !== undefined || this.isOver || reason === suspension) return
@@ -421,13 +425,13 @@ export class LiveRun {
     this.push({ type: "abandoned", node: 0, reason, ...(byProgram ? { byProgram } : {}) })
   }
 
-  /** The stop that was requested for this run or an ancestor (V2). */
+  /** The stop that was requested for this run or an ancestor ("A stop counts at once"). */
   get stopping(): StopReason | undefined {
     const { caller } = this
     return this.stopAsked ?? caller?.live.stoppingIn(caller.own)
   }
 
-  /** The reason why nothing may begin in the handler of this attempt (V2). */
+  /** The reason why nothing may begin in the handler of this attempt ("A stop counts at once"). */
   stoppingIn({ signal: { reason } }: Attempt): StopReason | undefined {
     return reason === undefined || reason === suspension ? this.stopping : reason
   }
@@ -437,7 +441,10 @@ export class LiveRun {
     return signal.reason === undefined && phase !== "leftBehind" && this.stopping === undefined
   }
 
-  /** Checks the fence. If a stop closed it and no tick has applied that stop, defers the attempt's end (V3). */
+  /**
+   * Checks the fence. If a stop closed it and no tick has applied that stop, defers the attempt's end ("Causes come
+   * first").
+   */
   mayPass(attempt: Attempt): boolean {
     if (this.isFenceOpen(attempt)) return true
     // there is nothing to defer if the call's stop was applied, or if only this attempt is fenced

@@ -1,9 +1,9 @@
 /**
  * The engine's view of a stored program. `Places` owns the counters that name its runs, sessions and pauses.
  *
- * - **N1 Same order, same places.** Places depend only on the program's requests, so a replay finds its runs again.
- * - **N2 Ids may repeat.** A run that reuses a run id still gets a new place.
- * - **N3 Any id is safe.** A run id that the program chooses never looks like the place of another run.
+ * - **Same order, same places.** Places depend only on the program's requests, so a replay finds its runs again.
+ * - **Ids may repeat.** A run that reuses a run id still gets a new place.
+ * - **Any id is safe.** A run id that the program chooses never looks like the place of another run.
  */
 import * as Context from "effect/Context"
 import type { Identity } from "../plan/node.ts"
@@ -22,7 +22,7 @@ export const CurrentProgram: Context.Reference<StoredProgram | undefined> = Cont
   StoredProgram | undefined
 >("@toolscope/core/Program", { defaultValue: () => undefined })
 
-/** Numbers runs, sessions and pauses separately, in the order of their requests (N1). */
+/** Numbers runs, sessions and pauses separately, in the order of their requests ("Same order, same places"). */
 export class Places {
   /** How many runs the program has asked for. */
   runs = 0
@@ -47,7 +47,7 @@ export class Places {
     return this.part ?? this.shared.id
   }
 
-  /** `given` is the run id that the program chose, and may have used before (N2). */
+  /** `given` is the run id that the program chose, and may have used before ("Ids may repeat"). */
   run(given: string | undefined): Placement {
     const epoch = ++this.runs
     const runId = given ?? `${this.prefix}.${epoch}`
@@ -68,7 +68,7 @@ export class Places {
   }
 }
 
-/** Escapes the characters that separate the parts of places and turns (N3). */
+/** Escapes the characters that separate the parts of places and turns ("Any id is safe"). */
 const escape = (runId: string): string =>
   runId.replace(/[%/~=!+]|@(?=\d)/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
 

@@ -63,7 +63,7 @@ export interface ProgramHost<Live extends { readonly caller: unknown }> {
   readonly overtaken: {
     readonly add: (acted: Acted<Live>) => void
     readonly ended: Effect.Effect<unknown>
-    /** Registers a call that was left behind, for later owners in this process (O3). */
+    /** Registers a call that was left behind, for later owners in this process ("No overtaking within a process"). */
     readonly keep: (late: Late, owner: { readonly isHalted: boolean }) => void
     /** The calls with one of these effects that earlier owners have left behind in this process. */
     readonly earlier: (effects: ReadonlyArray<{ readonly order: number }>) => ReadonlyArray<Late>

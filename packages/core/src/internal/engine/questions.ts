@@ -236,7 +236,7 @@ export const questionOf = (
   return { id, runId: run.id, call, tool: tool.name, ...rest, state: "open", askedAt: asked, ...defined({ expiresAt }) }
 }
 
-/** Waits for a handler that does not run. Its schema is unknown until it asks again (Q3). */
+/** Waits for a handler that does not run. Its schema is unknown until it asks again ("The handler decodes"). */
 export const asleep = (wake: () => boolean): Asker => ({ read: readBy(codec.of(Schema.Unknown)), replied: wake, wake })
 
 /** Puts an open question back on the board after a restart. */
@@ -252,7 +252,8 @@ const expireAt = ({ context: { board, limits }, engine }: LiveRun, id: string, a
   }
   engine.after(Math.max(0, at - engine.clock.currentTimeMillisUnsafe()), () => {
     if (engine.storage === undefined || !board.isOpen(id)) return expire()
-    // another process may have replied since we last read the mailbox (M6), but a stalled read must not block the expiry
+    // another process may have replied since we last read the mailbox ("Judged when posted"), but a stalled read must
+    // not block the expiry
     engine.after(limits.drain, expire)
     engine.storage.lookForReplies(expire)
   })

@@ -1,6 +1,6 @@
 /**
- * We judge here, once, what the end of an attempt means: its result, its effects and its cost. The event stores this (invariant I2).
- * Then the retry schedule says whether and when another attempt follows.
+ * We judge here, once, what the end of an attempt means: its result, its effects and its cost. The event stores this
+ * ("Judged once"). Then the retry schedule says whether and when another attempt follows.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -25,7 +25,10 @@ import { preventRetries } from "./undo.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
-/** Judges the end of an attempt. Its result, effects, cost and retry reach the policies as one event (invariant I9). */
+/**
+ * Judges the end of an attempt. Its result, effects, cost and retry reach the policies as one event ("Together or not
+ * at all").
+ */
 export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: AttemptEnd, answer?: Answer): void => {
   const { number, spec } = attempt
   const { index: node } = spec
@@ -46,7 +49,7 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   // an interruption by the timeout is not a bug in the handler, and a late value does not count, so both may be retried
   const isTimeout = timeout !== undefined && (end._tag === "noAnswer" || end._tag === "success")
   const why: AttemptEnd = isTimeout ? { _tag: "noAnswer" } : end
-  // a pending stop drops the retry, unless this end is deferred until after the stop (V3)
+  // a pending stop drops the retry, unless this end is deferred until after the stop ("Causes come first")
   const mayRetry = spec.retry !== undefined && isOpen(live, node) && !attempt.signal.isAhead
   if (mayRetry && Retry.mayFollow(spec.contract, why, event.acted !== "no") && !wouldRepeatInside(call, event)) {
     const error = timeout !== undefined ? timedOut(timeout) : "error" in end ? end.error : undefined

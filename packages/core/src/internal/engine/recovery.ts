@@ -5,7 +5,7 @@
  * again if the contract allows. The handler finds its answers, effects and child runs in the log. If an effect stays in
  * doubt and must not be repeated, the contract's `compensate` undoes it.
  *
- * - **I10 Recovery looks first.** Nothing is decided until every orphan has been examined.
+ * - **Recovery looks first.** Nothing is decided until every orphan has been examined.
  * - A call that waits for people starts again only when a reply arrives, unless it has child runs or a commit in doubt.
  */
 import * as Effect from "effect/Effect"
@@ -78,7 +78,7 @@ const withdrawDropped = (live: LiveRun, { isRunning, spec, stop }: CallFacts): v
   if (stop !== undefined && !isRunning) withdrawOpen(live, spec.index, stop.reason.reason)
 }
 
-/** Replays a run, and reports settled calls to its session. Returns the first divergence (invariant I6). */
+/** Replays a run, and reports settled calls to its session. Returns the first divergence ("Starts are recorded"). */
 const replay = (live: LiveRun, past: ReadonlyArray<PastPart>): string | undefined => {
   const { pace } = live.context
   const pathsOf = (starts: ReadonlyArray<number>) =>
@@ -109,7 +109,7 @@ const takeToken = (pace: Pace, { attempts, history, spec, tries }: CallFacts): v
   else pace.forRetry(spec)
 }
 
-/** Applies one part of a tick, which restores the live state (invariant I1). Returns the calls that start or settle. */
+/** Applies one part of a tick, which restores the live state ("Pure"). Returns the calls that start or settle. */
 export const replayPart = (
   run: Run,
   part: Part & Instant
@@ -299,7 +299,7 @@ const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
     live.orphans.delete(call.spec.index)
     conclude(live, call, contract, doubtful, answers)
   }
-  // the whole run waits for this probe, even a stop (invariant I10)
+  // the whole run waits for this probe, even a stop ("Recovery looks first")
   engine.limit(probing, engine.running() + bounds.drain, over)
   fiber.addObserver(over)
 }

@@ -2,19 +2,19 @@
  * `ReplayOrder` owns the order in which one program or handler receives results.
  * Parallel branches number their runs as they reach them, so a replay finds its runs only if that order is the same.
  *
- * - **R1 Same order.** A replay delivers each result after the same places were taken and the same results have
+ * - **Same order.** A replay delivers each result after the same places were taken and the same results have
  *   arrived.
- * - **R2 New results last.** A result without a stored turn waits until every stored run has begun again.
- * - **R3 No silent hang.** A changed program may omit a stored run. We call `stuck` after 30 seconds without progress.
+ * - **New results last.** A result without a stored turn waits until every stored run has begun again.
+ * - **No silent hang.** A changed program may omit a stored run. We call `stuck` after 30 seconds without progress.
  *   If the program omits a stored interruption, the run fails as `Stopped` after about a second.
- * - **R4 One at a time.** A result arrives only when all fibers of its owner are waiting, however fast the log is. So
+ * - **One at a time.** A result arrives only when all fibers of its owner are waiting, however fast the log is. So
  *   it cannot overtake a branch that is still computing. Each result waits for at most `maxYields` turns.
- * - **R5 Waits take turns too.** A mailbox read or a nested program is not a run, but it takes time. So its start and
+ * - **Waits take turns too.** A mailbox read or a nested program is not a run, but it takes time. So its start and
  *   its end each get a turn.
- * - **R6 Same interleaving.** No result arrives in the synchronous step that asked for it, because a branch that starts
+ * - **Same interleaving.** No result arrives in the synchronous step that asked for it, because a branch that starts
  *   in that step could overtake it on replay. Each result and each handler starts a new time slice, so a fiber yields to
  *   the fibers that it has forked at the same point in every run.
- * - **R7 Commits and questions take turns too.** They are numbered as runs are. A changed handler may omit one, so we
+ * - **Commits and questions take turns too.** They are numbered as runs are. A changed handler may omit one, so we
  *   stop waiting for it after a while. A commit or a run that comes later may be a different one, and must not get its result.
  */
 import * as Effect from "effect/Effect"
@@ -27,13 +27,19 @@ export interface ReplayHost {
   /** Runs a task after all fibers that are ready now. */
   readonly later: (task: () => void) => void
   readonly age: () => number
-  /** Whether a fiber of the owner has yielded, and is ready to continue (R4). */
+  /** Whether a fiber of the owner has yielded, and is ready to continue ("One at a time"). */
   readonly hasTasks: () => boolean
   /** Stores the order of results in a tick of its own. */
   readonly store: (turn: Omit<Turn, "of">) => void
-  /** Receives the place of the run that the replay of a program is waiting for (R3). Absent for a handler (R7). */
+  /**
+   * Receives the place of the run that the replay of a program is waiting for ("No silent hang"). Absent for a handler
+   * ("Commits and questions take turns too").
+   */
   readonly stuck: ((run: string) => void) | undefined
-  /** Ends the program as diverged: a run or an input now uses a place that the replay has already skipped (R7). */
+  /**
+   * Ends the program as diverged: a run or an input now uses a place that the replay has already skipped ("Commits and
+   * questions take turns too").
+   */
   readonly diverged: (place: string) => void
   /** Completes when the replay has stalled. The first run took `before` milliseconds to reach the missing requests. */
   readonly patience: (before: number) => Effect.Effect<void>
@@ -47,7 +53,10 @@ export interface ReplayHost {
  */
 const placeOf = (turn: string): string => turn.replace(/(!|=\d+|\+[\d.e-]+)$/, "")
 
-/** Marks the request of a session's invalid plan. No run id can end in this, because places escape its `~` (N3). */
+/**
+ * Marks the request of a session's invalid plan. No run id can end in this, because places escape its `~` ("Any id is
+ * safe").
+ */
 const invalidMark = "~invalid"
 
 const ageIn = (turn: string): number => Number(/\+([\d.e-]+)$/.exec(turn)?.[1])
@@ -55,10 +64,15 @@ const ageIn = (turn: string): number => Number(/\+([\d.e-]+)$/.exec(turn)?.[1])
 /** The place of a commit ends in `#ORDINAL`, and that of a question in `?ORDINAL`. */
 const isRequest = (place: string): boolean => /[#?]\d+$/.test(place)
 
-/** Limits the wait for a busy branch, or one that polls for a result would hang, and never time out (R4). */
+/**
+ * Limits the wait for a busy branch, or one that polls for a result would hang, and never time out ("One at a time").
+ */
 const maxYields = 1_000
 
-/** Restarts the count of operations after which a fiber yields, as Effect does when it resumes a fiber (R6). */
+/**
+ * Restarts the count of operations after which a fiber yields, as Effect does when it resumes a fiber ("Same
+ * interleaving").
+ */
 export const newTimeSlice = (fiber: Fiber.Fiber<unknown, unknown>): void => {
   Object.assign(fiber, { currentOpCount: 0 })
 }
@@ -97,9 +111,9 @@ export class ReplayOrder {
   /** The turns that are not stored yet. */
   private readonly came: Array<string> = []
   private readonly waiting = new Map<string, Waiter>()
-  /** `busy`: a result is about to be delivered, or the next one has to wait (R4). */
+  /** `busy`: a result is about to be delivered, or the next one has to wait ("One at a time"). */
   private phase: "idle" | "busy" | "over" = "idle"
-  /** Whether a run or a wait has begun in this synchronous step (R6). */
+  /** Whether a run or a wait has begun in this synchronous step ("Same interleaving"). */
   private isFresh = false
   private freshDeliveries = 0
   private yields = 0
@@ -144,7 +158,10 @@ export class ReplayOrder {
     return isStored ? [] : this.came.splice(0)
   }
 
-  /** Counts a commit or a question, and holds its result until its turn (R7). Calls `result` at once. */
+  /**
+   * Counts a commit or a question, and holds its result until its turn ("Commits and questions take turns too"). Calls
+   * `result` at once.
+   */
   request<A, E>(place: string, result: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
     if (this.isLeftOut(place)) return result()
     const isStored = this.storedRequests.has(place)
@@ -157,7 +174,7 @@ export class ReplayOrder {
     return this.leftOut.has(place)
   }
 
-  /** Leaves out the stored requests that hold back a result (R7). */
+  /** Leaves out the stored requests that hold back a result ("Commits and questions take turns too"). */
   private readonly giveUp = (): void => {
     this.stopWatching()
     for (let place = this.awaited; this.free === undefined; place = this.awaited) {
@@ -209,8 +226,8 @@ export class ReplayOrder {
   }
 
   /**
-   * Counts a place that was taken without a run, by a session or a refused plan (R1). Returns the age of the session at
-   * which it was first taken.
+   * Counts a place that was taken without a run, by a session or a refused plan ("Same order"). Returns the age of the
+   * session at which it was first taken.
    */
   takenWithoutRun(place: string): number {
     const turn = this.markOf(place)
@@ -236,9 +253,9 @@ export class ReplayOrder {
   }
 
   /**
-   * Runs `wait`. If `isFinal` accepts its exit, holds that exit until its turn (R5). `isFollowed` is true if the log
-   * continues past this wait; `wait` must then accept no new input. Set `isLazy` if the next process may need to
-   * continue the wait.
+   * Runs `wait`. If `isFinal` accepts its exit, holds that exit until its turn ("Waits take turns too"). `isFollowed`
+   * is true if the log continues past this wait; `wait` must then accept no new input. Set `isLazy` if the next process
+   * may need to continue the wait.
    */
   waitAt<A, E, R>(
     place: string,
@@ -260,7 +277,10 @@ export class ReplayOrder {
     })
   }
 
-  /** Counts a wait as open, so that the log stores the order of the results that it could overtake on replay (R5). */
+  /**
+   * Counts a wait as open, so that the log stores the order of the results that it could overtake on replay ("Waits
+   * take turns too").
+   */
   whileOpen<A, E, R>(turn: string, wait: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     return Effect.acquireUseRelease(
       Effect.sync(() => this.open.add(turn)),
@@ -316,7 +336,9 @@ export class ReplayOrder {
     for (const { deliver } of waiting) deliver()
   }
 
-  /** Delivers the next result soon, or starts the watchdog if no waiting result can be delivered yet (R3). */
+  /**
+   * Delivers the next result soon, or starts the watchdog if no waiting result can be delivered yet ("No silent hang").
+   */
   private schedule(): void {
     const { isBusy, patience, stuck = this.giveUp } = this.host
     if (this.waiting.size === 0) return this.stopWatching()
@@ -404,7 +426,7 @@ export class ReplayOrder {
     return next.at(-1)
   }
 
-  /** The turn that has come, if somebody waits for it (R1, R2). */
+  /** The turn that has come, if somebody waits for it ("Same order", "New results last"). */
   private get free(): string | undefined {
     const turn = this.first?.turn ?? this.waiting.keys().next().value
     return turn !== undefined && this.waiting.has(turn) && this.isDue(turn) ? turn : undefined

@@ -2,8 +2,8 @@
  * Starts and stops attempts, runs their handlers and cleanup, and leaves them behind at their bound. The decision core,
  * the contract and the retry schedule decide whether a call starts, stops or retries.
  *
- * - **H1 Nobody joins.** An observer watches each fiber, so an attempt cannot interrupt, fail or hold its caller.
- * - **H2 The answer comes first.** The exit of the handler is fixed before we wait for effects at the gate, child runs,
+ * - **Nobody joins.** An observer watches each fiber, so an attempt cannot interrupt, fail or hold its caller.
+ * - **The answer comes first.** The exit of the handler is fixed before we wait for effects at the gate, child runs,
  *   a probe and finalizers. A failure there is reported beside the exit, and changes nothing else.
  */
 import * as Cause from "effect/Cause"
@@ -102,7 +102,7 @@ const begin = Effect.withFiber((fiber) => {
   return Effect.onExitPrimitive(handled, (exit) => answered(caller, exit))
 })
 
-/** Fixes the answer of a handler (H2). Returns the cleanup, if there is any. */
+/** Fixes the answer of a handler ("The answer comes first"). Returns the cleanup, if there is any. */
 const answered = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> | undefined => {
   const { live, own: attempt } = caller
   const key = attempt.gate?.undoneFor
@@ -196,7 +196,7 @@ export const bound = (live: LiveRun, attempt: Attempt): void => {
 
 /**
  * Splits the caller's remaining time between the drain and the undo of its child run. The child run then ends first,
- * and the caller can report its effects (invariant I12).
+ * and the caller can report its effects ("One bound per tree").
  */
 const hurry = (live: LiveRun): void => {
   const { bounds, caller, context, engine } = live
@@ -323,7 +323,7 @@ export const isBusy = (live: LiveRun): boolean =>
 
 // ---- ends
 
-/** Called once for each attempt, whenever its fiber ends. Must never throw (H1). */
+/** Called once for each attempt, whenever its fiber ends. Must never throw ("Nobody joins"). */
 const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown>): void => {
   offerUndo(live, attempt)
   if (attempt.phase === "leftBehind") return endedLate(live, attempt)

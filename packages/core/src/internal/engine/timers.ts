@@ -1,10 +1,10 @@
 /**
  * `Timers` owns a heap of timers and the one fiber that sleeps for them. The engine runs their callbacks.
  *
- * - **T1 In order.** Timers fire by due time, then in the order in which they were armed.
- * - **T2 Never cancelled.** A callback must check that it still applies. Most timeouts become obsolete, and removing
+ * - **In order.** Timers fire by due time, then in the order in which they were armed.
+ * - **Never cancelled.** A callback must check that it still applies. Most timeouts become obsolete, and removing
  *   them in bulk, whenever the heap has doubled, is cheaper than removing each one.
- * - **T3 Stalls do not count.** With `isAway`, time pauses while the process is frozen, its event loop is blocked or
+ * - **Stalls do not count.** With `isAway`, time pauses while the process is frozen, its event loop is blocked or
  *   its log stalls. A freeze shows only afterwards, so we sleep in parts of at most a second, and discount a late part.
  */
 import type { Clock } from "effect/Clock"
@@ -20,7 +20,7 @@ class Entry {
   readonly due: number
   readonly order: number
   readonly then: () => void
-  /** The timer is obsolete once this is over (T2). */
+  /** The timer is obsolete once this is over ("Never cancelled"). */
   readonly of: { readonly isOver: boolean } | undefined
 
   constructor(due: number, order: number, then: () => void, of: Entry["of"]) {
@@ -38,10 +38,10 @@ export class Timers {
   private sleepsUntil = Infinity
   /** Set when the sleeper wakes. Taking timers earlier could overtake an answer of the same instant. */
   hasElapsed = false
-  /** The heap size at which obsolete timers are removed (T2). */
+  /** The heap size at which obsolete timers are removed ("Never cancelled"). */
   private fullAt = smallest
   private sleepsSince = 0
-  /** The discounted time (T3), in whole microseconds, because the clock cannot sleep for less. */
+  /** The discounted time ("Stalls do not count"), in whole microseconds, because the clock cannot sleep for less. */
   private lost = 0
 
   private readonly clock: Clock
@@ -77,7 +77,7 @@ export class Timers {
     this.sleep()
   }
 
-  /** Returns the callbacks of the timers that have elapsed, in the order of their times (T1). */
+  /** Returns the callbacks of the timers that have elapsed, in the order of their times ("In order"). */
   takeDue(): ReadonlyArray<() => void> {
     this.hasElapsed = false
     const now = this.now()
@@ -134,7 +134,7 @@ export class Timers {
     return isAway ? this.lose(now) : now
   }
 
-  /** Discounts the current part, by turning the time back to its start (T3). */
+  /** Discounts the current part, by turning the time back to its start ("Stalls do not count"). */
   private lose(now: number): number {
     this.lost += Math.round((now - this.sleepsSince) * 1_000)
     return this.sleepsSince

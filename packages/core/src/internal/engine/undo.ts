@@ -2,11 +2,11 @@
  * An `Undo` owns the effects that it has claimed, and the fiber that compensates them. Each step is an event of its
  * run, so a new process continues with the effects that remain.
  *
- * - **U1 Reverse order.** An undo waits for running undos of nested scopes, then undoes its effects from last to first.
- * - **U2 Claimed once.** An effect belongs to the first undo that claims it.
- * - **U3 No stop reaches an undo.** Only its time limit, a handover or a halted program cuts it short. Nothing is
- *   retried after the limit, so the limit pauses while the process is frozen or the log stalls (T3).
- * - **U4 A detached run undoes itself.** A run is detached once a caller above it has been left behind. No later owner
+ * - **Reverse order.** An undo waits for running undos of nested scopes, then undoes its effects from last to first.
+ * - **Claimed once.** An effect belongs to the first undo that claims it.
+ * - **No stop reaches an undo.** Only its time limit, a handover or a halted program cuts it short. Nothing is
+ *   retried after the limit, so the limit pauses while the process is frozen or the log stalls ("Stalls do not count").
+ * - **A detached run undoes itself.** A run is detached once a caller above it has been left behind. No later owner
  *   continues it, so neither a handover nor a halt cuts its undos short.
  */
 import * as Arr from "effect/Array"
@@ -41,7 +41,10 @@ const isDetached = ({ caller, detaching }: LiveRun): boolean =>
 const isDetachedInLog = ({ caller, detaching }: LiveRun): boolean =>
   detaching?.pollUnsafe()?._tag === "Success" || (caller !== undefined && isDetachedInLog(caller.live))
 
-/** Whether the program has halted, and its next owner may rely on the effects of this run (U4). */
+/**
+ * Whether the program has halted, and its next owner may rely on the effects of this run ("A detached run undoes
+ * itself").
+ */
 const isHalted = (live: LiveRun): boolean => live.engine.storage?.isHalted === true && !isDetachedInLog(live)
 
 class Undo implements Undoing {
@@ -117,7 +120,10 @@ class Undo implements Undoing {
     })
   }
 
-  /** Fails the remaining effects at the time limit (U3). An undo that ignores the interruption is left behind. */
+  /**
+   * Fails the remaining effects at the time limit ("No stop reaches an undo"). An undo that ignores the interruption is
+   * left behind.
+   */
   private giveUp(millis: number): void {
     if (this.isOver) return
     const { current } = this
@@ -203,7 +209,7 @@ export const undoOrphan = (live: LiveRun, call: CallFacts, onOver: () => void, k
   begin(live, new Undo(live, call.spec.index, take(live, [call], keys), onOver))
 }
 
-/** Undoes the leftovers of a call. Its run decides nothing meanwhile (invariant I10). */
+/** Undoes the leftovers of a call. Its run decides nothing meanwhile ("Recovery looks first"). */
 export const undoLeftovers = (live: LiveRun, call: CallFacts, onOver?: () => void): void => {
   const { index } = call.spec
   live.orphans.add(index)
@@ -239,7 +245,7 @@ export const leaveUndos = ({ children, undoings }: LiveRun): ReadonlyArray<Fiber
   ...children.filter((child) => !isDetached(child)).flatMap(leaveUndos)
 ]
 
-/** Claims the undoable effects of these calls (U2), last one first (U1). */
+/** Claims the undoable effects of these calls ("Claimed once"), last one first ("Reverse order"). */
 const take = ({ undos }: LiveRun, calls: ReadonlyArray<CallFacts>, keys?: ReadonlySet<string>): ReadonlyArray<Item> => {
   const items: Array<Item> = []
   for (const call of calls)
@@ -384,7 +390,10 @@ const mayNotRunAgain = (run: Run, { history, spec, stop }: CallFacts): boolean =
 
 const actsAtStart = ({ commit }: Contract.Data): boolean => commit === "atStart"
 
-/** The keys of the effects that this run is making. If another owner undoes one, this owner repeats the undo (O1). */
+/**
+ * The keys of the effects that this run is making. If another owner undoes one, this owner repeats the undo ("The new
+ * owner decides").
+ */
 export const keysInFlight = (run: Run): ReadonlyArray<string> =>
   run.calls.values().flatMap(({ history, isRunning, spec }) => {
     if (!isRunning || history.orphan === "notBegun") return []

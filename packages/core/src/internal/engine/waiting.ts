@@ -7,7 +7,7 @@
  * While a child run is busy, its caller keeps the permit of its own run, so `concurrency` still limits the callers. It
  * releases the permits of the session, so a tree of runs never waits for itself.
  *
- * - **I11 Waiting costs no permit.** An attempt receives each answer once it has permits again.
+ * - **Waiting costs no permit.** An attempt receives each answer once it has permits again.
  */
 import * as Effect from "effect/Effect"
 import * as Decision from "../../Decision.ts"
@@ -24,7 +24,7 @@ export const opened = (live: LiveRun, node: number, id: string): void => {
   rest(live, node)
 }
 
-/** Removes an open question. Calls `then` once the call has its permits again (I11). */
+/** Removes an open question. Calls `then` once the call has its permits again ("Waiting costs no permit"). */
 export const closed = (live: LiveRun, node: number, id: string, then: () => void): void => {
   const waits = live.waitsOf(node)
   waits.open.delete(id)
@@ -102,7 +102,7 @@ export const release = (live: LiveRun, node: number): void => {
 export const arm = (live: LiveRun, due: Due): void => {
   const { engine, run } = live
   const elapsed = () => {
-    // the timer may have been paused or armed again (T2)
+    // the timer may have been paused or armed again ("Never cancelled")
     if (run.due.get(due.node) === due && !live.isOver) live.push({ type: due.type, node: due.node })
   }
   engine.after(Math.max(0, due.at - engine.age()), elapsed, live)
@@ -216,7 +216,7 @@ export const stopChildren = (live: LiveRun, attempt: Attempt): void => {
   for (const child of [...live.childrenOf(attempt)]) child.requestStop(reasonForChildren(attempt))
 }
 
-/** A child run begins: while it is open, its caller needs no permit of the session (invariant A3). */
+/** A child run begins: while it is open, its caller needs no permit of the session ("Waiting costs no permit"). */
 export const childHasBegun = (live: LiveRun, { spec: { index } }: Attempt): void => {
   if (live.run.lines?.isAtFront(index) === true) live.push({ type: "yields", node: index })
   // a handler that was queued for that permit continues in the next tick, before the child run can close

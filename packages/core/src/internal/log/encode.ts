@@ -27,7 +27,7 @@ export interface Turn {
   readonly run?: string
 }
 
-/** All events of one run in one instant, with the calls that they start (invariant I6). */
+/** All events of one run in one instant, with the calls that they start ("Starts are recorded"). */
 export interface Part extends Compared {
   /** The place of the run. */
   readonly run: string

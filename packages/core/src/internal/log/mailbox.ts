@@ -2,8 +2,8 @@
  * Messages to stored programs. The mailbox owns a message until the program takes it, and stores it in the
  * log. A `Mailbox` owns the read position of one program. This module also tracks the programs that run here.
  *
- * - **M1 One message per number.** Numbers start at 1. A sender that loses the race for one tries the next.
- * - **M2 Taken once, in order.** The program is offered only the messages after the last one that it took.
+ * - **One message per number.** Numbers start at 1. A sender that loses the race for one tries the next.
+ * - **Taken once, in order.** The program is offered only the messages after the last one that it took.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -55,7 +55,7 @@ const remember = (log: Log, id: string, number: number): void => {
   if (ofLog.size > maxRemembered) ofLog.delete(oldest!)
 }
 
-/** Appends a message, and returns its number (M1). */
+/** Appends a message, and returns its number ("One message per number"). */
 export const send = (log: Log, id: string, content: Json): Effect.Effect<number, LogError> => {
   const postFrom = (number: number): Effect.Effect<number, LogError> =>
     Effect.flatMap(log.post(id, mailOf({ number, content })), (isFirst) =>
@@ -101,7 +101,7 @@ export class Mailbox {
     this.clock = clock
   }
 
-  /** The messages that the program has not taken, in order (M2). */
+  /** The messages that the program has not taken, in order ("Taken once, in order"). */
   readonly waiting: Effect.Effect<ReadonlyArray<Message>> = Effect.suspend(() => {
     this.hasMail.closeUnsafe()
     return Effect.map(this.guarded(this.log.mail), (mail) =>
@@ -112,7 +112,7 @@ export class Mailbox {
     )
   })
 
-  /** Claims the waiting messages, so that no parallel branch gets them too (M2). */
+  /** Claims the waiting messages, so that no parallel branch gets them too ("Taken once, in order"). */
   readonly take: Effect.Effect<ReadonlyArray<Message>> = Effect.map(this.waiting, (messages) => {
     // another branch may have claimed some since `waiting` read them
     const own = messages.filter(({ number }) => number > this.last)

@@ -298,7 +298,7 @@ export const namesOf = ({ typical }: Compiled): Readonly<Record<string, string>>
 
 // ---- names
 
-/** The names of a run (invariant I14). */
+/** The names of a run ("Place is identity"). */
 export interface Identity {
   /** The place of the run in its session: the path of its caller, the attempt and a number. No other run of the log has the same. */
   readonly place: string

@@ -1,11 +1,11 @@
 /**
  * Any process can reply to a stored question through the mailbox. `Replies` owns the replies that the session's owner
- * has read from there, until it delivers them to the board. M1 and M2 in `log/mailbox.ts` cover messages.
+ * has read from there, until it delivers them to the board. The rules in `log/mailbox.ts` cover messages.
  *
- * - **M3 The first reply wins.** The mailbox accepts one reply per question, so we post local replies there too.
- * - **M4 No stale replies.** A reply must match both the id of its question and the time at which it was asked.
- * - **M5 Stored before removed.** A reply leaves the mailbox only after the log is flushed.
- * - **M6 Judged when posted.** The mailbox accepts no reply to an overdue question. A reply that it holds came in time.
+ * - **The first reply wins.** The mailbox accepts one reply per question, so we post local replies there too.
+ * - **No stale replies.** A reply must match both the id of its question and the time at which it was asked.
+ * - **Stored before removed.** A reply leaves the mailbox only after the log is flushed.
+ * - **Judged when posted.** The mailbox accepts no reply to an overdue question. A reply that it holds came in time.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -99,7 +99,7 @@ export class Replies {
     return this.mail.has(question)
   }
 
-  /** Posts and delivers a local reply. Returns `false` if another reply came first (M3). */
+  /** Posts and delivers a local reply. Returns `false` if another reply came first ("The first reply wins"). */
   reply(question: Question, reply: Mail["reply"], isOver: () => boolean): Effect.Effect<boolean, QuestionError> {
     const why = whyClosed(question, this.now())
     if (why !== undefined) return refuse(why)
@@ -146,13 +146,13 @@ export class Replies {
     const wake = board.askerOf(question)?.wake
     if (wake !== undefined) return wake()
     this.mail.delete(question)
-    // the question may have been asked again since (M4)
+    // the question may have been asked again since ("No stale replies")
     const refused = ({ message }: QuestionError) => Effect.sync(() => board.askerOf(question)?.refused?.(message))
     if (mail.askedAt === askedAt) Effect.runSync(Effect.catch(board.reply(question, mail.reply), refused))
-    // the reply has delayed the expiry, but may have been unusable (M6)
+    // the reply has delayed the expiry, but may have been unusable ("Judged when posted")
     board.expire(question, this.now())
     const isUsed = !board.isOpen(question)
-    // flush first, so that a crash cannot lose the reply (M5)
+    // flush first, so that a crash cannot lose the reply ("Stored before removed")
     const dropping = Effect.runFork(Effect.andThen(this.flush, this.log.drop(mail, isUsed)))
     this.dropping.add(dropping)
     dropping.addObserver(() => this.dropping.delete(dropping))

@@ -6,9 +6,9 @@
  *
  * `Overtaken` owns the effects that have ended since the log last confirmed this process as its owner.
  *
- * - **O1 The new owner decides.** We repeat an undo only if it is the last thing that the log says about its effect.
- * - **O2 Nothing is stored.** The log belongs to the new owner (invariant I7), so a repetition that fails is only a warning.
- * - **O3 No overtaking within a process.** A later owner waits for calls that were left behind here, and does not repeat their undos.
+ * - **The new owner decides.** We repeat an undo only if it is the last thing that the log says about its effect.
+ * - **Nothing is stored.** The log belongs to the new owner ("One writer"), so a repetition that fails is only a warning.
+ * - **No overtaking within a process.** A later owner waits for calls that were left behind here, and does not repeat their undos.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -18,7 +18,7 @@ import type { Acted, Late } from "../engine/programHost.ts"
 import { bounded } from "../engine/timers.ts"
 import { journalIn } from "./readLog.ts"
 
-/** The calls that were left behind in this process, each with its session (rule O3). */
+/** The calls that were left behind in this process, each with its session ("No overtaking within a process"). */
 const leftBehind = new WeakMap<Log, Map<Late, string>>()
 
 export class Overtaken {
@@ -87,7 +87,10 @@ export class Overtaken {
     for (const acted of this.unconfirmed) this.repeat(acted)
   }
 
-  /** Reads which effects the log lists as undone (O1). Effects that end together share one read, because it replays the whole log. */
+  /**
+   * Reads which effects the log lists as undone ("The new owner decides"). Effects that end together share one read,
+   * because it replays the whole log.
+   */
   private readonly readUndone = Effect.gen({ self: this }, function* () {
     yield* Effect.ensuring(
       Effect.yieldNow,
@@ -108,7 +111,7 @@ export class Overtaken {
     this.nextReads.set(limits.undo, read)
     const repeated = Effect.flatMap(Fiber.join(read), (keys) => (keys.has(key) ? Effect.scoped(undo()) : Effect.void))
     const checked = Effect.map(Effect.exit(bounded(repeated, limits.undo)), (exit) => {
-      // we can no longer write to the log (O2)
+      // we can no longer write to the log ("Nothing is stored")
       if (exit._tag === "Failure" || exit.value._tag === "None")
         live.warn(spec, `may have acted after the new owner of its session undid it: check the change ${key}`)
     })

@@ -1,11 +1,11 @@
 /**
  * `Program` owns the log and the open runs of a stored program while it runs in this process.
  *
- * - **X1 A halt is final.** After a log failure, a takeover or a divergence, nothing more is appended.
- * - **X2 Suspend only when idle.** Every open run except pauses must be idle, and no request to the log may be
+ * - **A halt is final.** After a log failure, a takeover or a divergence, nothing more is appended.
+ * - **Suspend only when idle.** Every open run except pauses must be idle, and no request to the log may be
  *   pending. We check the mailbox first.
- * - **X3 A handover starts nothing.** Running work gets time to end, and the rest is left to the next owner.
- * - **X4 The result is final.** A fiber may outlive its program. We store the fiber's runs so that they happen only
+ * - **A handover starts nothing.** Running work gets time to end, and the rest is left to the next owner.
+ * - **The result is final.** A fiber may outlive its program. We store the fiber's runs so that they happen only
  *   once, but a replay does not wait for them, and they do not change the status.
  */
 import * as Clock from "effect/Clock"
@@ -53,7 +53,10 @@ import { quarantineIn, writeEvent } from "./shared.ts"
 
 export type End = Suspended | Diverged | LogError
 
-/** The state of a handover (X3). It lasts beyond the end of the program, because undos may still be running. */
+/**
+ * The state of a handover ("A handover starts nothing"). It lasts beyond the end of the program, because undos may
+ * still be running.
+ */
 interface Handover {
   /** Ends each request that was left to the next owner. */
   readonly postponed: Array<() => void>
@@ -123,13 +126,13 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   private fanouts = 0
   private seq: number
   private isLookingForMail = false
-  /** How many requests to the log, results and nested stored programs are pending (X2). */
+  /** How many requests to the log, results and nested stored programs are pending ("Suspend only when idle"). */
   private busy = 0
   private later: Fiber.Fiber<void> | undefined
   private lastChance: Fiber.Fiber<void> | undefined
   private state: State = { _tag: "running" }
   private stop: Stop = { _tag: "none" }
-  /** The stored status, once the program has exited in this process (X4). */
+  /** The stored status, once the program has exited in this process ("The result is final"). */
   status: Status = "open"
 
   constructor(
@@ -372,7 +375,9 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     this.leave(new Diverged({ run, why }))
   }
 
-  /** Halts the program (X1). In the log this looks like a crash, so the next owner continues from here. */
+  /**
+   * Halts the program ("A halt is final"). In the log this looks like a crash, so the next owner continues from here.
+   */
   leave(why: string | End): void {
     const isEnd = typeof why !== "string"
     this.endAs("halted")
@@ -382,7 +387,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     this.turnsOf(undefined).end()
   }
 
-  /** A halted program stays halted (X1). */
+  /** A halted program stays halted ("A halt is final"). */
   private endAs(_tag: "ended" | "halted"): void {
     if (!this.isHalted) this.state = { _tag, handover: this.state.handover }
   }
@@ -417,7 +422,10 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     if (this.hasAppended && this.open.size > 0) this.append([], this.engine.instant())
   }
 
-  /** Leaves the session to its next owner (X3). Attempts that take longer than `millis` to end become orphans. */
+  /**
+   * Leaves the session to its next owner ("A handover starts nothing"). Attempts that take longer than `millis` to end
+   * become orphans.
+   */
   handOver(running: Fiber.Fiber<unknown, unknown>, millis: number): Effect.Effect<void> {
     const handover: Handover = { postponed: [] }
     this.state = { _tag: this.state._tag === "running" ? "handingOver" : this.state._tag, handover }
@@ -522,7 +530,10 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     if (!this.isEnding) Effect.runFork(this.replies.look).addObserver(then)
   }
 
-  /** If all runs are idle, checks the mailbox. Without a reply, keeps polling or suspends the session (X2). */
+  /**
+   * If all runs are idle, checks the mailbox. Without a reply, keeps polling or suspends the session ("Suspend only
+   * when idle").
+   */
   idle(): void {
     if (this.isLookingForMail || this.isHandingOver || !this.isIdle) return
     this.isLookingForMail = true
@@ -570,8 +581,9 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
 const sleep = ({ clock }: Engine, millis: number) => Effect.suspend(() => clock.sleep(Duration.millis(millis)))
 
 /**
- * A handler repeats its pauses, so it may take as long as `before` to reach a stored request (R7). We keep restarting
- * its timeout meanwhile: it cannot report progress while we hold back its results and skip its stored commits.
+ * A handler repeats its pauses, so it may take as long as `before` to reach a stored request ("Commits and questions
+ * take turns too"). We keep restarting its timeout meanwhile: it cannot report progress while we hold back its results
+ * and skip its stored commits.
  */
 const patienceOf = ({ live, own }: Caller, before: number): Effect.Effect<void> => {
   const slack = Math.min(10_000, Math.max(1, live.run.timeoutOf(own.spec) / 2))

@@ -92,7 +92,8 @@ export const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Ef
   })
 
 /**
- * Whether a program has ended for good. An unfinished nested program continues on replay, and takes its turn then (R5).
+ * Whether a program has ended for good. An unfinished nested program continues on replay, and takes its turn then
+ * ("Waits take turns too").
  */
 export const isFinal = (exit: Exit.Exit<unknown, unknown>): boolean => {
   const error = Option.getOrUndefined(Exit.findErrorOption(exit))

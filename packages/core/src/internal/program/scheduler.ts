@@ -1,7 +1,7 @@
 /**
  * The scheduler of a stored program. It owns a count of pending tasks for the program and for each handler.
  *
- * - **L1 This scheduler only counts.** The parent scheduler still decides when each fiber runs.
+ * - **This scheduler only counts.** The parent scheduler still decides when each fiber runs.
  */
 import * as Fiber from "effect/Fiber"
 import type { Scheduler, SchedulerDispatcher } from "effect/Scheduler"
@@ -23,7 +23,7 @@ export class CountingScheduler implements Scheduler {
     return this.pending.has(ownerPlace)
   }
 
-  /** Only the parent scheduler decides when a fiber yields (L1). */
+  /** Only the parent scheduler decides when a fiber yields ("This scheduler only counts"). */
   shouldYield(fiber: Fiber.Fiber<unknown, unknown>): boolean {
     return this.parent.shouldYield(fiber)
   }

@@ -3,7 +3,7 @@
  *
  * This module owns the process-wide table of non-empty session quarantines.
  *
- * - **G2 A quarantine outlives its run.** The next run of the session reuses it if it still has members.
+ * - **A quarantine outlives its run.** The next run of the session reuses it if it still has members.
  */
 import type * as Fiber from "effect/Fiber"
 import type { Draft } from "../../Journal.ts"
@@ -59,7 +59,7 @@ const occupied = new WeakMap<object, Map<string, Quarantine>>()
 
 /**
  * Makes the quarantine of a session. Its members are also in the parent session's quarantine. If the session's
- * previous quarantine still has members, returns that one instead (G2).
+ * previous quarantine still has members, returns that one instead ("A quarantine outlives its run").
  */
 export const quarantineIn = (
   parent: Quarantine | undefined,

@@ -35,7 +35,7 @@ export interface View {
   readonly effects: ReadonlyArray<KnownEffect>
 }
 
-/** A call as it was when it settled (F1). */
+/** A call as it was when it settled ("Settled is final"). */
 export const asSettled = (run: Run, call: CallFacts): View => ({
   run,
   call,

@@ -1,9 +1,9 @@
 /**
  * A `Recorder` projects the events of one run into its journal. It owns only the journal's first refusal.
  *
- * - **J1 In order.** Records follow the order in which the run applies its events, and carry the time of their tick.
- * - **J2 Writing never throws.** An exception from the journal becomes a refusal.
- * - **J3 A refusal is final.** After it, no handler begins and no effect passes the gate.
+ * - **In order.** Records follow the order in which the run applies its events, and carry the time of their tick.
+ * - **Writing never throws.** An exception from the journal becomes a refusal.
+ * - **A refusal is final.** After it, no handler begins and no effect passes the gate.
  */
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
@@ -101,7 +101,10 @@ export class Recorder implements Trace, Builder {
     return this.source.journal !== unread
   }
 
-  /** Waits until all records are stored, or fails after a refusal (J3). Is `Effect.void` if no wait is needed. */
+  /**
+   * Waits until all records are stored, or fails after a refusal ("A refusal is final"). Is `Effect.void` if no wait is
+   * needed.
+   */
   get kept(): Effect.Effect<void, CallError> {
     return this.refusal === undefined ? this.flushed : this.refused
   }
@@ -118,7 +121,7 @@ export class Recorder implements Trace, Builder {
     try {
       if (this.isRead) this.writeLater(builder, time, node, kind)
     } catch (defect) {
-      // the observer of an attempt must never throw (J2)
+      // the observer of an attempt must never throw ("Writing never throws")
       this.refuse(defect)
     }
   }
@@ -136,7 +139,7 @@ export class Recorder implements Trace, Builder {
     return this.draft(usualFields(this.run, node, kind % kinds, Math.floor(kind / kinds)), time)
   }
 
-  /** Writes a record of the current tick (J1). */
+  /** Writes a record of the current tick ("In order"). */
   private write(fields: Fields<Draft>, time = this.run.now.time): void {
     this.append({ build: () => this.draft(fields, time) }, time)
   }
@@ -311,7 +314,7 @@ export class Recorder implements Trace, Builder {
       case "committed":
         return this.write({ type: "effect.committed", call: id, key })
       case "unknown":
-        // the effect may have been committed before this repetition (F2)
+        // the effect may have been committed before this repetition ("Committed stays committed")
         return this.effect(call, effect)
       case "compensated":
         return this.write({ type: "effect.compensated", call: id, key })

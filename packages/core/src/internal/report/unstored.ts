@@ -3,7 +3,7 @@
  * `Unstored` infers the missing events for a journal that is rebuilt from the log. It tracks the attempts of one run
  * that were started since the last restart.
  *
- * - **S1 No invented ends.** If a process ends without suspending its run, its attempts get no end. They are orphans.
+ * - **No invented ends.** If a process ends without suspending its run, its attempts get no end. They are orphans.
  */
 import type { Event, Note } from "../run/event.ts"
 import type { Run } from "../run/runState.ts"
@@ -36,7 +36,7 @@ export class Unstored {
     else if (event.type === "ended" && event.attempt > attempts) this.end(event.node, "stopped")
   }
 
-  /** Called when the process has ended (S1). */
+  /** Called when the process has ended ("No invented ends"). */
   endProcess(isSuspended: boolean): void {
     for (const node of this.started)
       if (isSuspended || this.run.calls.get(node)!.history.orphan === "notBegun") this.end(node, "stopped")

@@ -2,9 +2,9 @@
  * The effects of a call, as recorded in the log. `Adopted` owns the effects that a call inherits from its child runs.
  * Only `CallFacts` changes them.
  *
- * - **F3 One effect per key.** A later attempt repeats the call's child runs with the same keys, so its effects may
+ * - **One effect per key.** A later attempt repeats the call's child runs with the same keys, so its effects may
  *   replace the earlier ones.
- * - **F4 Undone effects stay listed.** A later attempt may replace an undone effect. If we then learn that the new
+ * - **Undone effects stay listed.** A later attempt may replace an undone effect. If we then learn that the new
  *   effect never happened, we list the undone one again.
  */
 import { isAtOrInside } from "../plan/node.ts"
@@ -32,7 +32,7 @@ export class Adopted {
   private readonly byKey = new Map<string, KnownEffect>()
   private readonly byOrder = new Map<number, KnownEffect>()
   private readonly doubts = new Set<KnownEffect>()
-  /** The undone effects that a repetition has replaced, by key (F4). */
+  /** The undone effects that a repetition has replaced, by key ("Undone effects stay listed"). */
   private readonly undone = new Map<string, KnownEffect>()
 
   get list(): ReadonlyArray<KnownEffect> {
@@ -47,7 +47,7 @@ export class Adopted {
     return this.byOrder.get(order)
   }
 
-  /** Adds an effect, replacing any effect with the same key (F3). */
+  /** Adds an effect, replacing any effect with the same key ("One effect per key"). */
   set(effect: KnownEffect): void {
     const before = this.byKey.get(effect.key)
     if (before?.state === "compensated") this.undone.set(before.key, before)

@@ -2,9 +2,9 @@
  * The events of a run: facts that do not follow from earlier events. Everything else (decisions, starts, stops, undos) follows from them by
  * `Run.apply`.
  *
- * - **I2 Judged once.** We decide what an event means (`acted`, `result`, `effect`) when it happens, and store that. Correcting a contract
+ * - **Judged once.** We decide what an event means (`acted`, `result`, `effect`) when it happens, and store that. Correcting a contract
  *   does not change the past.
- * - **I9 Together or not at all.** Whatever must not be separated by a crash is one event.
+ * - **Together or not at all.** Whatever must not be separated by a crash is one event.
  *
  * `node` is the index of a call or of a policy in the plan of the run.
  */
@@ -29,7 +29,7 @@ export type Refusal = "stop" | "journal" | "budget" | "overloaded" | "denied" | 
 /**
  * The known state of an effect.
  *
- * - `running`: its start is stored and its end is not. After a crash it stays in doubt (invariant I13).
+ * - `running`: its start is stored and its end is not. After a crash it stays in doubt ("In doubt").
  * - `absent`: this attempt changed nothing. An effect that it repeated keeps its earlier state.
  */
 export type EffectState = "running" | "absent" | "committed" | "unknown" | "compensated" | "compensationFailed"

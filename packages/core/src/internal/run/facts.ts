@@ -1,8 +1,8 @@
 /**
- * `CallFacts` owns the state of one call that follows from the log. Only `Run` changes it (invariant I8).
+ * `CallFacts` owns the state of one call that follows from the log. Only `Run` changes it ("Read-only engine").
  *
- * - **F1 Settled is final.** The outcome and the reported effects are fixed when the call settles.
- * - **F2 Committed stays committed.** A repetition that fails or ends in doubt does not weaken a committed effect.
+ * - **Settled is final.** The outcome and the reported effects are fixed when the call settles.
+ * - **Committed stays committed.** A repetition that fails or ends in doubt does not weaken a committed effect.
  */
 import type { Json } from "effect/Schema"
 import type { Amounts, Shortage } from "../../Budget.ts"
@@ -103,7 +103,7 @@ export class CallFacts {
   /** All calls of an instant share one object. */
   startedAt: Instant | undefined
   settledAt: Instant | undefined
-  /** The effects as they were when the call settled. A late undo does not change its report (F1). */
+  /** The effects as they were when the call settled. A late undo does not change its report ("Settled is final"). */
   reported: ReadonlyArray<KnownEffect> | undefined
   /** The outcome of a settled call. Absent for a success, which follows from the end of the call. */
   private concluded: Conclusion | undefined
@@ -165,7 +165,7 @@ export class CallFacts {
     return { outcome: { _tag: "Succeeded", value: end.value } }
   }
 
-  /** Fixes the outcome (F1). */
+  /** Fixes the outcome ("Settled is final"). */
   settle(now: Instant): void {
     const { attempts, effects, end, history, stop } = this
     this.settledAt = now
@@ -427,7 +427,7 @@ export class Calls {
   }
 }
 
-/** Keeps a committed effect committed when its repetition ends in doubt (F2). */
+/** Keeps a committed effect committed when its repetition ends in doubt ("Committed stays committed"). */
 const strongest = ({ before }: KnownEffect, state: KnownEffect["state"]): KnownEffect["state"] =>
   before === "committed" && state === "unknown" ? before : state
 
@@ -446,7 +446,9 @@ export const actedOf = (
   return acted
 }
 
-/** Adds the one effect of a tool that commits at start. An earlier commit stays committed (F2). */
+/**
+ * Adds the one effect of a tool that commits at start. An earlier commit stays committed ("Committed stays committed").
+ */
 export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact): Array<KnownEffect> => {
   const known = own.find(({ ordinal }) => ordinal === 0)
   const before = known?.state ?? "absent"
@@ -456,7 +458,10 @@ export const withImplicit = (own: ReadonlyArray<KnownEffect>, effect: EffectFact
   return [{ ...known, ...effect, hasValue, before, state, isTold: false }, ...own.slice(known === undefined ? 0 : 1)]
 }
 
-/** Treats a running effect as unknown, for callers that cannot wait for its end. An earlier commit stays committed (F2). */
+/**
+ * Treats a running effect as unknown, for callers that cannot wait for its end. An earlier commit stays committed
+ * ("Committed stays committed").
+ */
 export const asSeen = (effect: KnownEffect): KnownEffect =>
   effect.state === "running" ? { ...effect, state: strongest(effect, "unknown"), isTold: false } : effect
 
@@ -470,7 +475,7 @@ export interface Compared {
   readonly agreeErrors?: ReadonlyArray<readonly [quorum: number, error: Json, child: number]>
 }
 
-/** Compares results once (invariant I2). On replay, `agree` may have changed, and some values survive only as JSON. */
+/** Compares results once ("Judged once"). On replay, `agree` may have changed, and some values survive only as JSON. */
 export class Agreements {
   /** The error thrown by each quorum's `agree` function, keyed by the quorum's node. */
   readonly errors = new Map<number, unknown>()

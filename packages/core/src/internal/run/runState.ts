@@ -3,11 +3,11 @@
  *
  * `apply` takes all events of one instant and returns commands: what to stop, undo, start and resume. The engine carries them out.
  *
- * - **I1 Pure.** `apply` reads its state and its events: no clock, no contract, no other run. Replaying the log gives the live state after
+ * - **Pure.** `apply` reads its state and its events: no clock, no contract, no other run. Replaying the log gives the live state after
  *   every tick. The state is updated in place.
- * - **I3 Sorted.** The events of an instant are sorted before they are applied, so the order of their arrival does not count.
- * - **I6 Starts are recorded.** A replay has to derive the same starts.
- * - **I8 Read-only engine.** Only this module and `facts.ts` change the state of a `Run`. The engine sets nothing
+ * - **Sorted.** The events of an instant are sorted before they are applied, so the order of their arrival does not count.
+ * - **Starts are recorded.** A replay has to derive the same starts.
+ * - **Read-only engine.** Only this module and `facts.ts` change the state of a `Run`. The engine sets nothing
  *   but the run's observers, `trace` and `steps`.
  */
 import * as Equal from "effect/Equal"
@@ -123,7 +123,7 @@ export class Run {
     return commands
   }
 
-  /** Applies all events of one instant. Sorts them in place (I3), so they are stored in the order applied. */
+  /** Applies all events of one instant. Sorts them in place ("Sorted"), so they are stored in the order applied. */
   apply(events: Array<Event>, now: Instant): Commands {
     this.now = now
     const commands = (this.commands = new Commands())

@@ -1,9 +1,9 @@
 /**
  * `Fanouts` owns the single slot of a session. A fan-out holds the slot, or a pending replan reserves it.
  *
- * - **P1 One at a time.** A fan-out takes the slot in one synchronous step, and releases it after its drain.
- * - **P2 The last one counts.** Of several replans and cancels that wait for the same drain, only the last proceeds.
- * - **P3 The first reason stays.** A fan-out is stopped once, even if it has not begun yet.
+ * - **One at a time.** A fan-out takes the slot in one synchronous step, and releases it after its drain.
+ * - **The last one counts.** Of several replans and cancels that wait for the same drain, only the last proceeds.
+ * - **The first reason stays.** A fan-out is stopped once, even if it has not begun yet.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -22,7 +22,7 @@ export interface SessionFanout {
 
 export class Fanouts {
   current: SessionFanout | undefined
-  /** Grows with each `replan` and `cancel` (P2). */
+  /** Grows with each `replan` and `cancel` ("The last one counts"). */
   private turn = 0
   private lastTurn: "replan" | "cancel" = "replan"
   /** The turn of the pending replan. */
@@ -44,7 +44,10 @@ export class Fanouts {
       : new Busy({ runId })
   }
 
-  /** Reserves the slot for a replan. `refusal` says whether it was superseded (P2); `giveUp` ends the reservation. */
+  /**
+   * Reserves the slot for a replan. `refusal` says whether it was superseded ("The last one counts"); `giveUp` ends the
+   * reservation.
+   */
   replan(): { readonly refusal: () => Reason | undefined; readonly giveUp: () => void } {
     const turn = ++this.turn
     this.lastTurn = "replan"
@@ -63,7 +66,7 @@ export class Fanouts {
     this.pending = undefined
   }
 
-  /** Holds the slot until `running` ends (P1). */
+  /** Holds the slot until `running` ends ("One at a time"). */
   take<A, E>(running: (fanout: SessionFanout) => Effect.Effect<A, E>): Effect.Effect<A, E> {
     const fanout: SessionFanout = { over: Deferred.makeUnsafe<void>(), live: undefined, stop: undefined }
     this.current = fanout
@@ -77,7 +80,7 @@ export class Fanouts {
   }
 }
 
-/** Asks a fan-out to stop (P3). */
+/** Asks a fan-out to stop ("The first reason stays"). */
 export const stop = (fanout: SessionFanout, reason: StopReason): void => {
   fanout.stop ??= reason
   fanout.live?.requestStop(reason)

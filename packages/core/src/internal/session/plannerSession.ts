@@ -2,12 +2,12 @@
  * A session runs the fan-outs of one planner, one at a time (`fanouts.ts`). `PlannerSession` owns their epoch, budget, permits,
  * quarantine and reports.
  *
- * - **E1 Check before stopping.** A replan stops the running fan-out only after the new plan has passed `check`.
- * - **E2 Quarantine blocks.** No new fan-out starts while left-behind work may still act, unless `despite` names it.
- * - **E3 Refusals replay.** A stored session logs each refusal that depends on the moment, under the number of its
+ * - **Check before stopping.** A replan stops the running fan-out only after the new plan has passed `check`.
+ * - **Quarantine blocks.** No new fan-out starts while left-behind work may still act, unless `despite` names it.
+ * - **Refusals replay.** A stored session logs each refusal that depends on the moment, under the number of its
  *   request. A replay refuses the same requests. If a changed tool would make both a plan and its fallback run, the
  *   program has diverged.
- * - **E4 One user.** Only the program's own code may use its session, because a replay may skip any other code. While a
+ * - **One user.** Only the program's own code may use its session, because a replay may skip any other code. While a
  *   part runs, only that part may use the session, because a replay skips all fan-outs that ran during the part.
  */
 import * as Cause from "effect/Cause"
@@ -76,7 +76,7 @@ export class PlannerSession {
   private parts = 0
   /** How often `receive` was called. */
   private receives = 0
-  /** The places of the program or part that may use the session now (E4). Absent outside a stored program. */
+  /** The places of the program or part that may use the session now ("One user"). Absent outside a stored program. */
   private places: Places | undefined
   private isClosed = false
 
@@ -195,7 +195,7 @@ export class PlannerSession {
     })
   }
 
-  /** Throws unless this fiber runs the program or part that may use the session now (E4). */
+  /** Throws unless this fiber runs the program or part that may use the session now ("One user"). */
   private mustBeReplayed(fiber: Fiber.Fiber<unknown, unknown>): void {
     if (this.places !== undefined && programOf(fiber)?.places !== this.places)
       throw new Error(
@@ -240,7 +240,7 @@ export class PlannerSession {
   private replan(plan: Plan.Any, options: FanoutOptions & { readonly reason?: string }): Launched {
     const { despite = [], reason = "replaced by a new plan" } = options
     return Effect.uninterruptibleMask((restore) =>
-      // a plan that cannot run stops nothing (E1)
+      // a plan that cannot run stops nothing ("Check before stopping")
       Effect.flatMap(this.check(plan, options), (request) => {
         if (this.isSuspended) return Effect.interrupt
         const fanout = this.fanouts.current
@@ -252,9 +252,10 @@ export class PlannerSession {
         }
         const drained = fanout === undefined ? Effect.void : restore(Deferred.await(fanout.over))
         const launched = Effect.withFiber((fiber) => {
-          // end the reservation now, or a replayed refusal would block the slot while it waits for its turn (E3)
+          // end the reservation now, or a replayed refusal would block the slot while it waits for its turn ("Refusals
+          // replay")
           turn.giveUp()
-          // the session may have closed meanwhile, or a part may have begun (E4)
+          // the session may have closed meanwhile, or a part may have begun ("One user")
           const refusal = this.refusalFor(fiber)
           return refusal === undefined ? this.launch(request, turn.refusal(), plan, options, restore) : refuse(refusal)
         })
@@ -302,7 +303,9 @@ export class PlannerSession {
     })
   }
 
-  /** Takes the slot at once (P1), and returns the Effect that runs the plan. Only the run is interruptible. */
+  /**
+   * Takes the slot at once ("One at a time"), and returns the Effect that runs the plan. Only the run is interruptible.
+   */
   private launch(
     request: number,
     slotRefusal: Refused.Reason | undefined,
@@ -333,7 +336,10 @@ export class PlannerSession {
     })
   }
 
-  /** Refuses a fan-out if left-behind work may still act (E2), or if the session is out of time or fan-outs. */
+  /**
+   * Refuses a fan-out if left-behind work may still act ("Quarantine blocks"), or if the session is out of time or
+   * fan-outs.
+   */
   private hindrance(leftBehind: ReadonlyArray<LeftBehind>): Refused.Reason | undefined {
     if (this.isPast(this.epoch + 1)) return undefined
     if (leftBehind.length > 0) return new Refused.NotDrained({ leftBehind })
@@ -346,7 +352,7 @@ export class PlannerSession {
     return calls.length === 0 ? undefined : new Refused.LoopDetected({ calls })
   }
 
-  /** Whether an earlier process refused this request. If so, a replay must give the same reason (E3). */
+  /** Whether an earlier process refused this request. If so, a replay must give the same reason ("Refusals replay"). */
   private wasRefused(request: number): boolean {
     const { storage } = this.engine
     const place = this.placeOfRefusal(request)
@@ -356,7 +362,7 @@ export class PlannerSession {
     )
   }
 
-  /** The place for the refusal of a request (E3). */
+  /** The place for the refusal of a request ("Refusals replay"). */
   private placeOfRefusal(request: number): string {
     return `${this.place}.refused${request}`
   }
@@ -383,7 +389,8 @@ export class PlannerSession {
       return refuse(loop)
     }
     this.epoch++
-    // we look up refusals by request number, so catch up with the log if the program skipped a request after `begun` (E3)
+    // we look up refusals by request number, so catch up with the log if the program skipped a request after `begun`
+    // ("Refusals replay")
     this.requests = Math.max(this.requests, live.run.opening.session?.request ?? 0)
     fanout.live = live
     if (overridden.length > 0) this.write({ type: "session.overridden", leftBehind: overridden.map(({ id }) => id) })
@@ -412,7 +419,7 @@ export class PlannerSession {
     })
   }
 
-  /** Ends the program if a deployment has made a stored plan invalid, or a refused plan valid (E3). */
+  /** Ends the program if a deployment has made a stored plan invalid, or a refused plan valid ("Refusals replay"). */
   private compareWithLog(request: number, place: string, prepared: Exit.Exit<LiveRun, PlanError>): void {
     const storage = this.engine.storage!
     const turns = storage.turnsOf(this.shared.caller)
@@ -466,7 +473,7 @@ export class PlannerSession {
 type Failure = FanoutError<unknown> | PlanError | Refused.SessionError
 type Launched = Effect.Effect<unknown, Failure>
 
-/** Marks the refusal of a replan that has stopped nothing (E1). */
+/** Marks the refusal of a replan that has stopped nothing ("Check before stopping"). */
 const early = "~early"
 
 const refuse = (reason: Refused.Reason): Effect.Effect<never, Refused.SessionError> =>

@@ -1,10 +1,10 @@
 /**
  * Limits for planners that never give up. `Loops` owns the failure counts of a session, `paceOf` its retry tokens.
  *
- * - **K1 Same call, same error.** A count grows only while a tool fails in the same way with equal parameters. A
+ * - **Same call, same error.** A count grows only while a tool fails in the same way with equal parameters. A
  *   success or a different error resets it.
- * - **K2 Replanning is retrying.** A failed call that is planned again costs a token, as a retry does.
- * - **K3 A change lifts the guard.** After a successful call that changed something, or a new message of a person, the same call may end
+ * - **Replanning is retrying.** A failed call that is planned again costs a token, as a retry does.
+ * - **A change lifts the guard.** After a successful call that changed something, or a new message of a person, the same call may end
  *   differently. So all counts start again. The retry tokens stay as they are.
  */
 import type { Shortage } from "../../Budget.ts"
@@ -76,7 +76,10 @@ export class Loops {
     return this.tools.has(spec.tool.name) ? this.failures.get(keyOf(spec)) : undefined
   }
 
-  /** Records a settled call (K1). Calls that were stopped, never started, or held back by a guard do not count. */
+  /**
+   * Records a settled call ("Same call, same error"). Calls that were stopped, never started, or held back by a guard
+   * do not count.
+   */
   note({ attempts, conclusion, reported = [], spec }: CallFacts, rules: Rules): void {
     const { outcome } = conclusion!
     // an early log lacks its refusals, so a replay has to find them again
@@ -108,7 +111,7 @@ const fullest = 100
 
 /**
  * Limits retries in proportion to calls, so that we do not hammer a broken dependency. Each tool has a token bucket: a
- * call adds `ratio` tokens, and a retry takes one (K2).
+ * call adds `ratio` tokens, and a retry takes one ("Replanning is retrying").
  */
 export const paceOf = (ratio: number, loops: Loops): Pace => {
   const tokens = new Map<string, number>()

@@ -2,9 +2,9 @@
  * `Telemetry` owns the spans of a run, and derives them from its journal records. `SessionSpan` owns the span of a
  * session. Both exist only if the owner has a tracer.
  *
- * - **Y1 Tracing only observes.** A tracer that throws loses spans, and changes nothing else.
- * - **Y2 A stop is not an error.** A stopped attempt or an interrupted session does not fail its span.
- * - **Y3 Content is opt-in.** Spans carry arguments and results only with `RecordContent`.
+ * - **Tracing only observes.** A tracer that throws loses spans, and changes nothing else.
+ * - **A stop is not an error.** A stopped attempt or an interrupted session does not fail its span.
+ * - **Content is opt-in.** Spans carry arguments and results only with `RecordContent`.
  */
 import * as Cause from "effect/Cause"
 import type { Clock } from "effect/Clock"
@@ -43,7 +43,7 @@ export class Telemetry {
   private readonly clock: Clock
   private readonly services: Context.Context<never>
   private readonly tracer: Tracer.Tracer
-  /** Guards every attribute that holds arguments or results (Y3). */
+  /** Guards every attribute that holds arguments or results ("Content is opt-in"). */
   private readonly recordsContent: boolean
   private root: Tracer.Span | undefined
   private readonly calls = new Map<string, OpenCall>()
@@ -63,7 +63,9 @@ export class Telemetry {
     this.recordsContent = fiber.getRef(RecordContent)
   }
 
-  /** Wraps a journal so that each record also updates the spans, until the first exception (Y1). */
+  /**
+   * Wraps a journal so that each record also updates the spans, until the first exception ("Tracing only observes").
+   */
   around(journal: Journal): Journal {
     return {
       ...journal,
@@ -187,7 +189,7 @@ export class Telemetry {
     const span = this.attempts.get(call)
     this.attempts.delete(call)
     span?.attribute(attributes.attemptResult, result)
-    // a stop is not an error (Y2)
+    // a stop is not an error ("A stop is not an error")
     const isError = result !== "success" && result !== "stopped"
     if (isError) span?.attribute(attributes.error, result)
     span?.end(this.now, isError ? failWith(error ?? result) : Exit.void)
@@ -268,7 +270,7 @@ export class SessionSpan {
     })
   }
 
-  /** An interruption is not an error (Y2). */
+  /** An interruption is not an error ("A stop is not an error"). */
   end(status: string, exit: Exit.Exit<unknown, unknown>): void {
     this.safely(() => {
       const isError = Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)
@@ -282,7 +284,7 @@ export class SessionSpan {
     try {
       report()
     } catch {
-      // the session does not depend on its tracer (Y1)
+      // the session does not depend on its tracer ("Tracing only observes")
     }
   }
 }

@@ -7,6 +7,7 @@ import { noUnboundedFanOut } from "./noUnboundedFanOut.ts"
 import { noUngatedWrite } from "./noUngatedWrite.ts"
 import { noUnownedFanOut } from "./noUnownedFanOut.ts"
 import { noUnsafeRetry } from "./noUnsafeRetry.ts"
+import { preferAdapter } from "./preferAdapter.ts"
 import { requireContract } from "./requireContract.ts"
 
 export const rules: ReadonlyArray<Rule> = [
@@ -18,5 +19,6 @@ export const rules: ReadonlyArray<Rule> = [
   noUnboundedFanOut,
   noUngatedWrite,
   noUnownedFanOut,
+  preferAdapter,
   requireContract
 ]

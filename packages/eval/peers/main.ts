@@ -22,6 +22,7 @@ const helpers = [
   "langchain-shared.ts",
   "main.ts",
   "install.ts",
+  "overhead.ts",
   "resolve.ts",
   "toolscope-langchain-shared.ts",
   "toolscope-shared.ts"

@@ -53,6 +53,8 @@ export interface TurnState {
   readonly abandon: AbortSignal | undefined
   /** The attempt that made these calls itself. */
   readonly inside?: ExecuteContext | undefined
+  /** The framework reads no result before all calls have ended. */
+  readonly isReadAtEnd?: boolean | undefined
   /** Called when the turns before this one have ended. */
   readonly onStart?: () => void
   readonly paths: Map<Member, string>
@@ -75,6 +77,7 @@ export class Conversation {
   private readonly toolOf: (name: string) => Tool
   private readonly options: TurnOptions
   private running: Running | undefined
+  private isListening = false
   /** Resolves when every turn that was requested has ended. */
   private last: Promise<unknown> | undefined
 
@@ -82,7 +85,6 @@ export class Conversation {
     this.session = session
     this.toolOf = toolOf
     this.options = options
-    void this.giveAsTheySettle()
   }
 
   /** Gives each member its result. Rejects if the turn is refused as a whole: {@link refusalOf} phrases that error. */
@@ -137,7 +139,7 @@ export class Conversation {
     plan: Plan,
     calls: ReadonlyArray<Call>,
     byPath: Running["byPath"],
-    { abandon, inside, signal }: TurnState
+    { abandon, inside, isReadAtEnd, signal }: TurnState
   ): Promise<Report> {
     const { concurrency, despite, drain, timeout, undo } = this.options
     const tools = [...new Set(calls.map(({ tool }) => this.toolOf(tool)))]
@@ -145,6 +147,8 @@ export class Conversation {
     if (inside !== undefined) return inside.fanout(plan, settings)
     const left: ReadonlyArray<LeftBehind> = this.session.quarantine.list()
     const isBegun = left.length > 0 && despite?.(left, calls) === true
+    // listening costs about a tenth of a short turn, and a single call settles with its report
+    if (!this.isListening && calls.length > 1 && isReadAtEnd !== true) void this.giveAsTheySettle()
     this.running = { runId: `${this.session.id}.${this.session.epoch() + 1}`, byPath }
     try {
       return await this.session.fanout(plan, isBegun ? { ...settings, despite: left.map(({ id }) => id) } : settings)
@@ -161,6 +165,7 @@ export class Conversation {
   }
 
   private async giveAsTheySettle(): Promise<void> {
+    this.isListening = true
     for await (const { call, runId } of this.session.outcomes) {
       // wait for the report of an undone call: if the plan used its value, the handler itself must have run the undo
       if (runId !== this.running?.runId || hasUndo(call)) continue

@@ -22,6 +22,8 @@ export interface Framework {
   readonly options?: ReadonlyArray<string>
   /** The names of all tools, if they are known. `contracts` and `settings` may then name no others. */
   readonly tools?: ReadonlyArray<string>
+  /** The framework reads no result before all calls of the turn have ended. */
+  readonly isReadAtEnd?: boolean
   /** Changes the contract of a tool, for example to keep an order that the framework promises. */
   readonly contractOf?: (contract: Contract, isStated: boolean) => Contract
 }
@@ -152,6 +154,7 @@ export class Turns {
       keys: this.register(calls),
       signal: anyOf(calls.map(({ request }) => request.signal)),
       abandon: anyOf(calls.map(({ request }) => request.abandon)),
+      isReadAtEnd: this.framework.isReadAtEnd,
       paths: new Map(),
       report: undefined
     }

@@ -89,7 +89,7 @@ export class ToolscopePlugin extends BasePlugin {
 
   constructor(options: Options = {}) {
     super("toolscope")
-    this.turns = new Turns("new ToolscopePlugin()", options, { contractOf: keepingOrder })
+    this.turns = new Turns("new ToolscopePlugin()", options, { contractOf: keepingOrder, isReadAtEnd: true })
     this.options = options
   }
 

@@ -10,15 +10,15 @@ export interface Around {
   readonly run: <A>(inside: Inside, run: () => A) => A
 }
 
-export const makeAround = (): Around => {
-  const storage = makeStorage()
-  return storage === undefined
-    ? { current: () => undefined, run: (_inside, run) => run() }
-    : { current: () => storage.getStore(), run: (inside, run) => storage.run(inside, run) }
-}
+const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
+const hooks = process?.getBuiltinModule?.("node:async_hooks")
+/** One for all conversations: before Node 24, every storage that was ever used slows down every promise of the process. */
+const storage: AsyncLocalStorage<ReadonlyMap<Around, Inside>> | undefined = hooks && new hooks.AsyncLocalStorage()
 
-const makeStorage = (): AsyncLocalStorage<Inside> | undefined => {
-  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
-  const hooks = process?.getBuiltinModule?.("node:async_hooks")
-  return hooks === undefined ? undefined : new hooks.AsyncLocalStorage<Inside>()
+export const makeAround = (): Around => {
+  const around: Around = {
+    current: () => storage?.getStore()?.get(around),
+    run: (inside, run) => (storage === undefined ? run() : storage.run(new Map(storage.getStore()).set(around, inside), run))
+  }
+  return around
 }

@@ -30,7 +30,12 @@ const frameworks: Record<string, () => Promise<readonly [alone: Step, adapted: S
     const step = (calls: number, tools: object) => {
       const asked = each(calls, (i) => ({ type: "tool-call", toolCallId: `c${i}`, toolName: "t", input: `{"i":${i}}` }))
       const doGenerate = [answer("tool-calls", asked), answer("stop", [{ type: "text", text: "done" }])]
-      return generateText({ model: new MockLanguageModelV4({ doGenerate }), tools, prompt: "go", stopWhen: stepCountIs(5) })
+      return generateText({
+        model: new MockLanguageModelV4({ doGenerate }),
+        tools,
+        prompt: "go",
+        stopWhen: stepCountIs(5)
+      })
     }
     return [
       (calls) => step(calls, tools),
@@ -52,7 +57,8 @@ const frameworks: Record<string, () => Promise<readonly [alone: Step, adapted: S
     const tools = [tool(execute, { name: "t", schema })]
     const stepOf = (node: any): Step => {
       let size = 0
-      const asking = () => new AIMessage({ content: "", tool_calls: each(size, (i) => ({ id: `c${i}`, name: "t", args: { i } })) })
+      const asking = () =>
+        new AIMessage({ content: "", tool_calls: each(size, (i) => ({ id: `c${i}`, name: "t", args: { i } })) })
       const graph = new StateGraph(MessagesAnnotation)
         .addNode("model", ({ messages }) => ({ messages: [messages.length > 1 ? new AIMessage("done") : asking()] }))
         .addNode("tools", node)
@@ -75,7 +81,10 @@ const frameworks: Record<string, () => Promise<readonly [alone: Step, adapted: S
     const stepOf = (tool: typeof sdk.tool): Step => {
       const tools = [tool({ name: "t", description: "t", parameters: schema, execute })]
       return (calls) => {
-        const model = new ScriptedModel([each(calls, (i) => functionCall("t", { i }, { callId: `c${i}` })), [assistantMessage("done")]])
+        const model = new ScriptedModel([
+          each(calls, (i) => functionCall("t", { i }, { callId: `c${i}` })),
+          [assistantMessage("done")]
+        ])
         return runner.run(new sdk.Agent({ name: "agent", tools, model }), "go")
       }
     }
@@ -122,13 +131,17 @@ const mean = (times: ReadonlyArray<number>): number => times.reduce((sum, time) 
 
 console.log("| framework | calls | alone | with the adapter | ratio |\n| --- | --- | --- | --- | --- |")
 for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(frameworks)) {
-  if (!Object.hasOwn(frameworks, name)) throw new Error(`unknown framework ${name}; known are ${Object.keys(frameworks).join(", ")}`)
+  if (!Object.hasOwn(frameworks, name))
+    throw new Error(`unknown framework ${name}; known are ${Object.keys(frameworks).join(", ")}`)
   const steps = await frameworks[name]!()
   for (const calls of [5, 100]) {
     const times = steps.map((): Array<number> => [])
-    for (let round = 0; round < rounds; round++) for (const [i, step] of steps.entries()) times[i]!.push(await cpuOf(step, calls))
+    for (let round = 0; round < rounds; round++)
+      for (const [i, step] of steps.entries()) times[i]!.push(await cpuOf(step, calls))
     // the first half warms up
     const [alone, adapted] = times.map((all) => mean(all.slice(rounds / 2))) as [number, number]
-    console.log(`| ${name} | ${calls} | ${alone.toFixed(2)} ms | ${adapted.toFixed(2)} ms | ${(adapted / alone).toFixed(1)} |`)
+    console.log(
+      `| ${name} | ${calls} | ${alone.toFixed(2)} ms | ${adapted.toFixed(2)} ms | ${(adapted / alone).toFixed(1)} |`
+    )
   }
 }

@@ -18,7 +18,8 @@ const storage: AsyncLocalStorage<ReadonlyMap<Around, Inside>> | undefined = hook
 export const makeAround = (): Around => {
   const around: Around = {
     current: () => storage?.getStore()?.get(around),
-    run: (inside, run) => (storage === undefined ? run() : storage.run(new Map(storage.getStore()).set(around, inside), run))
+    run: (inside, run) =>
+      storage === undefined ? run() : storage.run(new Map(storage.getStore()).set(around, inside), run)
   }
   return around
 }

@@ -1,4 +1,3 @@
-
 import type { Rule } from "../rule.ts"
 import { apiOf, type Node, type Source } from "../source.ts"
 
@@ -20,7 +19,8 @@ const loops: ReadonlyArray<Loop> = [
     name: /^ToolNode$/,
     adapter: "@toolscope/langgraph",
     isReplaced: true,
-    message: "This ToolNode leaves its calls running after an abort, and repeats finished ones after an interrupt. Import ToolNode from"
+    message:
+      "This ToolNode leaves its calls running after an abort, and repeats finished ones after an interrupt. Import ToolNode from"
   },
   {
     from: /^langchain$/,
@@ -34,7 +34,8 @@ const loops: ReadonlyArray<Loop> = [
     name: /^Agent(\.create)?$/,
     needs: "tools",
     adapter: "@toolscope/openai-agents",
-    message: "This agent tells its model to try again after a failed call that may have acted. Make its tools with toolscope() of"
+    message:
+      "This agent tells its model to try again after a failed call that may have acted. Make its tools with toolscope() of"
   },
   {
     from: /^@google\/adk$/,
@@ -54,7 +55,8 @@ const loops: ReadonlyArray<Loop> = [
     name: /^((generate|stream)Text|ToolLoopAgent)$/,
     needs: "tools",
     adapter: "@toolscope/ai-sdk",
-    message: "The AI SDK neither limits nor stops the calls of a turn when one fails. Pass the tools through toolscope() of"
+    message:
+      "The AI SDK neither limits nor stops the calls of a turn when one fails. Pass the tools through toolscope() of"
   }
 ]
 
@@ -70,7 +72,8 @@ const hasOption = (options: Node | undefined, name: string): boolean =>
 
 const loopsIn = (source: Source): ReadonlyArray<Loop> =>
   loops.filter(
-    ({ adapter, from, isReplaced }) => [...source.modules].some((module) => from.test(module)) && (isReplaced ?? !source.modules.has(adapter))
+    ({ adapter, from, isReplaced }) =>
+      [...source.modules].some((module) => from.test(module)) && (isReplaced ?? !source.modules.has(adapter))
   )
 
 export const preferAdapter: Rule = {

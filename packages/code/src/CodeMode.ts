@@ -76,10 +76,12 @@ export type Result = typeof Result.Type
  */
 export type Services<T> = T extends Tool.Tool<any, any, any, any, infer R> ? R : never
 
-const setupOf = (tools: ReadonlyArray<Tool.Any>, { sandbox }: Options): Setup => ({
-  tools: new Map(tools.map((one) => [one.name, one])),
-  limits: limitsOf(sandbox)
-})
+const setupOf = (tools: ReadonlyArray<Tool.Any>, { sandbox }: Options): Setup => {
+  // JavaScript itself calls these methods of any object
+  const reserved = tools.find(({ name }) => name === "then" || name === "toJSON")
+  if (reserved !== undefined) throw new TypeError(`a program cannot call a tool named "${reserved.name}": rename it`)
+  return { tools: new Map(tools.map((one) => [one.name, one])), limits: limitsOf(sandbox) }
+}
 
 const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "The program" }) })
 
@@ -91,7 +93,7 @@ const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "
  * against the budgets and limits around it. Under `Session.run`, a program continues in another process with the same results,
  * times and random numbers.
  *
- * Throws a `RangeError` if a limit is invalid, and a `TypeError` if two tools have the same name.
+ * Throws a `RangeError` if a limit is invalid, and a `TypeError` if two tools have the same name, or one is named `then` or `toJSON`.
  *
  * @example
  * ```ts

@@ -30,6 +30,25 @@ describe("a call whose outcome is unknown", () => {
     expect([keys.length, outcomes]).toEqual([2, ["send Unknown inDoubt", "send Refused", "send Succeeded remain"]])
   })
 
+  it("is not repeated with a new token for the same secret", async () => {
+    const token = Schema.Struct({ token: Schema.Redacted(Schema.String) })
+    const handler = () => Effect.succeed({ token: Redacted.make("hunter2") })
+    const tools = [
+      Tool.make("login", { contract: Contract.readOnly, success: token, handler }),
+      Tool.make("send", { contract: acting("never"), parameters: token, timeout: 100, handler: () => Effect.never })
+    ]
+    const { outcomes } = await run(`await retry(3, async () => tools.send(await tools.login()))`, { tools })
+    expect(outcomes).toEqual(["send Unknown inDoubt", "send Refused"])
+  })
+
+  it("stays in doubt when its twin succeeds", async () => {
+    let count = 0
+    const handler = () => (++count === 1 ? Effect.never : Effect.sleep(80))
+    const tools = [Tool.make("send", { contract: acting("never"), timeout: 100, handler })]
+    const code = `await Promise.allSettled([tools.send(), sleep(50).then(() => tools.send())]); await tools.send()`
+    expect([(await run(code, { tools })).error, count]).toEqual([expect.stringMatching(/Refused/), 2])
+  })
+
   it("is what retry reports", async () => {
     const { keys, tools } = hanging(acting("never"))
     const { error } = await run(`await retry(5, () => tools.send({ a: 1, b: 2 }))`, { tools })
@@ -89,11 +108,43 @@ describe("the fan-out around a program", () => {
     ])
   })
 
+  it("fails, and undoes the open block, if a request dies on the host", async () => {
+    const { lines, tools } = world()
+    const Odd = Tool.make("odd", { contract: Contract.readOnly, handler: () => Effect.void })
+    const code = `await atomic(async () => { await tools.hold({ id: "a" }); await describeTools("odd") })`
+    const program = CodeMode.run(code, [...tools, Odd])
+    Object.assign(Odd, { description: undefined })
+    const error = await Effect.runPromise(Effect.flip(program).pipe(inThisThread()) as Effect.Effect<any>)
+    expect([error.message, lines]).toEqual([expect.stringMatching(/the handler died/), ["hold a", "undo a"]])
+  })
+
   it("is made by CodeMode.run, whose error is the program's", async () => {
     const error = await Effect.runPromise(
       Effect.flip(CodeMode.run(`throw new Error("no")`, world().tools)).pipe(inThisThread()) as Effect.Effect<any>
     )
     expect([error._tag, error.message]).toEqual(["CodeError", "line 1: Error: no"])
+  })
+})
+
+describe("the list of calls", () => {
+  it.each([
+    ["a number that JSON lacks", `return JSON.rawJSON("1e999")`],
+    ["a very deep value", `let a = []; for (let i = 0; i < 5000; i++) a = [a]; return a`],
+    ["an error with a false line", `throw Object.assign(new Error(), { stack: " program:" + "9".repeat(30) })`],
+    ["a value that throws when it is read", `return { get a() { return JSON.parse("{") } }`],
+    ["a sleep that got past its check", `Number.isFinite = () => true; await sleep(NaN)`]
+  ])("survives %s", async (_, code) => {
+    const { error = "", outcomes } = await run(`await tools.put(); ${code}`)
+    expect(outcomes).toEqual(["put Succeeded remain"])
+    expect(error).not.toMatch(/Nothing ran/)
+  })
+
+  it("stays short if a name or an error is long, and keeps the warning", async () => {
+    const handler = () => Effect.fail("e".repeat(1e5))
+    const Loud = Tool.make("loud", { contract: Contract.irreversible, failure: Schema.String, handler })
+    const { calls } = await run(`await Promise.allSettled([tools.loud(), tools["x".repeat(1e5)]()])`, { tools: [Loud] })
+    expect(JSON.stringify(calls).length).toBeLessThan(3_000)
+    expect(calls[0].message).toMatch(/e…\. It may have happened/)
   })
 })
 
@@ -130,6 +181,26 @@ describe("data", () => {
       "Refused: get: a secret may only be passed to a parameter that is a secret too"
     ])
     expect(JSON.stringify(call)).not.toContain("hunter2")
+    for (const stale of ["<redacted>", "<redacted #1>"])
+      expect((await run(`await tools.use({ token: "${stale}" })`, { tools: [Use] })).error).toMatch(
+        /stands for no secret/
+      )
+    const joined = `const { token } = await tools.login(); await tools.use({ token: "Bearer " + token })`
+    expect((await run(joined, { tools: [Login, Use] })).error).toMatch(
+      /Refused: use: a secret cannot be part of a text/
+    )
+  })
+
+  it("never becomes an empty object or null on its way out", async () => {
+    const Echo = Tool.make("echo", { ...reads, parameters: Schema.Unknown, handler: Effect.succeed })
+    const code = `const odd = () => [new Error("e"), /a/g, new Map([[1, 2]]).keys(), new Uint8Array(1), new Map([[{ k: 1 }, 2]])]
+      return [odd(), await tools.echo(odd()), await tools.echo({ at: new Date("soon") }).catch(String)]`
+    const shown = ["Error: e", "/a/g", [1], [0], [[{ k: 1 }, 2]]]
+    expect((await run(code, { tools: [Echo] })).value).toEqual([
+      shown,
+      shown,
+      expect.stringMatching(/"at" is an invalid date/)
+    ])
   })
 
   it("hides the place of a handler's bug", async () => {

@@ -49,6 +49,11 @@ describe("a JSON Schema", () => {
     ],
     [{ $ref: "#/$defs/T", $defs: { T: { properties: { next: { $ref: "#/$defs/T" } } } } }, "{ next?: unknown }"],
     [{ $ref: "https://example.com/elsewhere" }, "unknown"],
+    [
+      { properties: { a: { enum: [{ toString: 1 }], default: { toString: 1 } } } },
+      '{ /** @default {"toString":1} */ a?: {"toString":1} }'
+    ],
+    [{ anyOf: [{ enum: [{ toString: 1 }] }] }, '{"toString":1}'],
     [undefined, "unknown"]
   ])("%j", (schema, type) => {
     expect(typeOf(schema)).toBe(type)
@@ -77,6 +82,12 @@ it("only names 200 tools, and lets a program look their types up", async () => {
   expect(description).toMatch(/describeTools[^]*tool_199/)
   const { value } = await run(`return describeTools("tool_1", "invoice")`, { tools })
   expect(value.match(/tool_\d+(?=\(p: )/g)).toEqual(["tool_1", "tool_7"])
+})
+
+it("calls a tool whose name needs an escape, and refuses one that a program could not call", async () => {
+  const named = (name: string) => Tool.make(name, { contract: Contract.readOnly, handler: () => Effect.succeed(1) })
+  expect((await run(String.raw`return tools["a\"b"]()`, { tools: [named('a"b')] })).value).toBe(1)
+  expect(() => CodeMode.tool([named("then")])).toThrow('a program cannot call a tool named "then": rename it')
 })
 
 it("refuses an invalid limit by its name", () => {

@@ -38,6 +38,23 @@ describe("a program gives the same value as in Node", () => {
           .all([1]))
         return out`,
       "a parameter that the body declares again": `async function f(a, g = () => a) { var a; a += 1; return a }; return f(1)`,
+      "an async method after a field without a semicolon": `
+        class A { x = [1]
+          async ["k"]() { return this.x }
+        }
+        return new A().k()`,
+      "the length of an async function, and its arguments": `
+        async function f(a, { b }, c = 1) { return arguments.length }
+        const g = async (a, b, ...rest) => [a, b, rest]
+        return [f.length, g.length, (async x => x).length, await f(1, {}, 3, 4), await g(1), await g(1, 2, 3)]`,
+      "a setter of super, and super in a field": `
+        class A { set v(x) { this.w = x } m() { return 3 } }
+        class B extends A { g = async () => super.m(); async f() { super.v = 1; return this.w } }
+        return [await new B().f(), await new B().g()]`,
+      "sorting names": `
+        const names = ["b", "Zoe", "émile", "B", "a10", "a9", "Eve", "emile", "_x", "a b", "ab"]
+        return [names.toSorted((a, b) => a.localeCompare(b)), names.toSorted((a, b) => a.localeCompare(b, "en", { numeric: true })),
+          "É".localeCompare("e", "en", { sensitivity: "base" })]`,
       "a default that throws": `const f = async ({ a }) => a; return f().catch((e) => e.name)`,
       "the order of jobs": `
         const out = []; const note = (x) => () => void out.push(x)
@@ -78,6 +95,8 @@ describe("is refused with its line before anything runs", () => {
     ["tools.put({ id: 4100200300400500601 })", /cannot hold 4100200300400500601 exactly/],
     ["tools.putt()", /no tool named "putt". Available tools: get, fail, put/],
     ['tools["constructor"]()', /no tool named "constructor"/],
+    ["const { get, putt } = tools", /no tool named "putt"/],
+    ["async () => { await tools.put() }", /never called/],
     ["}), (async () => {", /a brace closes/]
   ])("%s", async (line, message) => {
     const { error, lines, reason } = await run(`await tools.put()\r\n${line}`)
@@ -87,7 +106,26 @@ describe("is refused with its line before anything runs", () => {
   })
 })
 
+it.each([
+  ["async function main() { await tools.put() }", /never called/],
+  ["```ts\nawait tools.put()\n```", /without a Markdown fence/]
+])("refuses a text that would do nothing: %s", async (code, message) => {
+  expect((await run(code)).error).toMatch(message)
+})
+
 describe("the sandbox", () => {
+  it("throws where it could only give a wrong answer", async () => {
+    const { value } = await run(`
+      const tries = [() => Object.keys(tools), () => "get" in tools, () => new Date().toLocaleDateString("en", { weekday: "long" })]
+      return tries.map((f) => { try { return f() } catch (e) { return e.name } })`)
+    expect(value).toEqual(Array(3).fill("TypeError"))
+  })
+
+  it("has the usual methods of console", async () => {
+    const code = `console.time(); console.group("g"); console.assert(true, "a"); console.assert(false, "b"); console.groupEnd(); console.timeEnd()`
+    expect(await run(code)).toMatchObject({ error: undefined, logs: ["g", "Assertion failed: b"] })
+  })
+
   it("has no host objects, and cannot turn text into code", async () => {
     const { value } = await run(`
       const tries = [() => Function("1"), () => (() => {}).constructor("1"), () => (function* () {}).constructor("1"), () => tools.get.constructor("1")]

@@ -238,6 +238,11 @@ describe("atomic", () => {
         lines: [expect.anything(), expect.anything(), expect.stringMatching(/^undo/)]
       }
     ],
+    "keeps one of two such blocks also if each has a timer": [
+      `await Promise.any(["a", "b"].map((id) => timeout(99, atomic(() => tools.hold({ id, ms: 10 })))))
+       await Promise.any(["c", "d"].map((id) => Promise.race([sleep(99), atomic(() => tools.hold({ id, ms: 10 }))])))`,
+      { lines: expect.toSatisfy((all) => all.filter((line: string) => line.startsWith("undo")).length === 2) }
+    ],
     "can await a call from outside, which it does not undo": [
       `const p = tools.hold({ id: "out", ms: 10 }); await atomic(async () => { await p; throw 1 }).catch(() => {})`,
       { lines: ["hold out"] }

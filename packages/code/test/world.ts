@@ -76,7 +76,7 @@ export const world = (lines: Array<string> = [], delay?: Ledger["delay"]) => ({
 /** Keeps virtual time still until a promise has settled. */
 const inNoTime = async <A>(work: Promise<A>): Promise<A> => {
   const state = { isDone: false }
-  const spin = () => void (state.isDone || setImmediate(spin))
+  const spin = (): unknown => state.isDone || setImmediate(spin)
   spin()
   return work.finally(() => (state.isDone = true))
 }

@@ -3,7 +3,6 @@
  */
 import { ExactJson, Fanout, Judgement, PlanDocument, type PlanError, Report, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
 import { noSuchTool } from "./failure.ts"
 import { Ledger, messageOf } from "./ledger.ts"
@@ -82,7 +81,7 @@ export class Calls {
       return refuse("it cannot be undone, so atomic does not allow it. Call it after the block")
     const params = this.paramsOf(command, tool)
     if (typeof params === "string") return refuse(params)
-    const permission = this.ledger.begin(command, tool)
+    const permission = this.ledger.begin(command, tool, params.value)
     if ("refusal" in permission) return refuse(permission.refusal, { isRepeat: true })
     const { key } = permission
     const call = {
@@ -99,7 +98,7 @@ export class Calls {
         stop: handle.stop("the program no longer needs it")
       })),
       Effect.catch((error) => refuse(refusalOf(error, tool.name)))
-    ) as Effect.Effect<Started | Arrival, never, Scope>
+    )
   }
 
   /** Returns the parameters, or why they cannot be passed. */
@@ -107,11 +106,7 @@ export class Calls {
     try {
       const value = ExactJson.parse(params)
       if (isTooDeep(value)) return `the parameters nest more than ${maxDepth} levels deep`
-      if (!mayHaveSecrets(params)) return { value }
-      return Option.getOrElse(
-        Option.map(this.secrets.reveal(tool, value), (value) => ({ value })),
-        () => "a secret may only be passed to a parameter that is a secret too"
-      )
+      return mayHaveSecrets(params) ? this.secrets.reveal(tool, value) : { value }
     } catch (error) {
       return `the parameters are not JSON: ${String(error)}`
     }

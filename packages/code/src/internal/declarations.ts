@@ -6,7 +6,7 @@ import * as Schema from "effect/Schema"
 import type { StandardJSONSchemaV1 } from "effect/StandardSchema"
 import { commentOf, keyOf, typeOf } from "./typeOf.ts"
 
-const rules = `Runs a TypeScript program that calls your tools. Top-level \`await\` works; \`return\` what you want to read. Use it when calls depend on each other, or when you need only some of their results. There are no imports, files or network, and no variable outlives the program.
+const rules = `Runs a TypeScript program that calls your tools. Top-level \`await\` works; \`return\` what you want to read. Use it when calls depend on each other, or when you need only some of their results. There are no imports, files, network, \`Intl\` or \`URL\`, and no variable outlives the program.
 
 A call starts when you make it. It gives its value, or throws an error named Failed, Denied (by a person), Refused (it did not start) or Unknown (it may have happened: check, and do not repeat it).
 \`Promise.all\`, \`Promise.race\`, \`Promise.any\`, \`quorum\` and \`timeout\` stop what they no longer need and wait for it, if it was started between their parentheses: calls, \`.then\` chains and async functions alike. Promises made earlier go on. Stopped code skips \`catch\` and runs \`finally\`.
@@ -74,15 +74,21 @@ export const descriptionOf = (tools: ReadonlyArray<Tool.Any>, most: number): str
 /** The most characters of one answer of `describeTools`, apart from its first declaration. */
 const maxLookup = 12_000
 
+/** A search runs on the host's thread, and reads every description once for each word. */
+const maxWords = 20
+
 const wordsOf = (text: string): ReadonlyArray<string> => text.toLowerCase().match(/[\p{L}\p{N}]{2,}/gu) ?? []
 
 /** The tools that a query names. For its other words, the tools that mention them, best first. */
 export const search = (tools: ReadonlyArray<Tool.Any>, query: string): ReadonlyArray<Tool.Any> => {
   const terms = query.slice(0, 2_000).split(/[\s,]+/)
   const named = tools.filter(({ name }) => terms.includes(name))
-  const words = wordsOf(terms.filter((term) => !named.some(({ name }) => name === term)).join(" "))
-  const hits = (text: string): number => words.filter((word) => text.toLowerCase().includes(word)).length
-  const scored = tools.map((tool) => ({ tool, score: 3 * hits(tool.name) + hits(tool.description) }))
+  const others = terms.filter((term) => !named.some(({ name }) => name === term))
+  const words = wordsOf(others.join(" ")).slice(0, maxWords)
+  const hits = (text: string): number => words.filter((word) => text.includes(word)).length
+  const scoreOf = ({ description, name }: Tool.Any): number =>
+    3 * hits(name.toLowerCase()) + hits(description.toLowerCase())
+  const scored = tools.map((tool) => ({ tool, score: scoreOf(tool) }))
   const found = scored.filter(({ score }) => score > 0).sort((a, b) => b.score - a.score)
   return [...new Set([...named, ...found.map(({ tool }) => tool)])]
 }

@@ -62,7 +62,8 @@ const Stored = Schema.Struct({
 })
 
 const store = (source: string, { limits, tools }: Setup): Effect.Effect<typeof Stored.Type> => {
-  const named = [...tools.keys()].filter((name) => source.includes(name))
+  // a name with other characters may be written with escapes
+  const named = [...tools.keys()].filter((name) => source.includes(name) || /[^\w./:-]/.test(name))
   const made = Effect.zipWith(Clock.currentTimeMillis, Random.nextIntBetween(0, 2 ** 31), (startedAt, seed) => ({
     ...{ version, startedAt, seed, tools: named, limits: { ...limits } }
   }))
@@ -88,6 +89,8 @@ class Host {
   private readonly resting = Latch.makeUnsafe(true)
   private inbox: Array<Arrival> = []
   private batch = 1
+  /** A defect in a request, which would otherwise leave the loop waiting for an event that never comes. */
+  private broken: Effect.Effect<never> | undefined
   /** The program's clock. */
   private now: number
 
@@ -129,6 +132,7 @@ class Host {
 
   private until(holds: () => boolean): Effect.Effect<void> {
     return Effect.suspend(() => {
+      if (this.broken !== undefined) return this.broken
       if (holds()) return Effect.void
       this.arrived.closeUnsafe()
       this.resting.openUnsafe()
@@ -211,7 +215,12 @@ class Host {
         this.running.delete(id)
         this.inbox.push(one)
         return this.wake()
-      })
+      }).pipe(
+        Effect.catchDefect((defect) => {
+          this.broken = Effect.die(defect)
+          return this.wake()
+        })
+      )
     )
   }
 }

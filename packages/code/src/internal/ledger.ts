@@ -13,6 +13,8 @@ type CallCommand = Extract<Command, { readonly op: "call" }>
 
 interface Entry {
   readonly command: CallCommand
+  /** The parameters with their secrets, because one secret can have several tokens. */
+  readonly params?: unknown
   /** Present once the call has ended, or was refused. */
   end?: Ended | { readonly refusal: string }
 }
@@ -29,6 +31,10 @@ export interface Ended {
 export type Permission = { readonly key?: string } | { readonly refusal: string }
 
 const maxParams = 120
+const maxReason = 1_000
+
+const cut = (text: string, most: number): string =>
+  text.length > most ? `${text.slice(0, most).toWellFormed()}…` : text
 
 const sorted = (value: unknown): unknown =>
   typeof value !== "object" || value === null
@@ -41,8 +47,7 @@ const sorted = (value: unknown): unknown =>
             .map(([key, inner]) => [key, sorted(inner)])
         )
 
-const signatureOf = ({ params, tool }: CallCommand): string =>
-  ExactJson.stringify([tool, sorted(ExactJson.parse(params))])
+const signatureOf = ({ command, params }: Entry): string => ExactJson.stringify([command.tool, sorted(params)])
 
 const isInDoubt = ({ call }: Ended): boolean => {
   const { changes, mayStillAct, stands } = Judgement.of(call)
@@ -58,12 +63,12 @@ const warnings: Readonly<Record<Judgement.Changes, string | undefined>> = {
   inDoubt: "It may have happened. Check before you repeat it"
 }
 
-/** Why a call gave no value, and what else its caller must know. */
-export const messageOf = ({ call, denial }: Ended): string => {
+/** Why a call gave no value, and what else its caller must know. The reason is cut after `most` characters, but no warning is. */
+export const messageOf = ({ call, denial }: Ended, most = Infinity): string => {
   const { changes, editedParams, error, mayStillAct, stands } = Judgement.of(call)
   const why = call.outcome === "Denied" ? (denial ?? "a person refused") : (error ?? call.stoppedBy?.reason)
   const parts = [
-    stands ? undefined : why,
+    stands || why === undefined ? undefined : cut(why, most),
     stands && changes === "remain" ? undefined : warnings[changes],
     mayStillAct ? "It may still be running" : undefined,
     editedParams === undefined ? undefined : `A person changed its parameters to ${ExactJson.stringify(editedParams)}`
@@ -79,10 +84,11 @@ export class Ledger {
   private readonly doubts = new Map<string, Entry>()
 
   /** Notes a call, and says whether it may start. */
-  begin(command: CallCommand, { contract }: Tool.Any): Permission {
-    this.entries.set(command.id, { command })
+  begin(command: CallCommand, { contract }: Tool.Any, params: unknown): Permission {
+    const entry = contract.effect === "none" ? { command } : { command, params }
+    this.entries.set(command.id, entry)
     if (this.doubts.size === 0 || contract.effect === "none" || contract.repeat === "natural") return {}
-    const earlier = this.doubts.get(signatureOf(command))
+    const earlier = this.doubts.get(signatureOf(entry))
     const end = earlier?.end as Ended | undefined
     if (end === undefined || !isInDoubt(end)) return {}
     if (contract.repeat === "keyed" && end.key !== undefined) return { key: end.key }
@@ -101,8 +107,11 @@ export class Ledger {
     entry.end = end
     for (const { key } of end.call.effects) this.byKey.set(key, [...(this.byKey.get(key) ?? []), entry])
     if (end.call.contract.effect === "none") return
-    if (isInDoubt(end)) this.doubts.set(signatureOf(entry.command), entry)
-    else if (this.doubts.size > 0 && end.call.outcome === "Succeeded") this.doubts.delete(signatureOf(entry.command))
+    if (isInDoubt(end)) return void this.doubts.set(signatureOf(entry), entry)
+    if (this.doubts.size === 0 || end.call.outcome !== "Succeeded" || end.key === undefined) return
+    // only a success under the same key answers the call in doubt
+    const signature = signatureOf(entry)
+    if ((this.doubts.get(signature)?.end as Ended | undefined)?.key === end.key) this.doubts.delete(signature)
   }
 
   /** Applies what an undo has made of these effects. */
@@ -123,11 +132,10 @@ export class Ledger {
   list(): ReadonlyArray<Call> {
     return [...this.entries.values()].flatMap(({ command: { line, params, tool }, end }): ReadonlyArray<Call> => {
       if (end === undefined) return []
-      const brief = params.length > maxParams ? `${params.slice(0, maxParams).toWellFormed()}…` : params
-      const head = { ...(line > 0 ? { line } : {}), tool, params: brief }
-      if ("refusal" in end) return [{ ...head, outcome: "Refused", message: end.refusal }]
+      const head = { ...(line > 0 ? { line } : {}), tool, params: cut(params, maxParams) }
+      if ("refusal" in end) return [{ ...head, outcome: "Refused", message: cut(end.refusal, 2 * maxReason) }]
       const { changes, check, stands } = Judgement.of(end.call)
-      const message = messageOf(end)
+      const message = messageOf(end, maxReason)
       if (stands && changes === "none" && message === "") return []
       return [
         {

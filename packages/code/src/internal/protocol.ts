@@ -71,6 +71,8 @@ export interface Reaction {
   readonly commands: ReadonlyArray<Command>
   /** After a failure, the sandbox is gone. */
   readonly failure?: Failure
+  /** The program has broken the parser, which all programs of its worker share. */
+  readonly isWorkerSpent?: boolean
 }
 
 /** The guest sends only numbers and strings, so a program cannot forge a command by changing a prototype. */

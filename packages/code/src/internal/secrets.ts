@@ -9,6 +9,7 @@ import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 
 const mark = "<redacted"
+const tokens = /<redacted #\d+>/g
 
 const isObject = (u: unknown): u is Readonly<Record<string, unknown>> => typeof u === "object" && u !== null
 
@@ -42,23 +43,32 @@ export class Secrets {
     return tokenise(masked, codec && Option.getOrUndefined(Schema.encodeUnknownOption(codec)(value)))
   }
 
-  /** Puts the secrets back into parameters. Returns `None` if the tool would take one of them as ordinary data. */
-  reveal(tool: Tool.Any, params: unknown): Option.Option<unknown> {
+  /** Puts the secrets back into parameters. Returns why not, if the tool would take a secret or its token as ordinary data. */
+  reveal(tool: Tool.Any, params: unknown): { readonly value: unknown } | string {
     const used: Array<unknown> = []
+    const others: Array<string> = []
     const restore = (value: unknown): unknown => {
       if (isObject(value)) return mapValues(value, restore)
-      if (typeof value !== "string" || !this.byToken.has(value)) return value
-      used.push(this.byToken.get(value))
-      return used.at(-1)
+      if (typeof value !== "string" || !mayHaveSecrets(value)) return value
+      if (this.byToken.has(value)) used.push(this.byToken.get(value))
+      else others.push(value)
+      return this.byToken.has(value) ? used.at(-1) : value
     }
     const revealed = restore(params)
-    if (used.length === 0) return Option.some(params)
+    if (others.some((text) => text.match(tokens)?.some((token) => this.byToken.has(token))))
+      return "a secret cannot be part of a text: pass it unchanged, to a parameter that is a secret too"
     const codec = jsonCodecOf(tool.parameters)
-    const kept = [...secretsIn(codec && Option.getOrUndefined(Schema.decodeUnknownOption(codec)(revealed)))]
+    const decoded = codec && Schema.decodeUnknownOption(codec)(revealed)
+    // the schema's own message could quote the secret
+    if (decoded !== undefined && Option.isNone(decoded))
+      return used.length === 0 ? { value: params } : "the parameters do not match the tool's types"
+    const kept = [...secretsIn(decoded?.value)]
+    if (kept.some((secret) => others.includes(secret as string)))
+      return "this token stands for no secret: get one in the same program, from a tool whose schema declares it"
     const isKept = (secret: unknown): boolean => {
       const index = kept.findIndex((one) => Equal.equals(one, secret))
       return index !== -1 && kept.splice(index, 1).length === 1
     }
-    return used.every(isKept) ? Option.some(revealed) : Option.none()
+    return used.every(isKept) ? { value: revealed } : "a secret may only be passed to a parameter that is a secret too"
   }
 }

@@ -36,10 +36,12 @@ export const commentOf = (parts: ReadonlyArray<unknown>): string => {
 
 const literalOf = (value: unknown): string => (typeof value === "bigint" ? `${value}n` : JSON.stringify(value))
 
+const safeRange: ReadonlyArray<unknown> = [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]
+
 const notesOf = (schema: unknown): ReadonlyArray<unknown> => {
   if (!isSchema(schema)) return []
   // zod states the range of safe integers for every integer
-  const stated = constraints.filter((key) => key in schema && Math.abs(Number(schema[key])) !== Number.MAX_SAFE_INTEGER)
+  const stated = constraints.filter((key) => key in schema && !safeRange.includes(schema[key]))
   const own = [schema["description"], schema["type"] === "integer" && "Integer."]
   return [...own, ...stated.map((key) => `@${key} ${literalOf(schema[key])}`)]
 }
@@ -57,7 +59,7 @@ const targetOf = (root: unknown, ref: string): unknown =>
 const isNonFinite = (schema: unknown): boolean =>
   isSchema(schema) &&
   listOf(schema["enum"]).length > 0 &&
-  listOf(schema["enum"]).every((one) => /^(NaN|-?Infinity)$/.test(String(one)))
+  listOf(schema["enum"]).every((one) => typeof one === "string" && /^(NaN|-?Infinity)$/.test(one))
 
 export const typeOf = (root: unknown): string => {
   let parts = 0

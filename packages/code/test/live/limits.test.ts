@@ -49,6 +49,13 @@ it("limits the source, the value, the logs and the stack", async () => {
     )
 })
 
+it("runs other programs after one has overflowed the parser's stack", async () => {
+  const waiting = run(`await tools.put({ id: "a" }); await sleep(300); return 1`)
+  const [deep, next] = await Promise.all([run("[".repeat(20_000) + "]".repeat(20_000)), run("return 2 as number")])
+  expect(deep.error).toBe("the program nests too deeply. Nothing ran")
+  expect([await waiting, next]).toMatchObject([{ value: 1, lines: ["put a"] }, { value: 2 }])
+})
+
 it("lets other programs go on, with their state, while one hangs in a built-in", async () => {
   const controller = new AbortController()
   const other = run(

@@ -52,7 +52,7 @@ const combine = (inputsOf: () => Iterable<unknown>, rule: Rule, keepsFailures = 
       const inputs = [...inputsOf()].map(branchOf)
       self.waitFor(inputs)
       const settles = rule({ inputs, decide, after })
-      inputs.forEach((input, index) => input.react(() => void (isDecided || settles(index, input.settled!))))
+      inputs.forEach((input, index) => input.react(() => (isDecided ? undefined : settles(index, input.settled!))))
     } catch (error) {
       decide(false, error)
     }

@@ -6,6 +6,7 @@ import { shield } from "./branch.ts"
 import { advisory, owning, quorum, statics, timeout } from "./combinators.ts"
 import { clearTimeout, mapLimit, queueMicrotask, retry, setTimeout } from "./helpers.ts"
 import { textOf } from "./json.ts"
+import { patchLocales } from "./locale.ts"
 import { Promise, promiseOf, task } from "./promise.ts"
 import { answer, call, describe, send, sleep } from "./requests.ts"
 
@@ -18,26 +19,46 @@ const runtime = {
     owning(receiver[name], receiver),
   same: (value: unknown): unknown => value,
   /** The prototype through which `super` in a generator reaches the `super` of the async function that it replaces. */
-  forwarding: (get: (key: PropertyKey) => unknown): object => new Proxy({}, { get: (_, key) => get(key) })
+  forwarding: (get: (key: PropertyKey) => unknown, set: (key: PropertyKey, value: unknown) => void): object =>
+    new Proxy({}, { get: (_, key) => get(key), set: (_, key, value) => (set(key, value), true) })
 }
 
 /** The language and its libraries read these keys of any object. */
 const isProtocol = (key: string | symbol): key is symbol =>
   typeof key === "symbol" || key === "then" || key === "toJSON"
 
+/** The list of tools may change before a replay, so a program cannot read it. */
+const unlisted = (): never => {
+  throw new TypeError("a program cannot list its tools: their names are in the description of run_code")
+}
+
 const tools = new Proxy(
   {},
-  { get: (_, name) => (isProtocol(name) ? undefined : (params: unknown) => call(name, params)) }
+  {
+    get: (_, name) => (isProtocol(name) ? undefined : (params: unknown) => call(name, params)),
+    has: unlisted,
+    ownKeys: unlisted
+  }
 )
 
 const log = (...values: ReadonlyArray<unknown>): void => send("log", { text: values.map(textOf).join(" ") })
 
+const console = {
+  ...Object.fromEntries(
+    ["log", "info", "warn", "error", "debug", "trace", "dir", "table", "group"].map((name) => [name, log])
+  ),
+  ...Object.fromEntries(["groupEnd", "time", "timeLog", "timeEnd"].map((name) => [name, () => {}])),
+  assert: (holds: unknown, ...values: ReadonlyArray<unknown>) =>
+    holds ? undefined : log("Assertion failed:", ...values)
+}
+
+patchLocales()
 Object.assign(Promise, statics)
 Object.assign(globalThis, {
   ...{ Promise, tools, quorum, advisory, atomic, timeout, retry, mapLimit, setTimeout, clearTimeout, queueMicrotask },
   sleep: (millis: unknown) => promiseOf(sleep(millis)),
   describeTools: describe,
-  console: Object.fromEntries(["log", "info", "warn", "error", "debug", "dir", "table"].map((name) => [name, log]))
+  console
 })
 
 // These would escape the compile step, use the engine's own promises, or differ on replay.

@@ -2,7 +2,7 @@
  * Requests to the host: branches that only an event can settle.
  */
 import type { Command, Send } from "../protocol.ts"
-import { type Block, type Branch, spawn } from "./branch.ts"
+import { type Block, type Branch, spawn, stopped } from "./branch.ts"
 import { dataOf, strictJson } from "./json.ts"
 import { type Promise, promiseOf } from "./promise.ts"
 import { listen } from "./stop.ts"
@@ -44,13 +44,16 @@ export const isExpected = (id: number): boolean => requests.has(id)
 
 export const hasRequests = (): boolean => requests.size > 0
 
-export const answer = (id: number, isOk: boolean, json: string): void => {
-  const request = requests.get(id)!
+const withdraw = (id: number): Request | undefined => {
+  const request = requests.get(id)
+  if (request === undefined) return undefined
   requests.delete(id)
   request.block.open--
   changed.add(request.block)
-  request.answer(isOk, dataOf(json))
+  return request
 }
+
+export const answer = (id: number, isOk: boolean, json: string): void => withdraw(id)?.answer(isOk, dataOf(json))
 
 /** The line of the program at which an error was made, or 0. */
 export const lineOf = (error: unknown): number =>
@@ -64,6 +67,8 @@ const request = (op: Command["op"], fieldsOf: (origin: Error) => Fields): Branch
     send(op, { ...fieldsOf(origin), id, block: block.id })
     const answer: Answer = (isOk, value) => self.settle(isOk, isOk ? value : Object.assign(origin, value))
     expect(id, { block, answer, isStoppable: true })
+    // If a winner had to wait for the host to end its timer, another block could finish and be kept meanwhile.
+    if (op === "sleep") self.interrupt = () => (withdraw(id), self.settle(false, stopped()))
   })
 
 export const call = (name: string, params: unknown = {}): Promise =>

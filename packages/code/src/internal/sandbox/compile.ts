@@ -2,7 +2,7 @@
  * The compile step: strips types, refuses what the guest runtime cannot follow, and hands every async function to that runtime
  * as a generator. No edit adds or removes a line break, so errors keep their lines.
  */
-import { type AnyNode, type Function as FunctionNode, parse, type Token, tokTypes } from "acorn"
+import { type AnyNode, type BlockStatement, type Function as FunctionNode, parse, type Token, tokTypes } from "acorn"
 import { fullAncestor } from "acorn-walk"
 import MagicString from "magic-string"
 import { stripTypeScriptTypes } from "node:module"
@@ -26,6 +26,9 @@ const invalid = (line: number, message: string): Refused => new Refused({ _tag: 
 
 const lineOf = (node: AnyNode): number => node.loc!.start.line
 
+/** The parsers and the walk are recursive. Node's type stripper never works again in a thread in which its stack has overflowed. */
+export const tooDeep: Failure = { _tag: "Invalid", line: 0, message: "the program nests too deeply" }
+
 /** Returns the source of a function from the runtime to the program, or the first reason why the program cannot run. */
 export const compile = (source: string, tools: ReadonlyArray<string>): string | Failure => {
   try {
@@ -34,12 +37,8 @@ export const compile = (source: string, tools: ReadonlyArray<string>): string | 
     return `"use strict"; (${rt}) => ${rewrite(parsed)}`
   } catch (error) {
     if (error instanceof Refused) return error.failure
-    // the parsers and the walk are recursive
-    return {
-      _tag: "Invalid",
-      line: 0,
-      message: `the program cannot be read, perhaps it nests too deeply: ${String(error)}`
-    }
+    const isOverflow = /call stack|out of bounds|unreachable/.test(String(error))
+    return isOverflow ? tooDeep : { _tag: "Invalid", line: 0, message: `the program cannot be read: ${String(error)}` }
   }
 }
 
@@ -50,6 +49,7 @@ interface Parsed {
 }
 
 const read = (source: string): Parsed => {
+  if (/^\s*```/.test(source)) throw invalid(1, "pass the program without a Markdown fence")
   // the function makes `await` and `return` legal at the top
   const wrapped = `(async () => {${source.replace(/^\ufeff?(#!.*)?/, "")}\n})`
   const last = source.split("\n").length
@@ -67,6 +67,9 @@ const read = (source: string): Parsed => {
     const inner = only?.type === "ExpressionStatement" ? only.expression : undefined
     const isWhole = inner?.type === "ParenthesizedExpression" && inner.expression.type === "ArrowFunctionExpression"
     if (second !== undefined || !isWhole) throw invalid(last, "a brace closes that was never opened")
+    const uncalled = uncalledIn((inner.expression as FunctionNode).body as BlockStatement)
+    if (uncalled !== undefined)
+      throw invalid(lineOf(uncalled), "this function is never called: write its body as the program")
     return { text, tree, tokens }
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
@@ -74,12 +77,24 @@ const read = (source: string): Parsed => {
     const line = (error as { loc?: { line: number } }).loc?.line ?? Number(/^:(\d+)/.exec(error.stack ?? "")?.[1] ?? 0)
     const message = /'import'.*'export'/.test(error.message)
       ? "a program cannot import or export: call `tools`, and `return` the result"
-      : error.message.replace(/ \(\d+:\d+\)$/, "").replace(/ in strip-only mode$/, ": write plain JavaScript instead")
+      : error.message
+          .replace(/ \(\d+:\d+\)$/, "")
+          .replace(/ in strip-only mode$/, ": write plain JavaScript instead")
+          .replace(/\.$/, "")
     throw invalid(Math.min(line, last), message)
   }
 }
 
 // ---- checks
+
+/** Models often write a function as the whole program, which would succeed without having done anything. */
+const uncalledIn = ({ body }: BlockStatement): AnyNode | undefined => {
+  const isBare = (node: AnyNode): boolean =>
+    node.type === "ExpressionStatement" || node.type === "ParenthesizedExpression"
+      ? isBare(node.expression)
+      : isFunction(node)
+  return body.every(isBare) ? body.at(-1) : body.find((node) => node.type === "ExpressionStatement" && isBare(node))
+}
 
 const unsupported = (node: AnyNode): string | undefined => {
   if (node.type === "ForOfStatement" && node.await) return '"for await" is not available: use "for" and await each item'
@@ -94,12 +109,16 @@ const unsupported = (node: AnyNode): string | undefined => {
   return /^\d+$/.test(digits) ? `a number cannot hold ${digits} exactly: write ${digits}n, or "${digits}"` : undefined
 }
 
-/** The name in `tools.name` or `tools["name"]`. */
-const toolIn = (node: AnyNode): unknown => {
-  if (node.type !== "MemberExpression" || node.object.type !== "Identifier" || node.object.name !== "tools")
-    return undefined
-  const { computed, property } = node
-  return computed ? (property.type === "Literal" ? property.value : undefined) : (property as { name: string }).name
+const isTools = (node: AnyNode | null | undefined): boolean => node?.type === "Identifier" && node.name === "tools"
+
+const nameOf = (key: AnyNode, isComputed: boolean): unknown =>
+  key.type === "Literal" ? key.value : key.type === "Identifier" && !isComputed ? key.name : undefined
+
+/** The names in `tools.name`, `tools["name"]` or `const { name } = tools`. */
+const toolsIn = (node: AnyNode): ReadonlyArray<unknown> => {
+  if (node.type === "MemberExpression" && isTools(node.object)) return [nameOf(node.property, node.computed)]
+  if (node.type !== "VariableDeclarator" || node.id.type !== "ObjectPattern" || !isTools(node.init)) return []
+  return node.id.properties.map((one) => (one.type === "Property" ? nameOf(one.key, one.computed) : undefined))
 }
 
 /** Whether an identifier declares a variable, or assigns to one. */
@@ -112,14 +131,12 @@ const isBinding = (node: AnyNode, parent: AnyNode): boolean =>
 const check = (tree: AnyNode, tools: ReadonlySet<string>): void => {
   const unknown: Array<Failure> = []
   const ownTools: Array<AnyNode> = []
-  fullAncestor(tree, (found, _, ancestors) => {
-    const node = found as AnyNode
+  fullAncestor(tree, (node, _, ancestors) => {
     const why = unsupported(node)
     if (why !== undefined) throw invalid(lineOf(node), why)
-    if (node.type === "Identifier" && node.name === "tools" && isBinding(node, ancestors.at(-2) as AnyNode))
-      ownTools.push(node)
-    const tool = toolIn(node)
-    if (typeof tool === "string" && !tools.has(tool)) unknown.push({ _tag: "UnknownTool", tool, line: lineOf(node) })
+    if (isTools(node) && isBinding(node, ancestors.at(-2) as AnyNode)) ownTools.push(node)
+    for (const tool of toolsIn(node))
+      if (typeof tool === "string" && !tools.has(tool)) unknown.push({ _tag: "UnknownTool", tool, line: lineOf(node) })
   })
   // if the program has a variable of that name, the host refuses unknown tools when they are called
   if (unknown[0] !== undefined && ownTools.length === 0) throw new Refused(unknown[0])
@@ -131,7 +148,7 @@ const isFunction = (node: AnyNode): node is AnyNode & FunctionNode => "generator
 
 /** Whether a node has its own `this`, `arguments` and `super`. */
 const isHome = (node: AnyNode): boolean =>
-  ["FunctionExpression", "FunctionDeclaration", "StaticBlock"].includes(node.type)
+  ["FunctionExpression", "FunctionDeclaration", "StaticBlock", "PropertyDefinition"].includes(node.type)
 
 const tokensIn = (tokens: ReadonlyArray<Token>, from: number, to: number): ReadonlyArray<Token> => {
   const indexOf = (position: number): number => {
@@ -161,9 +178,10 @@ const rewrite = ({ text, tokens, tree }: Parsed): string => {
       (parent.type === "MethodDefinition" || (parent.type === "Property" && parent.method)) && parent.value === node
     const head = tokensIn(tokens, isMethod ? parent.start : node.start, node.body.start)
     const keyword = head.find(({ end, start }) => text.slice(start, end) === "async")!
-    replace(keyword.start, "async".length, "")
+    // the keyword may be all that separates a method from the field before it
+    replace(keyword.start, "async".length, isMethod && parent.type === "MethodDefinition" && !parent.static ? ";" : "")
     const [open, close] = uses.super.has(node)
-      ? [`({ __proto__: ${rt}.forwarding((key) => super[key]), *run`, "}).run"]
+      ? [`({ __proto__: ${rt}.forwarding((key) => super[key], (key, value) => { super[key] = value }), *run`, "}).run"]
       : ["(function*", ")"]
     const begin = `{ return ${rt}.task(() => ${open}`
     if (node.expression) wrap(node.body, "{ return (", ") }")
@@ -172,12 +190,16 @@ const rewrite = ({ text, tokens, tree }: Parsed): string => {
     const first = isArrow ? head[1]! : head.find(({ start, type }) => start >= node.start && type === tokTypes.parenL)!
     if (isArrow) replace(head.at(-1)!.start, "=>".length, "")
     if (first.type !== tokTypes.parenL) wrap(first, "(", ")")
-    const outer = `(...${rt}Args) ${isArrow ? "=>" : ""}`
-    wrap({ start: first.start, end: node.end }, `${outer} ${begin}`, `${close}.apply(this, ${rt}Args)) }`)
+    // the outer function needs as many plain parameters, to keep its `length`
+    const optional = node.params.findIndex(({ type }) => type === "AssignmentPattern" || type === "RestElement")
+    const plain = node.params.slice(0, optional === -1 ? undefined : optional).map((_, index) => `${rt}${index}`)
+    const params = [...plain, `...${rt}Args`].join(", ")
+    const [outer, args] = isArrow ? [`(${params}) =>`, `[${params}]`] : [`(${params})`, "arguments"]
+    wrap({ start: first.start, end: node.end }, `${outer} ${begin}`, `${close}.apply(this, ${args})) }`)
   }
 
-  fullAncestor(tree, (found, _, path) => {
-    const [node, ancestors] = [found as AnyNode, path as ReadonlyArray<AnyNode>]
+  fullAncestor(tree, (node, _, path) => {
+    const ancestors = path as ReadonlyArray<AnyNode>
     const used =
       node.type === "Super"
         ? "super"

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs"
 import { stripTypeScriptTypes } from "node:module"
 import { EvalFlags, type JSValueHandle, QuickJS, type QuickJSOptions, type Snapshot } from "quickjs-wasi"
 import type { Command, Event, Failure, Limits, Program, Reaction } from "../protocol.ts"
-import { compile } from "./compile.ts"
+import { compile, tooDeep } from "./compile.ts"
 
 /** The engine with the guest runtime loaded. Each program starts from a copy. */
 interface Image {
@@ -59,6 +59,7 @@ export class Machine {
   private vm!: QuickJS
   private runtime!: JSValueHandle
   private receive!: JSValueHandle
+  private isLoaded = false
   private now = 0
   /** The reading of `cpuMillis` at which the program's time is up. */
   private deadline = Infinity
@@ -106,10 +107,12 @@ export class Machine {
   start({ seed, source, startedAt, tools }: Program): Reaction {
     const { vm } = this
     const code = compile(source, tools)
-    if (typeof code !== "string") return { taken: 0, commands: [], failure: code }
+    if (typeof code !== "string") return { taken: 0, commands: [], failure: code, isWorkerSpent: code === tooDeep }
     this.now = startedAt
     return this.react(() => {
-      vm.callFunction(this.runtime.getProp("start"), vm.undefined, vm.evalCode(code, "program"), vm.newNumber(seed))
+      const program = vm.evalCode(code, "program")
+      this.isLoaded = true
+      vm.callFunction(this.runtime.getProp("start"), vm.undefined, program, vm.newNumber(seed))
       return 0
     })
   }
@@ -144,7 +147,7 @@ export class Machine {
     try {
       taken = run()
     } catch (error) {
-      this.failure ??= failureOf(error)
+      this.failure ??= failureOf(error, this.isLoaded)
     }
     used.time += cpuMillis() - began
     const { commands, failure } = this
@@ -184,25 +187,38 @@ export class Machine {
 }
 
 /** An error that no `catch` of the program could have caught, or that happened in the runtime between its jobs. */
-const failureOf = (error: unknown): Failure => {
+const failureOf = (error: unknown, isLoaded: boolean): Failure => {
   const { message, name, stack = "" } = error as Error
   if (/out of memory/.test(message)) return exceeded("memory")
   if (/call stack|stack overflow/i.test(message)) return exceeded("stack")
-  const line = Number(/program:(\d+)/.exec(stack)?.[1] ?? 0)
-  return { _tag: name === "SyntaxError" ? "Invalid" : "Threw", line, message: `${name}: ${message}` }
+  const line = lineOf(Number(/program:(\d+)/.exec(stack)?.[1]))
+  return { _tag: isLoaded ? "Threw" : "Invalid", line, message: `${name}: ${message}` }
 }
 
+const lineOf = (number: number): number => (Number.isSafeInteger(number) ? number : 0)
+
+/** The host keeps names and queries, and shows names in the list of calls. */
+const [maxName, maxQuery] = [256, 2_000]
+
+/** A program can change the built-ins on which the guest's checks rely, so nothing here trusts those checks. */
 const commandOf = ([first, ...rest]: ReadonlyArray<JSValueHandle>): Command => {
   const op = first!.toString() as Command["op"]
   const number = (index: number): number => rest[index]!.toNumber()
   const text = (index: number): string => rest[index]!.toString()
   switch (op) {
     case "call":
-      return { op, id: number(0), block: number(1), line: number(2), tool: text(3), params: text(4) }
+      return {
+        op,
+        id: number(0),
+        block: number(1),
+        line: lineOf(number(2)),
+        tool: text(3).slice(0, maxName).toWellFormed(),
+        params: text(4)
+      }
     case "sleep":
-      return { op, id: number(0), millis: number(2) }
+      return { op, id: number(0), millis: Number.isFinite(number(2)) ? Math.max(0, number(2)) : 0 }
     case "describe":
-      return { op, id: number(0), query: text(4) }
+      return { op, id: number(0), query: text(4).slice(0, maxQuery) }
     case "open":
       return { op, id: number(0), block: number(1) }
     case "log":
@@ -210,7 +226,7 @@ const commandOf = ([first, ...rest]: ReadonlyArray<JSValueHandle>): Command => {
     case "return":
       return { op, json: text(4) }
     case "throw":
-      return { op, line: number(2), message: text(4) }
+      return { op, line: lineOf(number(2)), message: text(4) }
     default:
       return { op, id: number(0) }
   }

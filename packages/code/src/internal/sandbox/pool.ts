@@ -137,6 +137,7 @@ class Lane {
     if (reply !== "ready" && running !== undefined) {
       for (const event of running.events?.slice(0, reply.taken) ?? []) running.resident.past.push(event)
       if (!running.resident.isClosed) running.resolve(reply)
+      if (reply.isWorkerSpent === true) return this.end()
     }
     this.next()
   }

@@ -24,8 +24,8 @@
  */
 import type { Amounts, Shortage } from "../../Budget.ts"
 import type { Fault } from "../../PlanError.ts"
-import { resourcePermit, sessionPermit, toolPermit } from "../plan/limits.ts"
 import type { CallSpec, Compiled, Reservations } from "../plan/node.ts"
+import { resourcePermit, sessionPermit, toolPermit } from "../plan/permits.ts"
 import { type Account, amountsOf, budgetExceeded } from "./account.ts"
 import { isPooled, type Pool } from "./pool.ts"
 

@@ -12,7 +12,7 @@
 import type * as Fiber from "effect/Fiber"
 import * as Contract from "../../Contract.ts"
 import { encodePart } from "../log/encode.ts"
-import type { Faults } from "../plan/limits.ts"
+import type { Faults } from "../plan/faults.ts"
 import type { Compiled } from "../plan/node.ts"
 import { hasActed } from "../run/effects.ts"
 import type { EffectFact, Note } from "../run/event.ts"

@@ -13,7 +13,8 @@ import type { Policy } from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import * as json from "../data/json.ts"
-import { atOnce, duplicateTool, type Faults, mustBe, wrongAmounts } from "./limits.ts"
+import { wrongAmounts } from "./budgets.ts"
+import { atOnce, duplicateTool, type Faults, mustBe } from "./faults.ts"
 import {
   type CallNode,
   CallSpec,

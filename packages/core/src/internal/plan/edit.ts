@@ -9,7 +9,7 @@ import { hideMarked } from "../data/effective.ts"
 import { decodeStored } from "../data/integers.ts"
 import { defined, fromPath, isRecord, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
 import { costOf, resourceOf } from "./compile.ts"
-import { Faults } from "./limits.ts"
+import { Faults } from "./faults.ts"
 import type { CallSpec, Edit, Revision } from "./node.ts"
 
 /** The pointers of the issues are relative to the answer. */

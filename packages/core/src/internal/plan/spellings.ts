@@ -6,7 +6,7 @@
  */
 import { parseDuration } from "../data/duration.ts"
 import { isRecord } from "../data/json.ts"
-import { toMillis } from "./limits.ts"
+import { toMillis } from "./faults.ts"
 
 const durationKeys = ["timeout", "totalTimeout", "stagger", "grace", "deadline", "drain", "undo", "wallClock"]
 

@@ -50,7 +50,7 @@ import {
 } from "../program/storedInputs.ts"
 import { insideOf } from "../report/recorder.ts"
 import { callReport } from "../report/summary.ts"
-import { SessionSpan } from "../telemetry/spans.ts"
+import { SessionSpan } from "../telemetry/sessionSpan.ts"
 import { type SessionFanout, Fanouts, stop } from "./fanouts.ts"
 import { Loops } from "./planners.ts"
 import type { Checked } from "./settings.ts"

@@ -2,7 +2,9 @@
  * Checks the settings of a session, and fills in their defaults.
  */
 import type * as Tool from "../../Tool.ts"
-import { Faults, limitsOfBudget, mustBe, type Names, type Permits, permitsOf } from "../plan/limits.ts"
+import { limitsOfBudget } from "../plan/budgets.ts"
+import { Faults, mustBe } from "../plan/faults.ts"
+import { type Names, type Permits, permitsOf } from "../plan/permits.ts"
 import { toolsInside } from "../tool/composite.ts"
 import type { Options } from "./types.ts"
 

@@ -20,7 +20,8 @@ import type { SnapshotError } from "../legacy/errors.ts"
 import type { Snapshot } from "../legacy/format.ts"
 import type { Replies } from "../legacy/options.ts"
 import type { Message } from "../log/mailbox.ts"
-import type { PermitLimits, RunOptions, Settings } from "../plan/limits.ts"
+import type { RunOptions, Settings } from "../plan/limits.ts"
+import type { PermitLimits } from "../plan/permits.ts"
 
 export { type ProgramOptions, type StoredRun } from "../program/types.ts"
 

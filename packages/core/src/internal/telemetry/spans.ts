@@ -1,25 +1,19 @@
 /**
- * `Telemetry` owns the spans of a run, and derives them from its journal records. `SessionSpan` owns the span of a
- * session. Both exist only if the owner has a tracer.
+ * `Telemetry` owns the spans of a run, and derives them from its journal records. It exists only
+ * if the owner has a tracer.
  *
  * - **Tracing only observes.** A tracer that throws loses spans, and changes nothing else.
  * - **A stop is not an error.** A stopped attempt or an interrupted session does not fail its span.
  * - **Content is opt-in.** Spans carry arguments and results only with `RecordContent`.
  */
-import * as Cause from "effect/Cause"
 import type { Clock } from "effect/Clock"
 import * as Context from "effect/Context"
-import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
-import * as Option from "effect/Option"
-import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
 import type { Draft, Journal } from "../../Journal.ts"
 import { RecordContent } from "../../Telemetry.ts"
-import { describeError, sanitize, text } from "../data/json.ts"
+import { sanitize, text } from "../data/json.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/runState.ts"
 import {
@@ -32,6 +26,7 @@ import {
   operation,
   spans
 } from "./metrics.ts"
+import { failWith, parentIn, shorten, startSpan } from "./tracer.ts"
 
 interface OpenCall {
   readonly span: Tracer.Span
@@ -224,134 +219,4 @@ export class Telemetry {
     this.span(spans.late, this.calls.get(call)?.span, values).end(this.now, Exit.void)
     countLate(this.services)
   }
-}
-
-// ---- sessions
-
-export class SessionSpan {
-  private readonly span: Tracer.Span
-  private readonly clock: Clock
-  private readonly around: Tracer.AnySpan | undefined
-
-  /** Starts the span. Returns `undefined` if nobody would see it. */
-  static start(
-    tracer: Tracer.Tracer | undefined,
-    fiber: Fiber.Fiber<unknown, unknown>,
-    id: string,
-    clock: Clock
-  ): SessionSpan | undefined {
-    if (tracer === undefined) return undefined
-    const around = parentIn(fiber.context)
-    try {
-      return new SessionSpan(
-        startSpan(tracer, fiber.context, clock, spans.session, around, { [attributes.session]: id }),
-        clock,
-        around
-      )
-    } catch {
-      return undefined
-    }
-  }
-
-  private constructor(span: Tracer.Span, clock: Clock, around: Tracer.AnySpan | undefined) {
-    this.span = span
-    this.clock = clock
-    this.around = around
-  }
-
-  /** Makes the session the parent span, unless the caller has opened another span since. */
-  within<R>(services: Context.Context<R>): Context.Context<R> {
-    return parentIn(services) === this.around ? Context.add(services, Tracer.ParentSpan, this.span) : services
-  }
-
-  event(name: string, values: Record<string, unknown>): void {
-    this.safely(() => {
-      this.span.event(name, this.clock.currentTimeNanosUnsafe(), values)
-    })
-  }
-
-  /** An interruption is not an error ("A stop is not an error"). */
-  end(status: string, exit: Exit.Exit<unknown, unknown>): void {
-    this.safely(() => {
-      const isError = Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)
-      this.span.attribute(attributes.status, status)
-      if (isError) this.span.attribute(attributes.error, text(Cause.squash(exit.cause), "_tag") ?? "_OTHER")
-      this.span.end(this.clock.currentTimeNanosUnsafe(), isError ? exit : Exit.void)
-    })
-  }
-
-  private safely(report: () => void): void {
-    try {
-      report()
-    } catch {
-      // the session does not depend on its tracer ("Tracing only observes")
-    }
-  }
-}
-
-// ---- the tracer and the loggers of a fiber
-
-/** The nearest span that accepts children. */
-const parentIn = (services: Context.Context<never>): Tracer.AnySpan | undefined => {
-  let span = Context.getOrUndefined(services, Tracer.ParentSpan)
-  while (span !== undefined && Context.get(span.annotations, Tracer.DisablePropagation))
-    span = span._tag === "Span" ? Option.getOrUndefined(span.parent) : undefined
-  return span
-}
-
-/** Collectors limit the size of a batch, so one huge error could cost all spans in it. */
-const maxLength = 4_096
-
-const shorten = (text: string): string =>
-  text.length > maxLength ? `${Array.from(text.slice(0, maxLength)).slice(0, -1).join("")}…` : text
-
-const failWith = (error: unknown): Exit.Exit<never, unknown> =>
-  Exit.fail(JSON.stringify(sanitize(error)).length > maxLength ? shorten(describeError(error)) : error)
-
-const startSpan = (
-  tracer: Tracer.Tracer,
-  services: Context.Context<never>,
-  clock: Clock,
-  name: string,
-  parent: Tracer.AnySpan | undefined,
-  values: Record<string, unknown>
-): Tracer.Span => {
-  const span = tracer.span({
-    name,
-    parent: Option.fromUndefinedOr(parent),
-    annotations: Context.empty(),
-    links: [],
-    startTime: clock.currentTimeNanosUnsafe(),
-    kind: "internal",
-    root: parent === undefined,
-    sampled:
-      parent?.sampled !== false &&
-      !LogLevel.isGreaterThan(
-        Context.get(services, Tracer.MinimumTraceLevel),
-        Context.get(services, Tracer.CurrentTraceLevel)
-      )
-  })
-  const all = { ...Context.get(services, References.TracerSpanAnnotations), ...values }
-  for (const key in all) span.attribute(key, all[key])
-  return span
-}
-
-/**
- * Warns only through loggers and tracers that the application chose. Effect's default logger prints to standard output,
- * which may carry a protocol or the result of a program.
- */
-export const warn = (
-  services: Context.Context<never>,
-  message: string,
-  annotations: Record<string, string>,
-  isTraced: boolean,
-  cause?: Cause.Cause<unknown>
-): void => {
-  const loggers = new Set(Context.get(services, Logger.CurrentLoggers))
-  loggers.delete(Logger.defaultLogger)
-  if (!isTraced) loggers.delete(Logger.tracerLogger)
-  if (loggers.size === 0) return
-  const line = shorten(message).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
-  const log = cause === undefined ? Effect.logWarning(line) : Effect.logWarning(line, cause)
-  Effect.runForkWith(Context.add(services, Logger.CurrentLoggers, loggers))(Effect.annotateLogs(log, annotations))
 }

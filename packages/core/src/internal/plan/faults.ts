@@ -1,0 +1,85 @@
+/** Collects the faults of settings and plans, and words the common ones. */
+import * as Duration from "effect/Duration"
+import * as Option from "effect/Option"
+import { isPromiseLike } from "effect/Predicate"
+import type { Fault, FaultTag } from "../../PlanError.ts"
+import { isRecord, show } from "../data/json.ts"
+
+/** Collects what is wrong with a plan and its settings, so that one error can list everything. */
+export class Faults {
+  readonly all: Array<Fault> = []
+
+  add(pointer: string, _tag: FaultTag, message: string): undefined {
+    this.all.push({ pointer, _tag, message })
+  }
+
+  /** Reads a duration. Returns `ifAbsent` for `undefined`, and for what is no duration. */
+  millis(pointer: string, input: unknown, ifAbsent: number, prefix = ""): number {
+    const value = input === undefined ? ifAbsent : toMillis(input)
+    if (value === undefined) this.add(pointer, "BadDuration", prefix + notADuration(input))
+    return value ?? ifAbsent
+  }
+
+  whole(pointer: string, value: number, least: number, name = pointer.slice(pointer.lastIndexOf("/") + 1)): boolean {
+    const isWhole = Number.isInteger(value) && value >= least
+    if (!isWhole) this.add(pointer, "BadSetting", mustBe(name, `a whole number of at least ${least}`, value))
+    return isWhole
+  }
+
+  approval(pointer: string, rule: unknown): void {
+    if (rule === undefined || typeof rule === "function" || approvals.includes(rule)) return
+    this.add(pointer, "BadSetting", mustBe("approval", '"always", "never", "byContract" or a function', rule))
+  }
+
+  wholeOrInfinite(pointer: string, value: number, least: number, name?: string): void {
+    if (value !== Infinity) this.whole(pointer, value, least, name)
+  }
+}
+
+const approvals: ReadonlyArray<unknown> = ["always", "never", "byContract"]
+
+/** Passes on the result of a user's function. Throws if it is a promise, which would count as `true` or as no cost. */
+export const atOnce = <A>(result: A): A => {
+  if (!isPromiseLike(result)) return result
+  // an unhandled rejection would end the process
+  result.then(undefined, () => {})
+  throw new TypeError("this function must not be async")
+}
+
+export const mustBe = (what: string, rule: string, got: unknown): string => `${what} must be ${rule}, got ${show(got)}`
+
+export const duplicateTool = (name: string): string =>
+  `two tools are named ${JSON.stringify(name)}: rename one, or pass each tool once`
+
+/** Reads milliseconds, text such as "2 seconds", `"infinity"`, or Effect's `Duration`. Returns milliseconds, or `undefined` if the input is not a duration or is negative. */
+export const toMillis = (input: unknown): number | undefined => {
+  if (input === "infinity") return Infinity
+  if (typeof input === "number") return input >= 0 ? input : undefined
+  if (input === lastRead.text) return lastRead.millis
+  // Effect would read `{ ms: 5 }` as zero
+  if (isRecord(input) && !Duration.isDuration(input) && !hasUnits(input)) return undefined
+  const duration = Duration.fromInput(input as Duration.Input)
+  if (Option.isNone(duration) || Duration.isNegative(duration.value)) return undefined
+  const millis = Duration.toMillis(duration.value)
+  if (typeof input === "string") lastRead = { text: input, millis }
+  return millis
+}
+
+const units = ["weeks", "days", "hours", "minutes", "seconds", "milliseconds", "microseconds", "nanoseconds"]
+
+/** The units of a `Temporal.Duration` are getters, so it has no keys of its own. */
+const hasUnits = (input: object): boolean =>
+  units.some((unit) => unit in input) && Object.keys(input).every((key) => units.includes(key))
+
+/** Plans repeat their durations, and parsing one is slow. */
+let lastRead = { text: "0 millis", millis: 0 }
+
+/** The message for an input that {@link toMillis} refuses. */
+export const notADuration = (input: unknown): string => {
+  if (isRecord(input) && !Duration.isDuration(input))
+    return 'invalid duration: write milliseconds, text such as "2 seconds", or an object such as { seconds: 2 }'
+  const duration = Duration.fromInput(input as Duration.Input)
+  return Option.isSome(duration) && Duration.isNegative(duration.value)
+    ? mustBe("duration", "0 ms or more", Duration.toMillis(duration.value))
+    : `invalid duration ${show(input)}: write milliseconds, or text such as "2 seconds"`
+}

@@ -1,0 +1,34 @@
+/** Decides which calls need an approval. Pure, so readers of the log use it too. */
+import * as Contract from "../../Contract.ts"
+import type { Approval } from "../../Tool.ts"
+import { describeError } from "../data/json.ts"
+import { atOnce } from "../plan/faults.ts"
+import type { CallSpec } from "../plan/node.ts"
+
+/** The approval prompt for a call, if its tool or the fan-out requires one. */
+export const approvalOf = (spec: CallSpec, ofFanout: Approval<never> | undefined): string | undefined => {
+  const { contract, node, tool } = spec
+  if (node.options.isStep === true) return undefined
+  const asked = `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? (${contract.effect})`
+  try {
+    // the rule of a fan-out applies to the calls inside a tool made of tools
+    return requires(tool.approval, spec) || (tool.tools === undefined && requires(ofFanout, spec)) ? asked : undefined
+  } catch (error) {
+    // a rule that throws allows nothing: ask a person, and say why
+    return `${asked} The approval rule failed: ${describeError(error)}`
+  }
+}
+
+const requires = (rule: Approval<never> | undefined, { contract, params }: CallSpec): boolean => {
+  switch (rule) {
+    case undefined:
+    case "never":
+      return false
+    case "always":
+      return true
+    case "byContract":
+      return contract.effect !== "none" && !Contract.canUndo(contract)
+    default:
+      return atOnce(rule(params as never, contract))
+  }
+}

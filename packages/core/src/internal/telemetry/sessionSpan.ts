@@ -1,0 +1,71 @@
+/** `SessionSpan` owns the span of a session. It exists only if the owner has a tracer, and keeps the rules of `spans.ts`. */
+import * as Cause from "effect/Cause"
+import type { Clock } from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
+import * as Tracer from "effect/Tracer"
+import { text } from "../data/json.ts"
+import { attributes, spans } from "./metrics.ts"
+import { parentIn, startSpan } from "./tracer.ts"
+
+export class SessionSpan {
+  private readonly span: Tracer.Span
+  private readonly clock: Clock
+  private readonly around: Tracer.AnySpan | undefined
+
+  /** Starts the span. Returns `undefined` if nobody would see it. */
+  static start(
+    tracer: Tracer.Tracer | undefined,
+    fiber: Fiber.Fiber<unknown, unknown>,
+    id: string,
+    clock: Clock
+  ): SessionSpan | undefined {
+    if (tracer === undefined) return undefined
+    const around = parentIn(fiber.context)
+    try {
+      return new SessionSpan(
+        startSpan(tracer, fiber.context, clock, spans.session, around, { [attributes.session]: id }),
+        clock,
+        around
+      )
+    } catch {
+      return undefined
+    }
+  }
+
+  private constructor(span: Tracer.Span, clock: Clock, around: Tracer.AnySpan | undefined) {
+    this.span = span
+    this.clock = clock
+    this.around = around
+  }
+
+  /** Makes the session the parent span, unless the caller has opened another span since. */
+  within<R>(services: Context.Context<R>): Context.Context<R> {
+    return parentIn(services) === this.around ? Context.add(services, Tracer.ParentSpan, this.span) : services
+  }
+
+  event(name: string, values: Record<string, unknown>): void {
+    this.safely(() => {
+      this.span.event(name, this.clock.currentTimeNanosUnsafe(), values)
+    })
+  }
+
+  /** An interruption is not an error ("A stop is not an error"). */
+  end(status: string, exit: Exit.Exit<unknown, unknown>): void {
+    this.safely(() => {
+      const isError = Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)
+      this.span.attribute(attributes.status, status)
+      if (isError) this.span.attribute(attributes.error, text(Cause.squash(exit.cause), "_tag") ?? "_OTHER")
+      this.span.end(this.clock.currentTimeNanosUnsafe(), isError ? exit : Exit.void)
+    })
+  }
+
+  private safely(report: () => void): void {
+    try {
+      report()
+    } catch {
+      // the session does not depend on its tracer ("Tracing only observes")
+    }
+  }
+}

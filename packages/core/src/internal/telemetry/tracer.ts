@@ -1,0 +1,77 @@
+/** Reaches the tracer and the loggers of a fiber. */
+import type * as Cause from "effect/Cause"
+import type { Clock } from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Logger from "effect/Logger"
+import * as LogLevel from "effect/LogLevel"
+import * as Option from "effect/Option"
+import * as References from "effect/References"
+import * as Tracer from "effect/Tracer"
+import { describeError, sanitize } from "../data/json.ts"
+
+/** The nearest span that accepts children. */
+export const parentIn = (services: Context.Context<never>): Tracer.AnySpan | undefined => {
+  let span = Context.getOrUndefined(services, Tracer.ParentSpan)
+  while (span !== undefined && Context.get(span.annotations, Tracer.DisablePropagation))
+    span = span._tag === "Span" ? Option.getOrUndefined(span.parent) : undefined
+  return span
+}
+
+/** Collectors limit the size of a batch, so one huge error could cost all spans in it. */
+const maxLength = 4_096
+
+export const shorten = (text: string): string =>
+  text.length > maxLength ? `${Array.from(text.slice(0, maxLength)).slice(0, -1).join("")}…` : text
+
+export const failWith = (error: unknown): Exit.Exit<never, unknown> =>
+  Exit.fail(JSON.stringify(sanitize(error)).length > maxLength ? shorten(describeError(error)) : error)
+
+export const startSpan = (
+  tracer: Tracer.Tracer,
+  services: Context.Context<never>,
+  clock: Clock,
+  name: string,
+  parent: Tracer.AnySpan | undefined,
+  values: Record<string, unknown>
+): Tracer.Span => {
+  const span = tracer.span({
+    name,
+    parent: Option.fromUndefinedOr(parent),
+    annotations: Context.empty(),
+    links: [],
+    startTime: clock.currentTimeNanosUnsafe(),
+    kind: "internal",
+    root: parent === undefined,
+    sampled:
+      parent?.sampled !== false &&
+      !LogLevel.isGreaterThan(
+        Context.get(services, Tracer.MinimumTraceLevel),
+        Context.get(services, Tracer.CurrentTraceLevel)
+      )
+  })
+  const all = { ...Context.get(services, References.TracerSpanAnnotations), ...values }
+  for (const key in all) span.attribute(key, all[key])
+  return span
+}
+
+/**
+ * Warns only through loggers and tracers that the application chose. Effect's default logger prints to standard output,
+ * which may carry a protocol or the result of a program.
+ */
+export const warn = (
+  services: Context.Context<never>,
+  message: string,
+  annotations: Record<string, string>,
+  isTraced: boolean,
+  cause?: Cause.Cause<unknown>
+): void => {
+  const loggers = new Set(Context.get(services, Logger.CurrentLoggers))
+  loggers.delete(Logger.defaultLogger)
+  if (!isTraced) loggers.delete(Logger.tracerLogger)
+  if (loggers.size === 0) return
+  const line = shorten(message).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
+  const log = cause === undefined ? Effect.logWarning(line) : Effect.logWarning(line, cause)
+  Effect.runForkWith(Context.add(services, Logger.CurrentLoggers, loggers))(Effect.annotateLogs(log, annotations))
+}

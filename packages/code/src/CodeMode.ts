@@ -130,7 +130,7 @@ export const tool = <T extends Tool.Base>(
  * Runs a program as one fan-out, with the options of {@link tool} and of `Fanout.run`.
  *
  * Fails with a `CodeError` if the program ends without a value, with a `FanoutError` if it is stopped from outside, and with
- * a `PlanError` if a setting is invalid.
+ * a `PlanError` if a setting of the fan-out is invalid. Throws as {@link tool} does.
  *
  * @example
  * ```ts

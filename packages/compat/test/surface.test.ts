@@ -22,6 +22,8 @@ describe("the guard of the command", () => {
     ["--quiet, -q", "--quiet", ["toolscope run -q is gone"]],
     ["always, never", "always", ["toolscope run --approve never is gone"]],
     ["always, never)", "always, never, once)\n  --limit N    At most", []],
+    ["A plan\n", "A plan\n  tools string    Its tools\n", ["toolscope run <argument 2> is now required"]],
+    ["A plan\n", "A plan\n  tools string    Its tools (optional)\n", []],
     ["Run a plan", "Run it\n  stop    Stop it", []]
   ])("judges %j changed to %j", async (from, to, breaks) => {
     assert.deepStrictEqual(surfaceBreaks(await factsAfter("", ""), await factsAfter(from, to)), breaks)

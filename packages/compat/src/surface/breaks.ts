@@ -3,9 +3,9 @@
  */
 import { required } from "./routes.ts"
 
-/** Whether an obligation concerns a route or an object that clients could already send. */
+/** Whether an obligation concerns a command, a route or an object that clients could already use. */
 const concernsOld = (fact: string, old: ReadonlySet<string>): boolean => {
-  const owner = fact.slice(required.length).replace(/\.[^.]*$| (query|header|path) \S+$/, "")
+  const owner = fact.slice(required.length).replace(/\.[^.]*$| (query|header|path) \S+$| <argument \d+>$/, "")
   return old.has(owner) || old.has(`${owner} object`)
 }
 

@@ -1,6 +1,7 @@
 /**
  * The subcommands, arguments, flags and choices of `toolscope`, read from its help. One fact per line.
  */
+import { required } from "./routes.ts"
 
 /** The lines below a heading of a help text, without their indentation. */
 const section = (help: string, heading: string): ReadonlyArray<string> =>
@@ -24,7 +25,10 @@ export const commandFacts = async (
 ): Promise<ReadonlyArray<string>> => {
   const help = await helpOf(path)
   const command = ["toolscope", ...path].join(" ")
-  const facts = [command, ...factsIn(help).map((fact) => `${command} ${fact}`)]
+  const mustHave = section(help, "ARGUMENTS").flatMap((line, i) =>
+    /\((optional|default: .*)\)$/.test(line) ? [] : [`${required}${command} <argument ${i + 1}>`]
+  )
+  const facts = [command, ...factsIn(help).map((fact) => `${command} ${fact}`), ...mustHave]
   for (const line of section(help, "SUBCOMMANDS"))
     facts.push(...(await commandFacts(helpOf, [...path, line.split(/[ ,]/)[0]!])))
   return facts

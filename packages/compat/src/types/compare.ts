@@ -4,7 +4,7 @@
  * | flow | break |
  * | --- | --- |
  * | both | an export, field, overload, parameter or member of a union is gone; an optional field is required |
- * | `in`: programs pass it to us | a new required field or parameter |
+ * | `in`: programs pass it to us | a new required field or parameter; a read-only array must now be mutable |
  * | `out`: programs read it | it may now be missing or `null`, has a wider type, or needs a new service |
  *
  * The compiler's own assignability cannot decide this, because it also rejects a new field of a report or a new reason of an error.
@@ -22,7 +22,7 @@ export interface Modules {
 }
 
 /** Programs write these objects themselves, although Toolscope also returns some. */
-const writtenByUsers = /Options$|^(Log|Opened|RowCodec|Runner)$/
+const writtenByUsers = /Options$|^(Answers|Budget|Config|Log|Opened|Progress|Provocation|Request|RowCodec|Runner|StandardSchema|Store|Subject|Tokens|World)$/
 
 /** Their third type argument lists the services that a program must provide. */
 const needsServices = new Set(["Effect", "Layer", "Stream"])
@@ -46,19 +46,30 @@ const walk = (
   made: ReadonlySet<ts.Type>,
   returned: Set<ts.Type>
 ): Breaks => {
-  const results = { in: new Map<ts.Type, Map<ts.Type, Breaks>>(), out: new Map<ts.Type, Map<ts.Type, Breaks>>() }
+  const cache = () => new Map<ts.Type, Map<ts.Type, Breaks>>()
+  const results = { in: cache(), out: cache(), back: cache() }
   const visited = new Set<ts.Symbol>()
   let depth = 0
+  // inside a type that programs pass back to us. We may accept more there than we return
+  let isPassedBack = false
   const show = (type: ts.Type) => checker.typeToString(type).slice(0, 80)
   const typeOf = (symbol: ts.Symbol) => checker.getTypeOfSymbol(symbol)
 
   const compare = (before: ts.Type, now: ts.Type, given: Flow, path: string): Breaks => {
-    if (before === now || Shapes.isOpen(before) || Shapes.isOpen(now) || depth > maxDepth) return []
+    if (before === now || Shapes.isOpen(now) || depth > maxDepth) return []
+    const [passed, taken] = given === "in" ? [before, now] : [now, before]
+    const hasLostAny = Shapes.isAny(before) && Shapes.isUnknown(now) === (given === "out")
+    if (hasLostAny || (Shapes.isArray(passed, "ReadonlyArray") && Shapes.isArray(taken, "Array")))
+      return [`${path} was ${show(before)}, and is now ${show(now)}`]
+    if (Shapes.isOpen(before)) return []
     const name = Shapes.nameOf(before)
     if (given === "out" && !writtenByUsers.test(name ?? "")) returned.add(before)
     const flow = made.has(before) && Shapes.isObject(before) ? "out" : given
-    const known = results[flow].get(before) ?? new Map<ts.Type, Breaks>()
-    results[flow].set(before, known)
+    const wasPassedBack = isPassedBack
+    isPassedBack ||= flow !== given
+    const ofFlow = results[flow === "out" && isPassedBack ? "back" : flow]
+    const known = ofFlow.get(before) ?? new Map<ts.Type, Breaks>()
+    ofFlow.set(before, known)
     if (!known.has(now)) {
       // a type that refers to itself holds until shown otherwise
       known.set(now, [])
@@ -66,6 +77,7 @@ const walk = (
       known.set(now, [...new Set(compareUnions(before, now, flow, Shapes.placeOf(before) ?? path))])
       depth--
     }
+    isPassedBack = wasPassedBack
     return known.get(now)!
   }
 
@@ -75,8 +87,7 @@ const walk = (
     if (Shapes.isUnknown(before) || Shapes.isUnknown(now)) return changed
     const [old, current] = [Shapes.membersOf(before), Shapes.membersOf(now)]
     if (current.some(Shapes.isOpen)) return []
-    if (flow === "out" && old.length > 0 && current.some(Shapes.isNullish) && !old.some(Shapes.isNullish))
-      return changed
+    if (flow === "out" && !isPassedBack && Shapes.hasNewKind(old, current)) return changed
     if (Shapes.isObject(before) && Shapes.isObject(now)) return compareObjects(before, now, flow, path)
     return old.flatMap((member) => {
       if (Shapes.isOpen(member) || current.includes(member)) return []
@@ -215,9 +226,11 @@ const walk = (
     return checker.getExportsOfModule(before).flatMap((each) => {
       const found = current.get(each.name)
       const path = prefix + each.name
-      return found === undefined
-        ? [`${path} is no longer exported`]
-        : compareSymbols(resolved(each), resolved(found), path)
+      if (found === undefined) return [`${path} is no longer exported`]
+      // `export type` of a function or a class still resolves to its value
+      const isValueOf = (module: ts.Symbol) => checker.getPropertyOfType(typeOf(module), each.name) !== undefined
+      if (isValueOf(before) && !isValueOf(now)) return [`${path} is no longer a value`]
+      return compareSymbols(resolved(each), resolved(found), path)
     })
   }
 

@@ -12,6 +12,10 @@ const has = (type: ts.Type, flags: ts.TypeFlags): boolean => (type.flags & flags
 export const isOpen = (type: ts.Type): boolean =>
   has(type, TypeFlags.Any | TypeFlags.InstantiableNonPrimitive | TypeFlags.Index)
 
+export const isAny = (type: ts.Type): boolean => has(type, TypeFlags.Any)
+
+export const isArray = (type: ts.Type, name: "Array" | "ReadonlyArray"): boolean => type.getSymbol()?.name === name
+
 export const isUnknown = (type: ts.Type): boolean => has(type, TypeFlags.Unknown)
 
 export const isNullish = (type: ts.Type): boolean => has(type, TypeFlags.Null | TypeFlags.Undefined)
@@ -25,6 +29,23 @@ export const isOptional = ({ flags }: ts.Symbol): boolean => (flags & SymbolFlag
 
 export const membersOf = (type: ts.Type): ReadonlyArray<ts.Type> =>
   type.isUnion() ? type.types : has(type, TypeFlags.Never) ? [] : [type]
+
+const kinds = [
+  TypeFlags.StringLike,
+  TypeFlags.NumberLike,
+  TypeFlags.BooleanLike,
+  TypeFlags.BigIntLike,
+  TypeFlags.Null | TypeFlags.Undefined,
+  TypeFlags.Object | TypeFlags.NonPrimitive
+]
+
+/** Whether a union has gained a kind of value, as `string | number` has over `string`. A further literal or object is none. */
+export const hasNewKind = (old: ReadonlyArray<ts.Type>, current: ReadonlyArray<ts.Type>): boolean => {
+  const isOf = (kind: ts.TypeFlags) => (type: ts.Type) =>
+    type.isIntersection() ? type.types.some((part) => has(part, kind)) : has(type, kind)
+  if (old.length === 0 || old.some((each) => isOpen(each) || has(each, TypeFlags.Void))) return false
+  return kinds.some((kind) => current.some(isOf(kind)) && !old.some(isOf(kind)))
+}
 
 /** Declared by a library or by the language. */
 export const isForeign = (symbol: ts.Symbol | undefined): boolean =>

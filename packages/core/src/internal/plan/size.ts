@@ -10,7 +10,8 @@ export const documentLimits = { bytes: 32 * 1024 * 1024, depth: 2_500, calls: 10
 
 const tooLarge = (message: string): Fault => ({ pointer: "", _tag: "BadShape", message })
 
-const figure = (count: number): string => count.toLocaleString("en")
+/** Not `toLocaleString`, whose first call loads the locale data: that would delay every import. */
+const figure = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ",")
 
 export const tooDeep = tooLarge(`the document is nested too deeply: at most ${figure(documentLimits.depth)} levels`)
 

@@ -22,7 +22,8 @@ export interface Modules {
 }
 
 /** Programs write these objects themselves, although Toolscope also returns some. */
-const writtenByUsers = /Options$|^(Answers|Budget|Config|Log|Opened|Progress|Provocation|Request|RowCodec|Runner|StandardSchema|Store|Subject|Tokens|World)$/
+const writtenByUsers =
+  /Options$|^(Answers|Budget|Config|Log|Opened|Progress|Provocation|Request|RowCodec|Runner|StandardSchema|Store|Subject|Tokens|World)$/
 
 /** Their third type argument lists the services that a program must provide. */
 const needsServices = new Set(["Effect", "Layer", "Stream"])

@@ -40,15 +40,31 @@ it("names each removal and each narrowing", () => {
       ["core/Log", "export interface Log {", "export interface Log { readonly close: () => void;"],
       ".close is new and required"
     ],
-    [["cluster/Runner", "Layer.Layer<Runner, RunnerError>", "Layer.Layer<Runner, RunnerError, Date>"], "now needs Date"],
+    [
+      ["cluster/Runner", "Layer.Layer<Runner, RunnerError>", "Layer.Layer<Runner, RunnerError, Date>"],
+      "now needs Date"
+    ],
     [["promise/index", "export { runSession }", "export type { runSession }"], "runSession is no longer a value"],
     [["promise/", "readonly tools: ReadonlyArray<Tool>;", "readonly tools: Array<Tool>;"], ".tools was readonly"],
-    [["promise/", "readonly idempotencyKey: string;", "readonly idempotencyKey: string | number;"], ".idempotencyKey was string"],
+    [
+      ["promise/", "readonly idempotencyKey: string;", "readonly idempotencyKey: string | number;"],
+      ".idempotencyKey was string"
+    ],
     [["promise/", "readonly call: string;", "readonly call: string | { readonly id: string };"], ".call was string"],
     [["promise/", "toModelOutput?: (result: any)", "toModelOutput?: (result: unknown)"], "(result) was any"],
-    [["promise/", "readonly progress: (progress: Progress)", "readonly progress: (progress: Progress & { readonly unit: string })"], ".unit is new and required"],
+    [
+      [
+        "promise/",
+        "readonly progress: (progress: Progress)",
+        "readonly progress: (progress: Progress & { readonly unit: string })"
+      ],
+      ".unit is new and required"
+    ],
     [["promise/", "readonly retry?: number;", "readonly retry?: 1 | 2;"], ".retry was"],
-    [["core/Budget", "extends Format.Budget<Duration.Input> {", "$& readonly zone: string;"], "Budget.zone is new and required"]
+    [
+      ["core/Budget", "extends Format.Budget<Duration.Input> {", "$& readonly zone: string;"],
+      "Budget.zone is new and required"
+    ]
   ]
   const breaks = breaksAfter(cases.map(([edit]) => edit))
   const missed = cases.map(([, text]) => text).filter((text) => !breaks.some((each) => each.includes(text)))

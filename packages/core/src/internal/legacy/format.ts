@@ -59,6 +59,8 @@ const CallJson = Schema.Struct({
   retries: Schema.Int,
   state: Schema.Literals(["idle", "waiting", "over", "settled"]),
   approved: Schema.Boolean,
+  /** The prompt of an approval that the call needs, but has not asked for yet. */
+  approvalPrompt: Schema.optionalKey(Schema.String),
   /** The parameters with which a person approved the call, if they differ from those of the plan. */
   edit: Schema.optionalKey(
     Schema.Struct({

@@ -37,13 +37,17 @@ export const beginningOf = ({ fanout, runId }: Snapshot): NonNullable<Snapshot["
 const approvalIdOf = (snapshot: Snapshot, call: string): string =>
   `${beginningOf(snapshot).questionIds}${call}?approval`
 
-/** Gives a new run the identity of the snapshot. A call that has started needs no approval that it was not asked for. */
-export const openingOf = (snapshot: Snapshot, fresh: Opening, compiled: Compiled): Opening => {
+/**
+ * Gives a new run the identity of the snapshot. A call that has started needs no approval that it was not asked for. A
+ * snapshot cannot hold a rule that is a function, so the rule's demands remain unless the resume `hasRule` of its own.
+ */
+export const openingOf = (snapshot: Snapshot, fresh: Opening, compiled: Compiled, hasRule: boolean): Opening => {
   const { approveFirst: _first, lines: _lines, ...rest } = fresh
   const prompts = new Map(snapshot.questions.map(({ id, prompt }) => [id, prompt]))
   const approvals = compiled.calls().flatMap(({ id, index }, i) => {
-    const isNew = snapshot.fanout.calls[i]?.attempts === 0
-    const prompt = prompts.get(approvalIdOf(snapshot, id)) ?? (isNew ? fresh.approvals.get(index) : undefined)
+    const saved = snapshot.fanout.calls[i]
+    const needed = fresh.approvals.get(index) ?? (hasRule ? undefined : saved?.approvalPrompt)
+    const prompt = prompts.get(approvalIdOf(snapshot, id)) ?? (saved?.attempts === 0 ? needed : undefined)
     return prompt === undefined ? [] : [[index, prompt] as const]
   })
   const { concurrency } = snapshot.settings

@@ -52,7 +52,7 @@ export const resuming = <Options extends Replies>(
       if (reason !== undefined) return yield* new QuestionError({ reason })
       replies.set(question!.id, { ...reply, ...defined({ by }) } as Reply)
     }
-    const resumption = resumptionOf(snapshot, replies)
+    const resumption = resumptionOf(snapshot, replies, (options as RunOptions).approval !== undefined)
     return { ...settingsOf(snapshot), ...defined(options), runId: snapshot.runId, resumption } as never
   })
 
@@ -81,13 +81,13 @@ const budgetOf = ({ attempts, calls, cohorts, wallClock, ...costs }: Record<stri
   costs
 })
 
-const resumptionOf = (snapshot: Snapshot, replies: ReadonlyMap<string, Reply>): Resumption => {
+const resumptionOf = (snapshot: Snapshot, replies: ReadonlyMap<string, Reply>, hasRule: boolean): Resumption => {
   const { wallClock: elapsed = 0, ...used } = snapshot.fanout.used
   const refused: Array<Reason> = []
   return {
     elapsed,
     refused,
-    opening: (fresh, compiled) => openingOf(snapshot, fresh, compiled),
+    opening: (fresh, compiled) => openingOf(snapshot, fresh, compiled, hasRule),
     admit: (live) =>
       Effect.suspend(() => {
         const { engine, run } = live

@@ -82,6 +82,7 @@ const takeCall = ({ run }: LiveRun, call: CallFacts): Call => {
     state: stateOf(run.core, call),
     approved: call.approval?.state === "answered",
     ...defined({
+      approvalPrompt: attempts === 0 && call.approval === undefined ? run.opening.approvals.get(spec.index) : undefined,
       edit: edit && (sanitizeWhole(edit) as Call["edit"]),
       end: end && saveEnd(end, tool),
       lastError: saveFailure(history.last?.error, tool),

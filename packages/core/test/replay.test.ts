@@ -1,5 +1,5 @@
 /**
- * Invariant I1: the state of a run follows from its log. In random simulations, a second run reads the same events as text, and must be in the
+ * The invariant "Pure": the state of a run follows from its log. In random simulations, a second run reads the same events as text, and must be in the
  * same state after every instant.
  */
 import { assert, describe, it } from "@effect/vitest"

@@ -1,10 +1,11 @@
 /**
- * Checks the types of all programs in the documentation. Runs those that start processes or servers, each in a process of its own.
+ * Runs the programs in the documentation that start processes or servers, each in a process of its own.
+ * `npm run check` checks the types of all programs.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { execFile } from "node:child_process"
-import { readFileSync, writeFileSync } from "node:fs"
-import { dirname, join } from "node:path"
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
 import { comments, pages, root, write } from "../programs.ts"
 
 const node = (
@@ -32,25 +33,6 @@ describe("the programs in the documentation", () => {
   it("are found", () => {
     assert.isAbove(pages.length, 0)
     assert.isAbove(comments.length, 5)
-  })
-
-  it("type-check", async () => {
-    const folder = dirname(programs[0]!.file)
-    const compilerOptions = {
-      noEmit: true,
-      composite: false,
-      incremental: false,
-      declarationMap: false,
-      noUnusedLocals: false,
-      rootDir: "../../../..",
-      tsBuildInfoFile: null
-    }
-    writeFileSync(
-      join(folder, "tsconfig.json"),
-      JSON.stringify({ extends: "../../../../tsconfig.json", compilerOptions, include: ["*.ts"] })
-    )
-    const { isDone, out } = await node(join(root, "node_modules/ts7/bin/tsc"), "-p", folder)
-    assert.isTrue(isDone, out)
   })
 })
 

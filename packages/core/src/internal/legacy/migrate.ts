@@ -2,11 +2,11 @@
  * Turns a snapshot into the state that a replay of a log would give, so that recovery can continue the run.
  *
  * A snapshot holds the events that the policies saw, but only the last state of each call. So we apply those events to
- * the `Run`, and then write the facts of each call. This is the one exception to "Read-only engine" (invariant I8).
+ * the `Run`, and then write the facts of each call. This is the one exception to "Read-only engine".
  *
- * - **Y1 Same state or none.** If the events do not lead every call to the state that the snapshot names, we refuse it.
+ * - **Same state or none.** If the events do not lead every call to the state that the snapshot names, we refuse it.
  *   So a call that has ended never starts again.
- * - **Y2 Effects are inherited.** Stored effects get negative orders, so the gate treats them as those of an earlier
+ * - **Effects are inherited.** Stored effects get negative orders, so the gate treats them as those of an earlier
  *   process: it returns their values, and does not repeat them. A commit that only a probe has confirmed returns
  *   `undefined`, as it did in 7669f81.
  */
@@ -84,7 +84,10 @@ interface Stored {
   readonly isTold: boolean
 }
 
-/** Brings a run that has not opened to the state of the snapshot. Returns the first contradiction (Y1). */
+/**
+ * Brings a run that has not opened to the state of the snapshot. Returns the first contradiction ("Same state or
+ * none").
+ */
 export const migrate = (snapshot: Snapshot, run: Run, now: Instant): string | undefined => {
   const { calls, deadlines, opening, steps } = snapshot.fanout
   const questions = new Map(snapshot.questions.map((question) => [question.id, question]))
@@ -227,7 +230,8 @@ const writeFacts = (
   const error = lastError && errorOf(lastError, tool)
   history.last = error === undefined ? undefined : { end: { _tag: "failure", error }, error, stop: undefined }
   history.orphans = Math.max(0, attempts - retries - (call.isRunning || end !== undefined ? 1 : 0))
-  // the next attempt of a call that is held back must find its effects, as the repetition of an orphan does (Y2)
+  // the next attempt of a call that is held back must find its effects, as the repetition of an orphan does ("Effects
+  // are inherited")
   history.repeats = attempts > 0 && !call.isRunning ? attempts + 1 : undefined
   history.shortage = saved.shortage
   history.cleanup = saved.cleanup

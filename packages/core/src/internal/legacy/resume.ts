@@ -1,7 +1,7 @@
 /**
  * Continues a snapshot as a run without a log: checks it, migrates it, claims it, and hands it to recovery.
  *
- * - **Y3 Claimed last.** Every refusal comes before the claim, and the claim comes before anything starts.
+ * - **Claimed last.** Every refusal comes before the claim, and the claim comes before anything starts.
  */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"

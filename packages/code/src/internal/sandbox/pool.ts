@@ -8,7 +8,8 @@
  * - **A silent worker is ended.** The engine cannot interrupt a built-in function, so we watch the worker's beats.
  */
 import { existsSync } from "node:fs"
-import { createRequire } from "node:module"
+// not a named import, because many bundles declare `createRequire` in their banner
+import Module from "node:module"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { Worker } from "node:worker_threads"
@@ -57,7 +58,7 @@ const findEntry = (): URL => {
   const beside = new URL(here.endsWith(".ts") ? "workerMain.ts" : "workerMain.js", here)
   if (existsSync(beside)) return beside
   try {
-    const manifest = createRequire(here).resolve("@toolscope/code/package.json")
+    const manifest = Module.createRequire(here).resolve("@toolscope/code/package.json")
     return new URL("dist/internal/sandbox/workerMain.js", pathToFileURL(manifest))
   } catch {
     throw new Error(

@@ -30,7 +30,7 @@ export const isOptional = ({ flags }: ts.Symbol): boolean => (flags & SymbolFlag
 export const membersOf = (type: ts.Type): ReadonlyArray<ts.Type> =>
   type.isUnion() ? type.types : has(type, TypeFlags.Never) ? [] : [type]
 
-const kinds = [
+const kinds: ReadonlyArray<ts.TypeFlags> = [
   TypeFlags.StringLike,
   TypeFlags.NumberLike,
   TypeFlags.BooleanLike,

@@ -34,6 +34,7 @@ import type { Entry, Hints } from "./internal/catalog/catalog.ts"
 import type { LeftOut } from "./internal/catalog/lists.ts"
 import { originOf } from "./internal/catalog/origins.ts"
 import { inputsOf, resolve } from "./internal/config/variables.ts"
+import type { Elicit } from "./internal/server/fetchItem.ts"
 import { Fleet } from "./internal/server/fleet.ts"
 import { type Passed, Passing } from "./internal/server/forwarding.ts"
 
@@ -108,8 +109,11 @@ export interface Servers {
   readonly ready: Effect.Effect<void>
   /** The words of each server about all its tools, by server. */
   readonly instructions: () => { readonly [server: string]: string }
-  /** Answers a request for resources, prompts or completions with what all servers offer. Prompts are named `SERVER__PROMPT`. */
-  readonly pass: (request: Passed, signal: AbortSignal) => Promise<object>
+  /**
+   * Answers a request for resources, prompts or completions with what all servers offer. Prompts are named `SERVER__PROMPT`.
+   * `elicit` answers the questions that a server asks for a prompt or a resource. Without it, they are cancelled.
+   */
+  readonly pass: (request: Passed, signal: AbortSignal, elicit?: Elicit) => Promise<object>
   /** Changes of resources and prompts, and log messages, as a host expects them. */
   readonly notices: Stream.Stream<Notification>
   /** Ends all servers within this time. Closing the scope does the same within two seconds. Running calls lose their answer. */
@@ -171,7 +175,7 @@ export const open = (config: Config, options: Options = {}): Effect.Effect<Serve
       },
       ready,
       instructions: () => passing.instructions(),
-      pass: (request, signal) => passing.answer(request, signal),
+      pass: (request, signal, elicit) => passing.answer(request, signal, elicit),
       notices: Stream.fromPubSub(notices),
       close: (within) => close(Duration.toMillis(within))
     }

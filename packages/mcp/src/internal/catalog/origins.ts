@@ -15,11 +15,19 @@ export const remember = (tool: Tool.Any, origin: Entry): void => {
 /** `undefined` if the tool does not come from a server. */
 export const originOf = (tool: Tool.Any): Entry | undefined => origins.get(tool)
 
+export interface Keyed {
+  readonly call: string
+  readonly prompt: string
+  readonly key: string
+}
+
 interface Listener {
   /** `_meta` of the request, which the servers get, too. */
   readonly meta: object
   /** `call`: the path of the call that was answered. */
   readonly answered: (result: CallToolResult, call: string) => void
+  /** A server of 2026-07-28 is about to ask a question, which it has named `key`. */
+  readonly asking: (question: Keyed) => void
 }
 
 const listeners = new Map<string, Listener>()
@@ -33,6 +41,8 @@ export const listen = (runId: string, listener: Listener): (() => void) => {
 }
 
 export const metaFor = (runId: string): object => listeners.get(runId)?.meta ?? {}
+
+export const asking = (runId: string, question: Keyed): void => listeners.get(runId)?.asking(question)
 
 /** Passes an answer to the listener of its run. Secrets are redacted in errors, but never in the value of a successful call. */
 export const answered = (runId: string, call: string, { secrets }: Resolved, result: CallToolResult): void => {

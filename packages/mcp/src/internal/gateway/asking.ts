@@ -2,31 +2,44 @@
  * Asks the questions of a run through the host (`elicitation/create`). A question is denied if the host cannot ask, if the person declines, or after three
  * invalid answers. We never answer by ourselves.
  */
-import type { ElicitRequestFormParams, ElicitResult } from "@modelcontextprotocol/server"
 import type { Question, Questions } from "@toolscope/core"
 import { escape } from "@toolscope/support/text"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { noReply } from "../server/elicitation.ts"
-import { formOf } from "./form.ts"
+import type { Elicit } from "../server/fetchItem.ts"
+import { type Form, formOf } from "./form.ts"
 
-/** Asks through the host. Rejects if the host does not answer. */
-export type Elicit = (params: ElicitRequestFormParams, signal: AbortSignal) => Promise<ElicitResult>
+export interface Host {
+  /** `undefined` if the host cannot ask. */
+  readonly elicit: () => Elicit | undefined
+  /** Can the host show a field with several choices? */
+  readonly hasMultiSelect: boolean
+}
 
 const maxTries = 3
 
-export const policyOf = (elicit: () => Elicit | undefined): Questions.Policy => ({
+export const policyOf = (host: Host, keyOf: (question: Question.Question) => string | undefined): Questions.Policy => ({
   whenOnlyQuestionsRemain: "wait",
   asked: (question, answers) => {
-    const ask = elicit()
+    const ask = host.elicit()
+    const key = keyOf(question)
     return ask === undefined
       ? answers.deny(question.id, { reason: `${noReply.cannotAsk}: it does not support elicitation` })
-      : through(ask, question, answers, 1, undefined)
+      : through(
+          (params, signal) => ask(params, signal, key),
+          formOf(question, host.hasMultiSelect),
+          question,
+          answers,
+          1,
+          undefined
+        )
   }
 })
 
 const through = (
   ask: Elicit,
+  form: Form,
   question: Question.Question,
   answers: Questions.Answers,
   tries: number,
@@ -34,7 +47,6 @@ const through = (
 ): Effect.Effect<void, unknown> =>
   Effect.gen(function* () {
     const { id } = question
-    const form = formOf(question)
     const asked = yield* Effect.result(
       Effect.tryPromise({
         try: (signal) => ask({ message: messageOf(question, form.hint, wrong), requestedSchema: form.schema }, signal),
@@ -57,7 +69,7 @@ const through = (
     if (tries === maxTries) {
       return yield* answers.deny(id, { reason: `${maxTries} invalid answers, the last one: ${taken.failure}` })
     }
-    return yield* through(ask, question, answers, tries + 1, taken.failure)
+    return yield* through(ask, form, question, answers, tries + 1, taken.failure)
   })
 
 const messageOf = (question: Question.Question, hint: string | undefined, wrong: string | undefined): string => {

@@ -18,10 +18,11 @@ export interface Form {
 
 type Json = { readonly [key: string]: unknown }
 
-export const formOf = (question: Pick<Question.Question, "kind" | "schema" | "params">): Form => {
+/** `multiSelect`: the host can show a field with several choices. */
+export const formOf = (question: Pick<Question.Question, "kind" | "schema" | "params">, multiSelect: boolean): Form => {
   if (question.kind === "approval") return approval(question.params)
   const schema = isObject(question.schema) ? question.schema : {}
-  const field = fieldOf(schema)
+  const field = fieldOf(schema, multiSelect)
   if (field !== undefined) {
     return {
       schema: { type: "object", properties: { answer: field }, required: ["answer"] },
@@ -29,7 +30,7 @@ export const formOf = (question: Pick<Question.Question, "kind" | "schema" | "pa
       read: ({ answer }) => Result.succeed(answer)
     }
   }
-  return flat(schema) ?? asText(schema)
+  return flat(schema, multiSelect) ?? asText(schema)
 }
 
 const approval = (params: unknown): Form => ({
@@ -70,13 +71,13 @@ const changesIn = (text: unknown): Result.Result<Json, string> => {
 }
 
 /** A form for an object whose properties are all fields. */
-const flat = (schema: Json): Form | undefined => {
+const flat = (schema: Json, multiSelect: boolean): Form | undefined => {
   const { properties, required = [], type } = schema
   if (type !== "object" || !isObject(properties) || "anyOf" in schema || "allOf" in schema || "oneOf" in schema) {
     return undefined
   }
   const fields = Object.entries(properties).map(
-    ([name, one]) => [name, isObject(one) ? fieldOf(one) : undefined] as const
+    ([name, one]) => [name, isObject(one) ? fieldOf(one, multiSelect) : undefined] as const
   )
   // a form without fields asks for a confirmation, but a dictionary needs JSON text
   if (fields.length === 0 && (schema.additionalProperties ?? false) !== false) return undefined
@@ -93,12 +94,13 @@ const flat = (schema: Json): Form | undefined => {
 }
 
 /** The SDK leaves out what a form does not allow, such as further checks. The schema of the question checks the answer anyway. */
-const fieldOf = (schema: Json): PrimitiveSchemaDefinition | undefined => {
+const fieldOf = (schema: Json, multiSelect: boolean): PrimitiveSchemaDefinition | undefined => {
   const { format, ...rest } = schema
-  // many hosts cannot show several choices, or choices that are no text
-  if (schema.type === "array" || (schema.type !== "string" && "enum" in schema)) return undefined
+  if (schema.type === "array" && !multiSelect) return undefined
+  // a form has no choices other than texts
+  if (schema.type !== "string" && "enum" in schema) return undefined
   const { data } = PrimitiveSchemaDefinitionSchema.safeParse(schema)
-  if (data === undefined) return format === undefined ? undefined : fieldOf(rest)
+  if (data === undefined) return format === undefined ? undefined : fieldOf(rest, multiSelect)
   const { description, title } = data
   return {
     ...data,

@@ -14,12 +14,15 @@ import {
   type ServerContext
 } from "@modelcontextprotocol/server"
 import { randomUUID } from "node:crypto"
-import type { Elicit } from "./asking.ts"
+import type { Elicit } from "../server/fetchItem.ts"
+import type { Host } from "./asking.ts"
 import type { Step } from "./progress.ts"
 
 export interface Request extends Omit<ServerContext["mcpReq"], "log" | "elicitInput" | "requestSampling"> {
   /** The forms that the host supports, if it speaks a revision before 2026-07-28. */
   readonly elicitation: { readonly form?: unknown } | undefined
+  /** The revision of the protocol that the host speaks. */
+  readonly revision: string | undefined
   /** Aborted when the HTTP connection breaks, if the host can resume it only after it has received a message. */
   readonly broken: AbortSignal | undefined
 }
@@ -30,18 +33,20 @@ const noTimeout = 2 ** 31 - 1
 const maxThinking = 60 * 60_000
 /** Milliseconds for which we wait for further questions, to ask them together. */
 const together = 20
+/** Characters of a key that a server has given to its question. */
+const maxKey = 200
 
 interface Asked {
   readonly params: ElicitRequestFormParams
   readonly resolve: (said: ElicitResult) => void
 }
 
-export class Link {
+export class Link implements Host {
   /** Called when the host cancels its request. */
   onCancel: (reason: unknown) => void = () => {}
   private request: Request
   private readonly asked = new Map<string, Asked>()
-  private questions = 0
+  private readonly usedKeys = new Set<string>()
   private mayResume = false
   private onAsked = () => {}
   private readonly cancelled = () => {
@@ -77,7 +82,8 @@ export class Link {
       const said = inputResponse(request.inputResponses, id)
       if (said.kind !== "elicit") continue
       this.asked.delete(id)
-      resolve(said as ElicitResult)
+      const { kind: _, ...result } = said
+      resolve(result as ElicitResult)
     }
   }
 
@@ -88,6 +94,11 @@ export class Link {
 
   get wantsProgress(): boolean {
     return this.request._meta?.progressToken !== undefined
+  }
+
+  get hasMultiSelect(): boolean {
+    const { envelope, revision = "" } = this.request
+    return envelope !== undefined || revision >= "2025-11-25"
   }
 
   tell(step: Step): void {
@@ -115,9 +126,9 @@ export class Link {
     }
     // an empty object means forms
     if (declared === undefined || (declared.form === undefined && declared.url !== undefined)) return undefined
-    return (params, signal) =>
+    return (params, signal, key) =>
       new Promise((resolve) => {
-        const id = `q${this.questions++}`
+        const id = this.unused(key)
         this.asked.set(id, { params, resolve })
         signal.addEventListener("abort", () => this.asked.delete(id))
         this.onAsked()
@@ -137,6 +148,16 @@ export class Link {
   toResult(requestState: string): InputRequiredResult {
     const forms = [...this.asked].map(([id, { params }]) => [id, inputRequired.elicit(params)] as const)
     return inputRequired({ inputRequests: Object.fromEntries(forms), requestState })
+  }
+
+  /** Keeps the server's key if it is free. A run never uses a key twice, or a late answer could reach another question. */
+  private unused(key: string | undefined): string {
+    const isUsable = key !== undefined && key !== "" && key.length <= maxKey && !(key in Object.prototype)
+    const wanted = isUsable ? key : `q${this.usedKeys.size}`
+    let free = wanted
+    for (let n = 2; this.usedKeys.has(free); n++) free = `${wanted}-${n}`
+    this.usedKeys.add(free)
+    return free
   }
 }
 

@@ -10,12 +10,23 @@ import {
   SdkError,
   SdkErrorCode
 } from "@modelcontextprotocol/server"
-import { Fanout, Journal, type Plan, PlanDocument, type PlanError, Questions, Report, type Tool } from "@toolscope/core"
+import {
+  Fanout,
+  Journal,
+  type Plan,
+  PlanDocument,
+  type PlanError,
+  type Question,
+  Questions,
+  Report,
+  type Tool
+} from "@toolscope/core"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import { listen } from "../catalog/origins.ts"
+import { type Keyed, listen } from "../catalog/origins.ts"
+import type { Elicit } from "../server/fetchItem.ts"
 import { writable } from "../transport/wire.ts"
 import { policyOf } from "./asking.ts"
 import { Link, Parked, type Request } from "./link.ts"
@@ -69,6 +80,7 @@ export class Requests {
   /** A result comes later than its report, because the journal is flushed in between. */
   private readonly results = new Set<Promise<unknown>>()
   private readonly parked = new Parked<CallToolResult>()
+  private readonly parkedPasses = new Parked<object>()
   /** Why we refuse new requests, once we do. */
   private stopped: string | undefined
 
@@ -104,7 +116,21 @@ export class Requests {
     })
   }
 
+  /** Runs a request for a prompt or a resource. It is no fan-out, but its server may ask the user of the host. */
+  pass(request: Request, work: (signal: AbortSignal, elicit: Elicit | undefined) => Promise<object>): Promise<object> {
+    const resumed = resume(this.parkedPasses, request)
+    if (resumed !== undefined) return resumed
+    const link = new Link(request)
+    const stop = new AbortController()
+    link.onCancel = (reason) => {
+      stop.abort(reason)
+    }
+    link.catchUp()
+    return this.parkedPasses.answer(link, work(stop.signal, link.elicit()))
+  }
+
   hostIsGone(): void {
+    this.parkedPasses.cancelAll()
     this.abandonAll(hostClosed)
   }
 
@@ -113,6 +139,7 @@ export class Requests {
     return Effect.promise(async () => {
       this.stopAll(reason)
       this.parked.cancelAll()
+      this.parkedPasses.cancelAll()
       await Promise.allSettled(this.results)
       // the SDK sends the answers after the promises have settled
       await new Promise((resolve) => setImmediate(resolve))
@@ -130,12 +157,8 @@ export class Requests {
   }
 
   private answer(request: Request, { document, refused, resultOf, steps, tools }: Work): Promise<Answer> {
-    const state = request.requestState()
-    if (typeof state === "string") {
-      const parked = this.parked.take(state, request)
-      if (parked !== undefined) return this.parked.answer(parked.link, parked.result)
-      return refuse("the question that this request answers is no longer open")
-    }
+    const resumed = resume(this.parked, request)
+    if (resumed !== undefined) return resumed
     const why = this.stopped ?? (request.signal.aborted ? cancelled(request.signal.reason) : undefined)
     if (why !== undefined) return refuse(why)
     const link = new Link(request)
@@ -162,14 +185,16 @@ export class Requests {
       Effect.gen({ self: this }, function* () {
         const shared = yield* Journal.Current
         const owner = yield* Scope.fork(yield* Scope.Scope)
+        const keys: Array<Keyed> = []
+        const keyOf = ({ call, prompt }: Question.Question) => {
+          const at = keys.findIndex((one) => one.call === call && one.prompt === prompt)
+          return at === -1 ? undefined : keys.splice(at, 1)[0]!.key
+        }
         const handle = yield* Fanout.start(plan as Plan.Plan<unknown, unknown>, {
           ...settings,
           ...this.approvals
         }).pipe(
-          Effect.provideService(
-            Questions.Current,
-            policyOf(() => link.elicit())
-          ),
+          Effect.provideService(Questions.Current, policyOf(link, keyOf)),
           Effect.provideService(Journal.Current, journalOf(shared, steps, link)),
           Scope.provide(owner)
         )
@@ -178,6 +203,9 @@ export class Requests {
           meta,
           answered: (result, call) => {
             raws.set(call, result)
+          },
+          asking: (question) => {
+            keys.push(question)
           }
         })
         const sign = Effect.sync(() => {
@@ -214,6 +242,15 @@ export class Requests {
       })
     )
   }
+}
+
+/** Continues the work whose question this request answers. `undefined` if the request is a new one. */
+const resume = <A>(parked: Parked<A>, request: Request): Promise<A | InputRequiredResult> | undefined => {
+  const state = request.requestState()
+  if (typeof state !== "string") return undefined
+  const run = parked.take(state, request)
+  if (run === undefined) return refuse("the question that this request answers is no longer open")
+  return parked.answer(run.link, run.result)
 }
 
 const refuse = (why: string): Promise<never> =>

@@ -10,6 +10,7 @@ import {
   McpServer,
   ProtocolError,
   ProtocolErrorCode,
+  type ServerContext,
   type Tool as Listed
 } from "@modelcontextprotocol/server"
 import * as Effect from "effect/Effect"
@@ -17,6 +18,7 @@ import type { Servers } from "../../McpTools.ts"
 import { type Passed, passedMethods } from "../server/forwarding.ts"
 import { exactOf, rounded, writable } from "../transport/wire.ts"
 import { checkSize, readRest, type Rest, restTool } from "./largeResults.ts"
+import type { Request } from "./link.ts"
 import { fanout, hasStructure, instructions, instructionsOfCode } from "./listing.ts"
 import type { Offer } from "./offer.ts"
 import { metaOf, type Requests } from "./requests.ts"
@@ -59,21 +61,26 @@ export const serverOf = (
     logs.add(log)
     server.onclose = () => logs.delete(log)
   }
+  const requestOf = ({ http, mcpReq }: ServerContext): Request => ({
+    ...mcpReq,
+    elicitation: server.getClientCapabilities()?.elicitation,
+    revision: server.getNegotiatedProtocolVersion(),
+    broken: era === "legacy" ? brokenOf(http?.req) : undefined
+  })
   server.setRequestHandler("tools/list", async () =>
     checkSize(
       writable({ tools: [...(await offer.list()).map(withExactSchemas), ...(rest.isNeeded ? [restTool] : [])] })
     )
   )
-  server.setRequestHandler("tools/call", async ({ params }, { http, mcpReq }) => {
+  server.setRequestHandler("tools/call", async ({ params }, context) => {
     const { arguments: args = {}, name } = params
     if (name === readRest && rest.isNeeded) return rest.read(rounded(args))
     const tools = await offer.toolsFor(name, args)
     const tool = tools.find((one) => one.name === name)
     if (tool === undefined && !(name === fanout && offer.hasFanout)) throw unknown(name, offer.starting(name))
-    const broken = era === "legacy" ? brokenOf(http?.req) : undefined
-    const request = { ...mcpReq, elicitation: server.getClientCapabilities()?.elicitation, broken }
+    const request = requestOf(context)
     // since 2026-07-28 log messages belong to a request
-    const log: Log = ({ data, level, logger }) => mcpReq.log(level, data, logger)
+    const log: Log = ({ data, level, logger }) => context.mcpReq.log(level, data, logger)
     if (era === "modern") logs.add(log)
     const result = await (
       tool === undefined ? requests.plan(args, tools, request) : requests.call(tool, args, request)
@@ -84,18 +91,20 @@ export const serverOf = (
   })
   if (servers === undefined) return server
   for (const method of passedMethods) {
-    server.setRequestHandler(method, async ({ params }, { mcpReq }) => {
+    server.setRequestHandler(method, async ({ params }, context) => {
       await offer.list()
-      const request = { method, params: { ...params, _meta: metaOf(mcpReq) } } as Passed
+      const request = { method, params: { ...params, _meta: metaOf(context.mcpReq) } } as Passed
       if (request.method === "resources/subscribe") subscribed?.add(request.params.uri)
       // other hosts may still need the subscription
       if (request.method === "resources/unsubscribe" && subscribed !== undefined) {
         subscribed.delete(request.params.uri)
         return {}
       }
-      const answer = await servers.pass(request, mcpReq.signal).catch((error: unknown) => {
-        throw error instanceof ProtocolError ? Object.assign(error, { data: writable(error.data) }) : error
-      })
+      const answer = await requests
+        .pass(requestOf(context), (signal, elicit) => servers.pass(request, signal, elicit))
+        .catch((error: unknown) => {
+          throw error instanceof ProtocolError ? Object.assign(error, { data: writable(error.data) }) : error
+        })
       return checkSize(writable(answer)) as never
     })
   }

@@ -1,17 +1,19 @@
 /**
  * Questions of a server to a person (`elicitation`) become questions of the call. A refusal is an answer, too: the tool decides what follows.
  */
-import { type ElicitResult, isInputRequiredResult } from "@modelcontextprotocol/client"
+import { type ElicitRequestFormParams, type ElicitResult, isInputRequiredResult } from "@modelcontextprotocol/client"
 import { CallError, Question, type Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { fromJsonSchema } from "../catalog/jsonSchema.ts"
+import { asking } from "../catalog/origins.ts"
 import type { Resolved } from "../config/variables.ts"
 import { cleaned, cleanedSchema } from "../text.ts"
 import { Lost } from "../transport/connection.ts"
 import { marked } from "../transport/wire.ts"
 import type { Ask } from "./serverClient.ts"
+import { unsupportedMethod } from "../unsupported.ts"
 
 const maxPrompt = 4_000
 /** A tool that asks more often asks forever. */
@@ -27,13 +29,22 @@ export const noReply = {
 const isDeclined = ({ expired, why = "" }: CallError.Denied): boolean =>
   !expired && !Object.values(noReply).some((reason) => why.startsWith(reason))
 
+/** A server's form as a person may see it: without secrets and control characters, and with the name of the server. */
+export const shownForm = (
+  { name, secrets }: Resolved,
+  { message, requestedSchema }: ElicitRequestFormParams
+): ElicitRequestFormParams => ({
+  message: `${cleaned(secrets.redactAnswer(message), maxPrompt)} (asked by MCP server ${JSON.stringify(name)})`,
+  requestedSchema: cleanedSchema(secrets.redactJson(requestedSchema), maxPrompt) as typeof requestedSchema
+})
+
 /** A question closes when the server withdraws it, or when `ended` aborts because the call is over. */
 export const askerOf =
-  ({ name, secrets }: Resolved, { services }: Tool.PromiseContext, ended: AbortSignal): Ask =>
-  async ({ message, requestedSchema }, withdrawn) => {
-    const prompt = `${cleaned(secrets.redactAnswer(message), maxPrompt)} (asked by MCP server ${JSON.stringify(name)})`
-    const shown = cleanedSchema(secrets.redactJson(requestedSchema), maxPrompt) as object
-    const schema = fromJsonSchema(requestedSchema, "expected an answer", shown)
+  (resolved: Resolved, { call, runId, services }: Tool.PromiseContext, ended: AbortSignal): Ask =>
+  async (form, withdrawn, key) => {
+    const { message: prompt, requestedSchema: shown } = shownForm(resolved, form)
+    const schema = fromJsonSchema(form.requestedSchema, "expected an answer", shown)
+    if (key !== undefined) asking(runId, { call, prompt, key: resolved.secrets.redactAnswer(key) })
     const signal = withdrawn === undefined ? ended : AbortSignal.any([ended, withdrawn])
     const asked = Question.askResult({ prompt, schema, mayHaveActed: true })
     const exit = await Effect.runPromiseExitWith(services)(asked, { signal })
@@ -49,7 +60,7 @@ export const askerOf =
     throw error
   }
 
-/** Answers the questions in a result and sends the call again, until there are no more. */
+/** Answers the questions in a result and sends the request again, until there are no more. */
 export const answerQuestions = async (
   result: unknown,
   ask: Ask,
@@ -59,10 +70,17 @@ export const answerQuestions = async (
   for (let round = 0; isInputRequiredResult(last); round++) {
     if (round === maxRounds) throw new Lost(`it still asks for input after ${maxRounds} rounds of questions`)
     const { inputRequests = {}, requestState } = last
+    // before we trouble a person with the other questions
+    const refusal = Object.values(inputRequests)
+      .map(({ method }) => unsupportedMethod(method))
+      .find((why) => why !== undefined)
+    if (refusal !== undefined) throw new Lost(refusal)
     const answers = Object.entries(inputRequests).map(
       async ([id, { method, params }]): Promise<[string, ElicitResult]> => [
         id,
-        method === "elicitation/create" && "requestedSchema" in params ? await ask(params) : { action: "cancel" }
+        method === "elicitation/create" && "requestedSchema" in params
+          ? await ask(params, undefined, id)
+          : { action: "cancel" }
       ]
     )
     const inputResponses = Object.fromEntries(await Promise.all(answers))

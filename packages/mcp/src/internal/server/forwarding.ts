@@ -8,6 +8,7 @@ import { type Notification, ProtocolError, ProtocolErrorCode, type RequestTypeMa
 import { type Item, type LeftOut, type List, type Listed, lists } from "../catalog/lists.ts"
 import { hostName, serverPart, toolName } from "../catalog/names.ts"
 import { cleaned } from "../text.ts"
+import { type Elicit, fetchItem } from "./fetchItem.ts"
 import type { Fleet } from "./fleet.ts"
 import type { Live } from "./serverClient.ts"
 import type { Supervisor } from "./supervisor.ts"
@@ -75,7 +76,7 @@ export class Passing {
     )
   }
 
-  async answer({ method, params }: Passed, signal: AbortSignal): Promise<object> {
+  async answer({ method, params }: Passed, signal: AbortSignal, elicit?: Elicit): Promise<object> {
     const options = { signal }
     switch (method) {
       case "resources/list":
@@ -85,8 +86,8 @@ export class Passing {
       case "prompts/list":
         return this.list("prompts", signal)
       case "resources/read":
-        return this.ask("resources", params.uri, signal, (uri, { client }) =>
-          client.readResource({ ...params, uri }, options)
+        return this.ask("resources", params.uri, signal, (uri, live, { resolved }) =>
+          fetchItem(live, resolved, { method, params: { ...params, uri } }, signal, elicit)
         )
       case "resources/subscribe":
         return this.ask("resources", params.uri, signal, async (own, _, supervisor) => {
@@ -98,8 +99,8 @@ export class Passing {
         this.watched.delete(params.uri)
         return {}
       case "prompts/get":
-        return this.ask("prompts", params.name, signal, (name, { client }) =>
-          client.getPrompt({ ...params, name }, options)
+        return this.ask("prompts", params.name, signal, (name, live, { resolved }) =>
+          fetchItem(live, resolved, { method, params: { ...params, name } }, signal, elicit)
         )
       case "completion/complete": {
         const { ref } = params
@@ -161,6 +162,7 @@ export class Passing {
     const nobody = `no server offers ${JSON.stringify(name)}: list again what there is`
     let failure = new ProtocolError(ProtocolErrorCode.InvalidParams, nobody)
     for (const { own, supervisor } of await this.ownersOf(kind, name, signal)) {
+      signal.throwIfAborted()
       try {
         return await work(own, await supervisor.ready(), supervisor)
       } catch (error) {

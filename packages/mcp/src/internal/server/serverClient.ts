@@ -13,6 +13,7 @@ import {
   type Notification,
   type Progress,
   ProtocolError,
+  ProtocolErrorCode,
   SdkError,
   SdkErrorCode,
   SdkHttpError,
@@ -37,6 +38,7 @@ import type { Secrets } from "../config/secrets.ts"
 import { cleaned } from "../text.ts"
 import { type Connection, failed, Lost, NotSent, Refused } from "../transport/connection.ts"
 import { initializeFirst } from "../transport/negotiateVersion.ts"
+import { explained, unsupportedMethod } from "../unsupported.ts"
 
 /** The longest timer that Node allows. The timeout of the attempt decides instead. */
 const noTimeout = 2 ** 31 - 1
@@ -57,8 +59,8 @@ const anything = {
   "~standard": { version: 1, vendor: "toolscope", validate: (value: unknown) => ({ value }) }
 } as const
 
-/** Asks the person behind a call. */
-export type Ask = (form: ElicitRequestFormParams, withdrawn?: AbortSignal) => Promise<ElicitResult>
+/** Asks the person behind a request. `key`: the name of the question, since 2026-07-28. */
+export type Ask = (form: ElicitRequestFormParams, withdrawn?: AbortSignal, key?: string) => Promise<ElicitResult>
 
 export interface Listener {
   readonly onProgress?: (progress: Progress) => void
@@ -68,8 +70,9 @@ export interface Listener {
 }
 
 interface Waiting {
-  /** `undefined` if the request is not a tool call, or if we have cancelled it. */
+  /** `undefined` if nobody can be asked for this request, or if we have cancelled it. */
   ask: Ask | undefined
+  readonly isCall: boolean
   readonly stop: AbortController
   /** Closes the HTTP connection on which the answer would arrive. */
   readonly stream: AbortController
@@ -97,7 +100,7 @@ export class Live {
   onListChanged: () => void = () => {}
   /** Called with everything else that the server tells without being asked. */
   onNotice: (notice: Notification) => void = () => {}
-  /** Sends everything except calls of tools. */
+  /** Sends the requests during which a server asks no questions. */
   readonly client = new Client(info, {
     capabilities,
     // the default writes to our standard output
@@ -123,7 +126,16 @@ export class Live {
     this.client.setRequestHandler("elicitation/create", ({ params }, { mcpReq }) =>
       "requestedSchema" in params ? this.elicit(params, mcpReq.signal) : { action: "cancel" }
     )
-    for (const method of ["tools/call", ...Object.values(lists).map(({ method }) => method)]) {
+    this.client.fallbackRequestHandler = ({ method }) =>
+      Promise.reject(
+        new ProtocolError(ProtocolErrorCode.MethodNotFound, unsupportedMethod(method) ?? "Method not found")
+      )
+    for (const method of [
+      "tools/call",
+      "prompts/get",
+      "resources/read",
+      ...Object.values(lists).map(({ method }) => method)
+    ]) {
       for (const type of ["complete", "input_required"]) this.client.acceptResultType(method, type)
     }
     const send = connection.send.bind(connection)
@@ -225,7 +237,7 @@ export class Live {
       ...(onProgress === undefined ? {} : { onprogress: onProgress })
     })
     const { id, stream } = this.last
-    this.waiting.set(id, { ask, stop, stream })
+    this.waiting.set(id, { ask, isCall: method === "tools/call", stop, stream })
     const done = () => {
       this.waiting.delete(id)
       if (this.waiting.size === 0) this.onIdle()
@@ -233,7 +245,7 @@ export class Live {
     return {
       id,
       answer: answer.finally(done).catch((error: unknown) => {
-        throw causeOf(error)
+        throw explained(causeOf(error))
       })
     }
   }
@@ -255,9 +267,11 @@ export class Live {
   /**
    * Before 2026-07-28, the protocol does not say which call a question belongs to, so we assign it to the latest
    * call. If the server finishes that call without withdrawing the question, we move the question to an earlier call.
+   * Requests for prompts and resources come after all calls.
    */
   private async elicit(form: ElicitRequestFormParams, withdrawn: AbortSignal): Promise<ElicitResult> {
-    for (const [id, request] of [...this.waiting].reverse()) {
+    const candidates = [...this.waiting].reverse().sort(([, a], [, b]) => Number(b.isCall) - Number(a.isCall))
+    for (const [id, request] of candidates) {
       if (request.ask === undefined || !this.waiting.has(id) || withdrawn.aborted) continue
       const said = await request.ask(form, withdrawn)
       const hasOutlivedCall = said.action === "cancel" && !this.waiting.has(id) && !isCancelled(request)

@@ -2,6 +2,7 @@
  * Watches the HTTP requests of the SDK's transports: tells which requests were refused and why, and limits the size of answers.
  */
 import { SdkErrorCode, SdkHttpError, UnauthorizedError } from "@modelcontextprotocol/client"
+import { adviceOnBody } from "../unsupported.ts"
 import { Lost, NotSent, Refused, TooLarge } from "./connection.ts"
 import { messagesOf } from "./nulls.ts"
 
@@ -65,7 +66,7 @@ export class Watch {
     if (isQuestion || (status === 401 && this.refreshes)) {
       return new Response(words, { status, headers: response.headers })
     }
-    const said = words.trim() === "" ? "" : `: ${reasonIn(words)}`
+    const said = words.trim() === "" ? "" : `: ${reasonIn(words)}${adviceOnBody(words)}`
     const isOver = this.noteSession(status, headers, words)
     // if the error has the id of the request, the tool may have run, unless a 404 names the session as the cause
     const isUnsent =

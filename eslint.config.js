@@ -102,6 +102,11 @@ export default tseslint.config(
     rules: { "toolscope/no-detached-effect": "off" }
   },
   {
+    // these are linted against loose declarations of their frameworks, whose real types need the assertions
+    files: ["packages/{langgraph,openai-agents,adk}/src/**"],
+    rules: { "@typescript-eslint/no-unnecessary-type-assertion": "off" }
+  },
+  {
     // ESTree names its nodes with strings, typescript-eslint with an enum of the same strings
     files: ["packages/lint/src/**"],
     rules: { "@typescript-eslint/no-unsafe-enum-comparison": "off" }

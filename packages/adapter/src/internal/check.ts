@@ -29,7 +29,8 @@ export const check = (
   own: ReadonlyArray<string>,
   tools?: ReadonlyArray<string>
 ): void => {
-  if (!isObject(options as unknown)) throw new TypeError(`${where}: options must be an object`)
+  const all: unknown = options
+  if (!isObject(all)) throw new TypeError(`${where}: options must be an object`)
   const wrong = [...strange("option", options, [...known, ...own])]
   const expect = (name: string, value: unknown, isRight: (value: any) => boolean, expected: string): void => {
     if (value !== undefined && !isRight(value)) wrong.push(`${name} must be ${expected}, got ${shown(value)}`)

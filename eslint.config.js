@@ -1,7 +1,7 @@
 import tseslint from "typescript-eslint"
 import toolscope from "./packages/lint/src/index.ts"
 
-const peers = "packages/eval/peers/**/*.ts"
+const peers = "packages/{eval/peers,*/test/frameworks}/**/*.ts"
 
 // What `Effect.gen` and typed errors make meaningless is off; floating and misused promises stay on, everywhere.
 export default tseslint.config(
@@ -10,20 +10,20 @@ export default tseslint.config(
       "**/dist/**",
       "**/node_modules/**",
       "**/.cache/**",
-      "packages/*/test/frameworks/**",
       "packages/examples/demo/trip.ts",
       "packages/core/legacy/**",
       "packages/compat/released/**"
     ]
   },
   {
-    // without types: scripts have none, and the peers of the eval are written against packages that are not installed here
+    // without types: scripts have none, and the peers of the eval and the tests of frameworks are written against packages that are not installed here
     files: ["**/*.{js,mjs,cjs}", peers],
     extends: [tseslint.configs.strict],
     rules: {
       "@typescript-eslint/no-unused-vars": ["error", { argsIgnorePattern: "^_", varsIgnorePattern: "^_" }],
       "@typescript-eslint/no-non-null-assertion": "off",
       "@typescript-eslint/no-explicit-any": "off",
+      "@typescript-eslint/no-invalid-void-type": "off",
       "@typescript-eslint/no-dynamic-delete": "off"
     }
   },
@@ -119,10 +119,10 @@ export default tseslint.config(
       "packages/agent/src/{Agent,End}.ts",
       "packages/cli/src/{commands/schema,internal/refusal}.ts",
       "packages/core/src/{Decision,Fanout,FanoutError,PlanDocument,QuestionError,Session,Snapshot,Tool}.ts",
-      "packages/core/src/internal/{engine/live,session/session,session/types}.ts",
+      "packages/core/src/internal/{engine/liveRun,session/plannerSession,session/types}.ts",
       "packages/mcp/src/Gateway.ts",
       "packages/promise/src/index.ts",
-      "packages/promise/src/internal/{answering,report,session,sessionOptions,sessionTypes}.ts"
+      "packages/promise/src/internal/{questions/answering,run/report,session/openSession,session/sessionOptions,session/sessionTypes}.ts"
     ],
     rules: { "@typescript-eslint/no-deprecated": "off" }
   },
@@ -131,7 +131,6 @@ export default tseslint.config(
     rules: {
       "@typescript-eslint/restrict-plus-operands": "off",
       "@typescript-eslint/require-await": "off",
-      "@typescript-eslint/no-floating-promises": "error",
       "no-restricted-imports": "off"
     }
   }

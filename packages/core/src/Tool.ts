@@ -395,7 +395,7 @@ export const fromPromise = <
       readonly catch?: (rejection: unknown) => F["Type"]
     }
 ): Tool<Name, Input<P>, Value<S>, F["Type"], UndoServices<RCompensate, RProbe>> =>
-  build(name, options as Options<any, any, any>, {
+  build(name, options, {
     handler: Effect.succeed(promiseHandler(options.execute, options.catch)),
     answers: "encoded",
     drives: "promise"

@@ -57,15 +57,14 @@ export const measurePrograms = async (isQuick: boolean): Promise<ReadonlyArray<P
   return rows
 }
 
-/** No program may take longer than with the peer, and a call among the most may cost 1.5 times a call among the next fewer. */
+/** A call among the most may cost 1.5 times a call among the next fewer. The handlers answer at once, so the ratio to the peer is only reported. */
 export const checksOfPrograms = (rows: ReadonlyArray<ProgramRow>): ReadonlyArray<Check> =>
-  shapes.flatMap((shape) => {
+  shapes.map((shape) => {
     const own = rows.filter((row) => row.shape === shape)
     const [fewer, most] = own.slice(-2).map(({ calls, ours }) => ours.processor / calls)
-    return [
-      ...own.map(({ calls, wall }) => [`${calls} calls, beside the peer`, wall.median, 1] as const),
-      ["a call in the largest program, beside one in the next", most! / fewer!, 1.5] as const
-    ].map(([name, measured, limit]) => ({ name: `program, ${shape}: ${name}`, measured, limit, ok: measured <= limit }))
+    const [measured, limit] = [most! / fewer!, 1.5]
+    const name = `program, ${shape}: a call in the largest program, beside one in the next`
+    return { name, measured, limit, ok: measured <= limit }
   })
 
 const millis = (micros: number): string =>

@@ -6,11 +6,11 @@ import { reportJson } from "../src/internal/terminal/jsonText.ts"
 import { clip, oneLine, paintFor, printable, table } from "../src/internal/terminal/text.ts"
 
 describe("text", () => {
-  it("shows control characters instead of sending them, and keeps everything else", () => {
+  it("shows control and invisible characters instead of sending them, and keeps everything else", () => {
     for (let code = 0; code < 0x3000; code++) {
       const char = String.fromCharCode(code)
       const shown = printable(char)
-      const isControl = /\p{Cc}|\p{Bidi_Control}/u.test(char) && char !== "\n" && char !== "\t"
+      const isControl = /\p{Cc}|\p{Default_Ignorable_Code_Point}/u.test(char) && char !== "\n" && char !== "\t"
       if (isControl) assert.strictEqual(shown, `\\u${code.toString(16).padStart(4, "0")}`)
       else if (!/\p{Zl}|\p{Zp}/u.test(char)) assert.strictEqual(shown, char)
     }

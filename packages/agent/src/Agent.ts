@@ -147,8 +147,16 @@ export interface Options<T extends Tools> {
   readonly model?: {
     /** The most that one call of the model may cost, reserved before the call. Default: `{ tokens: 1 }`. */
     readonly ceiling?: Budget.Amounts
-    /** Computes the actual cost of a call. Default: `{ tokens: inputTokens + outputTokens }`. */
-    readonly charge?: (usage: { readonly inputTokens: number; readonly outputTokens: number }) => Budget.Amounts
+    /**
+     * Computes the actual cost of a call. The tokens that were read from the provider's cache, or written to it, are parts of
+     * `inputTokens`, and absent if zero. Default: `{ tokens: inputTokens + outputTokens }`.
+     */
+    readonly charge?: (usage: {
+      readonly inputTokens: number
+      readonly outputTokens: number
+      readonly cacheReadTokens?: number
+      readonly cacheWriteTokens?: number
+    }) => Budget.Amounts
     /** How long the model may stay silent. Every streamed part of its answer restarts this time. Default 2 minutes. */
     readonly timeout?: Duration.Input
     /**

@@ -16,8 +16,8 @@ import type { AiError, Prompt } from "./internal/ai.ts"
  */
 export interface Common {
   /**
-   * The conversation, including the last results. Pass it as `prompt` to continue. If the run is suspended, it ends
-   * with the waiting calls.
+   * The conversation, including the last results. Pass it as `prompt` to continue. If the run is suspended, its
+   * last results say which calls have ended and which wait.
    */
   readonly history: Prompt.Prompt
   /** How often the model answered. */
@@ -118,7 +118,8 @@ export class ModelFailed extends Data.TaggedClass("ModelFailed")<
 > {}
 
 /**
- * The provider cut the answer off, by its length limit or a filter, and the answer contains no calls.
+ * The provider cut the answer off, by its length limit or a filter, and the answer contains no calls. Or the model
+ * only thought, twice in a row: `reason` is then `"only-thinking"`.
  *
  * @since 0.1.0
  */

@@ -265,7 +265,7 @@ describe("the tools that the model sees", () => {
         ]
       )
       const [read, write, , free] = Object.values(tools).map(({ schema }) => schema as any)
-      const reserved = { type: ["string", "null"], enum: ["essential", "advisory", null] }
+      const reserved = { anyOf: [{ type: "string", enum: ["essential", "advisory"] }, { type: "null" }] }
       assert.include(read.required, "toolscope_policy")
       // the first tool explains the parameter for all
       const { description, ...rest } = read.properties.toolscope_policy

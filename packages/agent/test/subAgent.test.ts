@@ -38,6 +38,9 @@ describe("an agent in a tool", () => {
             { type: "reasoning-start", id: "r" } as const,
             ...Array.from({ length: 20 }, () => ({ type: "reasoning-delta", id: "r", delta: "hm" }) as const),
             { type: "reasoning-end", id: "r" } as const,
+            { type: "text-start", id: "t" } as const,
+            { type: "text-delta", id: "t", delta: "Done." } as const,
+            { type: "text-end", id: "t" } as const,
             { type: "finish", reason: "stop", usage: { inputTokens: {}, outputTokens: {} } } as const
           ]).pipe(
             Stream.rechunk(1),

@@ -4,6 +4,7 @@
 import { Attempt, ExactJson } from "@toolscope/core"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Inspectable from "effect/Inspectable"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as AiError from "effect/ai/AiError"
@@ -13,6 +14,8 @@ import * as Response from "effect/ai/Response"
 import type * as AiTool from "effect/ai/Tool"
 import type * as Toolkit from "effect/ai/Toolkit"
 import * as Headers from "effect/http/Headers"
+import { reporting } from "./provider/streamErrors.ts"
+import { isRecord } from "./provider/text.ts"
 import { asObject, isCutOff, readCalls, type Received, type Repair } from "./received.ts"
 import { currentRules, Rules } from "./rules.ts"
 
@@ -31,7 +34,13 @@ const ModelCall = Schema.Struct({
 /** A call, as the model wrote it. */
 export type ModelCall = typeof ModelCall.Type
 
-const Usage = Schema.Struct({ inputTokens: Schema.Number, outputTokens: Schema.Number })
+const Usage = Schema.Struct({
+  inputTokens: Schema.Number,
+  outputTokens: Schema.Number,
+  /** Both are parts of `inputTokens`, and absent if zero. */
+  cacheReadTokens: Schema.optionalKey(Schema.Number),
+  cacheWriteTokens: Schema.optionalKey(Schema.Number)
+})
 export type Usage = typeof Usage.Type
 
 /** The answer of the model, as the log of a session stores it. */
@@ -82,20 +91,29 @@ export const ask = (
         return Attempt.progress({ done: received.length })
       })
     )
-    let mayRepair = repair
-    const completed = Effect.catch(read, (error) => {
-      if (error.reason._tag !== "ToolParameterValidationError") return Effect.fail(error)
-      received.push(...endOfUnreadable(received, error.reason.description))
-      // we may not know whether the provider cut the answer off, and half of a call must not run
-      mayRepair = (broken) => (isCutOff(broken.text) ? undefined : repair?.(broken))
-      return Effect.void
-    })
+    const hidden: Array<unknown> = []
+    const reported = () => received.find((part) => part.type === "error")?.error ?? hidden[0]
+    let isUnreadable = false
+    const completed = Effect.catch(
+      reporting(read, (error) => void hidden.push(error)),
+      (error) => {
+        // the provider's own words say more than what its package made of them
+        if (reported() !== undefined) return Effect.void
+        if (error.reason._tag !== "ToolParameterValidationError") return Effect.fail(error)
+        received.push(...endOfUnreadable(received, error.reason.description))
+        isUnreadable = true
+        return Effect.void
+      }
+    )
     return Effect.flatMap(completed, () => {
-      const failed = received.find((part) => part.type === "error")
-      if (failed !== undefined) return Effect.fail(providerError(String(failed.error)))
-      return received.some(({ type }) => type === "finish")
-        ? Effect.succeed(answerOf(received, history, mayRepair))
-        : Effect.fail(providerError("the answer broke off before its end"))
+      if (hidden.length > 0 || received.some(({ type }) => type === "error"))
+        return Effect.fail(providerError(reported()))
+      const finish = received.find((part) => part.type === "finish")
+      if (finish === undefined) return Effect.fail(providerError("the answer broke off before its end"))
+      // we may not know whether the provider cut the answer off, and half of a call must not run
+      const mayBeCutOff = isUnreadable || finish.reason === "other" || finish.reason === "unknown"
+      const mayRepair: Repair = (broken) => (mayBeCutOff && isCutOff(broken.text) ? undefined : repair?.(broken))
+      return Effect.succeed(answerOf(received, history, mayRepair))
     })
   })
 
@@ -167,12 +185,30 @@ const jsonOr = (text: string): unknown => {
   }
 }
 
-const providerError = (description: string): AiError.AiError =>
-  AiError.make({
-    module: "LanguageModel",
-    method: "streamText",
-    reason: new AiError.InternalProviderError({ description })
-  })
+/** Reads an error in a stream. It counts as temporary, unless its status or type says that the request is at fault. */
+const providerError = (error: unknown): AiError.AiError => {
+  if (AiError.isAiError(error)) return error
+  const { code, message, status = code, type } = isRecord(error) ? error : {}
+  const description =
+    typeof message === "string" ? message : typeof error === "string" ? error : Inspectable.toStringUnknown(error, 0)
+  const number = Number(status) || (type === "invalid_request_error" ? 400 : 500)
+  const reason = [400, 404, 413, 415, 422].includes(number)
+    ? new AiError.InvalidRequestError({ description })
+    : [401, 402, 403].includes(number)
+      ? AiError.reasonFromHttpStatus({ status: number, description })
+      : new AiError.InternalProviderError({ description })
+  return AiError.make({ module: "LanguageModel", method: "streamText", reason })
+}
+
+const usageOf = ({ inputTokens, outputTokens }: Response.Usage): Usage => {
+  const { cacheRead = 0, cacheWrite = 0, total, uncached = 0 } = inputTokens
+  return {
+    inputTokens: total ?? uncached + cacheRead + cacheWrite,
+    outputTokens: outputTokens.total ?? 0,
+    ...(cacheRead > 0 ? { cacheReadTokens: cacheRead } : {}),
+    ...(cacheWrite > 0 ? { cacheWriteTokens: cacheWrite } : {})
+  }
+}
 
 /** Parameters may nest so many levels deep. Code that reads JSON, here and elsewhere, may run out of stack on deeper ones. */
 export const maxDepth = 100
@@ -227,10 +263,7 @@ const answerOf = (given: ReadonlyArray<Response.AnyPart>, history: Prompt.Prompt
     text: text.join(""),
     calls: calls.filter((call) => call !== undefined),
     finish: finish?.reason ?? "unknown",
-    usage: {
-      inputTokens: finish?.usage.inputTokens.total ?? 0,
-      outputTokens: finish?.usage.outputTokens.total ?? 0
-    },
+    usage: finish === undefined ? { inputTokens: 0, outputTokens: 0 } : usageOf(finish.usage),
     isMeasured: finish?.usage.inputTokens.total !== undefined || finish?.usage.outputTokens.total !== undefined,
     messages: Prompt.fromResponseParts(parts),
     rules: currentRules
@@ -241,10 +274,6 @@ const idsIn = ({ content }: Prompt.Prompt): ReadonlyArray<string> =>
   content.flatMap((message) =>
     message.role === "assistant" ? message.content.flatMap((part) => (part.type === "tool-call" ? [part.id] : [])) : []
   )
-
-/** Whether the answer is complete. If it was cut off, its last call may be only half of what the model meant. */
-export const isComplete = ({ finish }: Answer): boolean =>
-  finish === "stop" || finish === "tool-calls" || finish === "pause"
 
 /** A provider that says when to ask again wants to be asked again, whatever its status. */
 export const isRetryable = (error: unknown): boolean =>

@@ -25,6 +25,7 @@ import { notRun } from "./explain.ts"
 import { withState } from "./legacy/state.ts"
 import { callModel, isModelCall } from "./model.ts"
 import { observe } from "./observe.ts"
+import { endingOf, mayRunCalls } from "./provider/ending.ts"
 import { boundResults, readMore } from "./resultLimits.ts"
 import { rulesOf } from "./rules.ts"
 import { commonOf, type Run, type RunError, type State } from "./runState.ts"
@@ -235,16 +236,16 @@ const afterAnswer = (run: Run, state: State, answer: Ai.Answer): Effect.Effect<E
     const { emit, tools } = run
     const { calls, finish, text } = answer
     if (calls.length === 0) {
-      // The provider runs tools of its own, and continues when it is called again.
-      if (finish === "pause") return undefined
-      return Ai.isComplete(answer) || finish === "other"
+      const ending = endingOf(answer, state.history)
+      if (ending === "askAgain") return undefined
+      return ending === "answered"
         ? new End.Answered({ ...commonOf(run, state), text })
-        : new End.CutOff({ ...commonOf(run, state), reason: finish, text })
+        : new End.CutOff({ ...commonOf(run, state), reason: ending.cutOff, text })
     }
     emit?.(state.turns, { _tag: "Called", calls })
     tools.approvalContext.messages = state.history.content
     const turn = yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout)
-    if (!Ai.isComplete(answer)) {
+    if (!mayRunCalls(answer)) {
       const why = `your answer was cut off (${finish}), so this call may be incomplete. Make fewer or shorter calls at a time.`
       return yield* addResults(run, state, refuseAll({ ...turn, refused: new Map() }, why))
     }
@@ -344,8 +345,10 @@ export const conclude = (
           const { reason, report } = error
           if (reason._tag === "Suspended") {
             state.reports.push(report)
-            const end = new End.Suspended({ ...commonOf(run, state), questions: reason.questions })
-            return Effect.succeed(withState(end, turn, reason))
+            const results = boundResults(resultsOf(turn, places, report), run.limits, run.texts)
+            const history = Ai.withResults(state.history, results)
+            const end = new End.Suspended({ ...commonOf(run, state), history, questions: reason.questions })
+            return Effect.succeed(withState(end, state.history, turn, reason))
           }
           return Effect.map(addReport(report), () => {
             const common = commonOf(run, state)

@@ -17,6 +17,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Ai from "./ai.ts"
 import { respectingPause, retryModel } from "./pause.ts"
+import { request } from "./provider/request.ts"
 import type { Repair } from "./received.ts"
 import type { AgentTools } from "./tools.ts"
 
@@ -82,8 +83,8 @@ export const callModel = (
   Effect.flatMap(Ai.LanguageModel.LanguageModel, (provider) => {
     let hasEmitted = false
     const asked = Effect.suspend(() =>
-      Ai.ask(history, options.shorten?.(history) ?? history, tools.forModel, options.repair, (_tag, delta) => {
-        hasEmitted = onText !== undefined
+      request(history, options.shorten?.(history) ?? history, tools, options.repair, (_tag, delta) => {
+        hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
         onText?.(_tag, delta)
       })
     )

@@ -19,6 +19,8 @@ import {
   offer,
   type Toolkit
 } from "./ai.ts"
+import { type Names, namesOf } from "./provider/names.ts"
+import { toolsFor } from "./provider/schemas.ts"
 
 /** The tool that takes a plan. */
 export const fanoutName = "fanout"
@@ -44,6 +46,8 @@ export interface AgentTools {
   /** The tools that have the parameter `toolscope_policy`. */
   readonly withPolicy: ReadonlySet<string>
   readonly hasFanout: boolean
+  /** The names under which `forModel` has the tools. */
+  readonly names: Names
   readonly forModel: Toolkit.WithHandler<AiTools>
   /** The information that approval rules may read. */
   readonly approvalContext: ApprovalContext
@@ -129,6 +133,7 @@ export const toolsOf = (
       return { name, description, schema: addPolicy(schema, isStrict, isFirst), isStrict }
     })
     if (declarations.plans) offered.push(fanoutTool)
+    const names = namesOf(offered.map(({ name }) => name))
     return {
       listed,
       byName: new Map(tools.map((tool) => [tool.name, tool])),
@@ -136,7 +141,8 @@ export const toolsOf = (
       inStrictMode,
       withPolicy,
       hasFanout: declarations.plans,
-      forModel: offer(offered, provided),
+      names,
+      forModel: offer(toolsFor(offered, names), provided),
       approvalContext
     }
   })

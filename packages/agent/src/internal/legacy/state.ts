@@ -22,9 +22,14 @@ export const StateJson = Schema.Struct({
   snapshot: Schema.Json
 })
 
-/** Gives an end its `state`. The state may hold secrets, so it is not enumerable. It is built when somebody reads it. */
-export const withState = (end: End.Suspended, turn: Turn, reason: FanoutError.Suspended<unknown>): End.Suspended => {
-  const { history, tokens, turns } = end
+/** Gives an end its `state`. The state may hold secrets, so it is not enumerable. It is built when somebody reads it. `history` ends with the calls that wait. */
+export const withState = (
+  end: End.Suspended,
+  history: Ai.Prompt.Prompt,
+  turn: Turn,
+  reason: FanoutError.Suspended<unknown>
+): End.Suspended => {
+  const { tokens, turns } = end
   let state: unknown
   const encode = () =>
     Schema.encodeSync(StateJson)({

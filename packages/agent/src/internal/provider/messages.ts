@@ -1,0 +1,147 @@
+/**
+ * Makes the messages of a request from a conversation, which stays as it is.
+ *
+ * - Text is well-formed and not blank, and no message is empty.
+ * - The results of an answer's calls follow that answer at once, one for each call.
+ * - A user speaks first.
+ */
+import { Prompt } from "../ai.ts"
+import { type Names, uniqueIds } from "./names.ts"
+import { isBlank, wellFormed } from "./text.ts"
+
+type Message = Prompt.Message
+type Call = Prompt.ToolCallPart
+type Result = Prompt.ToolResultPart
+
+const isCall = (part: Prompt.Part): part is Call => part.type === "tool-call" && !part.providerExecuted
+const isResult = (part: Prompt.Part): part is Result => part.type === "tool-result" && !part.providerExecuted
+const isSaid = (part: Prompt.Part): boolean => part.type !== "text" || !isBlank(part.text)
+
+const noOutput = "(no output)"
+
+const withOutput = (part: Result): Result => {
+  const { modelOutput, result } = part
+  if (modelOutput === undefined)
+    return result === undefined || (typeof result === "string" && isBlank(result))
+      ? { ...part, result: noOutput }
+      : part
+  const said = modelOutput.filter(isSaid)
+  return { ...part, modelOutput: said.length > 0 ? said : [Prompt.textPart({ text: noOutput })] }
+}
+
+/** Returns `null` for a message that says nothing. */
+const withoutBlanks = (message: Message): Message | null => {
+  switch (message.role) {
+    case "system":
+      return isBlank(message.content) ? null : message
+    case "user": {
+      const content = message.content.filter(isSaid)
+      return { ...message, content: content.length > 0 ? content : [Prompt.textPart({ text: "(empty message)" })] }
+    }
+    case "assistant": {
+      const content = message.content.filter(isSaid)
+      return content.every(({ type }) => type === "reasoning") ? null : { ...message, content }
+    }
+    case "tool":
+      return { ...message, content: message.content.map((part) => (isResult(part) ? withOutput(part) : part)) }
+  }
+}
+
+/** Every turn sends the earlier messages again. */
+const cleaned = new WeakMap<Message, Message | null>()
+
+const clean = (messages: ReadonlyArray<Message>): ReadonlyArray<Message> =>
+  messages.flatMap((message) => {
+    if (!cleaned.has(message)) cleaned.set(message, withoutBlanks(wellFormed(message)))
+    return cleaned.get(message) ?? []
+  })
+
+/** A message, and the results of its calls by their ids. Calls that share an id get the results in order. */
+interface Exchange {
+  readonly message: Message
+  readonly results: Map<string, Array<Result>>
+  /** The message that held the results, whose options may mark the end of a cache. */
+  carrier?: Prompt.ToolMessage
+}
+
+/** Gives each result to the latest call with its id. `lost` finds the answer whose call is missing; without one, the result is left out. */
+const exchangesOf = (
+  messages: ReadonlyArray<Message>,
+  lost: (id: string) => Exchange | undefined
+): ReadonlyArray<Exchange> => {
+  const exchanges: Array<Exchange> = []
+  const byId = new Map<string, Exchange>()
+  const add = (message: Message) => {
+    const exchange: Exchange = { message, results: new Map() }
+    exchanges.push(exchange)
+    if (message.role === "assistant") for (const part of message.content) if (isCall(part)) byId.set(part.id, exchange)
+  }
+  for (const message of messages) {
+    if (message.role !== "tool") {
+      add(message)
+      continue
+    }
+    for (const part of message.content.filter(isResult)) {
+      const found = byId.has(part.id) ? undefined : lost(part.id)
+      if (found !== undefined) add(found.message)
+      const exchange = byId.get(part.id)
+      if (exchange === undefined) continue
+      exchange.results.set(part.id, [...(exchange.results.get(part.id) ?? []), part])
+      exchange.carrier = message
+    }
+    const rest = message.content.filter((part) => !isResult(part))
+    if (rest.length > 0) add({ ...message, content: rest })
+  }
+  return exchanges
+}
+
+/** Finds calls in the whole conversation, which is read only if somebody asks. */
+const finderIn = (history: Prompt.Prompt): ((id: string) => Exchange | undefined) => {
+  let byId: ReadonlyMap<string, Exchange> | undefined
+  return (id) => {
+    byId ??= new Map(
+      exchangesOf(clean(history.content), () => undefined).flatMap((exchange) =>
+        Array.from(exchange.results.keys(), (id) => [id, exchange] as const)
+      )
+    )
+    return byId.get(id)
+  }
+}
+
+const unknownResult = ({ id, name }: Call): Result =>
+  Prompt.toolResultPart({
+    id,
+    name,
+    isFailure: true,
+    providerExecuted: false,
+    result: {
+      outcome: "Unknown",
+      message: "Outcome unknown: the conversation has no result of this call. Check before you repeat it."
+    }
+  })
+
+/** `prompt` is the part of `history` that the model reads. If it has only a call or only its result, `history` supplies the other. */
+export const messagesFor = (history: Prompt.Prompt, prompt: Prompt.Prompt, names: Names): Prompt.Prompt => {
+  const find = finderIn(history)
+  const unique = uniqueIds()
+  const messages = exchangesOf(clean(prompt.content), find).flatMap(({ carrier, message, results }): Array<Message> => {
+    if (message.role !== "assistant") return [message]
+    const answers: Array<Result> = []
+    const content = message.content.map((part) => {
+      if (!isCall(part)) return part
+      const kept = prompt === history || results.has(part.id) ? undefined : find(part.id)?.results.get(part.id)?.[0]
+      const result = results.get(part.id)?.shift() ?? kept ?? unknownResult(part)
+      const [id, name] = [unique(part.id), names.toProvider(part.name)]
+      answers.push(id === result.id && name === result.name ? result : { ...result, id, name })
+      return id === part.id && name === part.name ? part : { ...part, id, name }
+    })
+    if (answers.length === 0) return [message]
+    return [{ ...message, content }, Prompt.toolMessage({ content: answers, options: carrier?.options ?? {} })]
+  })
+  const first = messages.findIndex(({ role }) => role !== "system")
+  if (messages[first]?.role !== "user") {
+    const opening = Prompt.userMessage({ content: [Prompt.textPart({ text: "(earlier messages are not shown)" })] })
+    messages.splice(first === -1 ? messages.length : first, 0, opening)
+  }
+  return Prompt.fromMessages(messages)
+}

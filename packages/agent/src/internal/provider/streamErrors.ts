@@ -1,0 +1,69 @@
+/**
+ * Errors that a provider reports after status 200. `@effect/ai-openai-compat` drops them, and ends the answer as if it were whole. So the agent reads
+ * the events at the HTTP client too.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Sse from "effect/encoding/Sse"
+import * as HttpClient from "effect/http/HttpClient"
+import type * as HttpClientResponse from "effect/http/HttpClientResponse"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { isRecord } from "./text.ts"
+
+type Report = (error: unknown) => void
+type Transform = (client: HttpClient.HttpClient) => HttpClient.HttpClient
+
+/** Receives the errors of the current request. */
+const Reporter = Context.Reference<Report | undefined>("@toolscope/agent/StreamErrors", {
+  defaultValue: () => undefined
+})
+
+/** The service from which `@effect/ai-openai-compat` reads a change of its client for each request. Its key spares us a dependency. */
+const CompatConfig = Context.Service<{ readonly transformClient?: Transform | undefined }>(
+  "@effect/ai-openai-compat/OpenAiConfig"
+)
+
+const parse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
+
+const errorIn = ({ data, event }: Sse.Event): unknown => {
+  if (event !== "error" && !data.includes('"error"')) return undefined
+  const json = Option.getOrElse(parse(data), () => data)
+  if (!isRecord(json)) return event === "error" ? json : undefined
+  if (json.error) return json.error
+  if (event === "error" || json.object === "error") return json
+  const [choice] = Array.isArray(json.choices) ? (json.choices as ReadonlyArray<unknown>) : []
+  if (!isRecord(choice) || choice.finish_reason !== "error") return undefined
+  return choice.error ?? "the provider ended the answer with an error"
+}
+
+const watched = (
+  response: HttpClientResponse.HttpClientResponse,
+  report: Report
+): HttpClientResponse.HttpClientResponse => {
+  const decoder = new TextDecoder()
+  const parser = Sse.makeParser((event) => {
+    const error = event._tag === "Event" ? errorIn(event) : undefined
+    if (error !== undefined) report(error)
+  })
+  const read = (bytes: Uint8Array) => Effect.sync(() => parser.feed(decoder.decode(bytes, { stream: true })))
+  return new Proxy(response, {
+    get: (target, key): unknown => (key === "stream" ? Stream.tap(target.stream, read) : Reflect.get(target, key))
+  })
+}
+
+/** Lets the agent see the errors in the streams of this client. Other requests pass unchanged. */
+export const watch: Transform = HttpClient.transformResponse((sent) =>
+  Effect.flatMap(Effect.service(Reporter), (report) =>
+    report === undefined ? sent : Effect.map(sent, (response) => watched(response, report))
+  )
+)
+
+/** Reports the errors in the streams that `ask` reads. */
+export const reporting = <A, E, R>(ask: Effect.Effect<A, E, R>, report: Report): Effect.Effect<A, E, R> =>
+  Effect.updateContext(ask, (context: Context.Context<R>) => {
+    const config = Context.getOrUndefined(context, CompatConfig)
+    const transformClient: Transform = (client) => watch(config?.transformClient?.(client) ?? client)
+    return context.pipe(Context.add(Reporter, report), Context.add(CompatConfig, { ...config, transformClient }))
+  })

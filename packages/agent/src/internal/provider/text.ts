@@ -1,0 +1,25 @@
+/**
+ * Providers refuse a whole request for half a character, such as an emoji that a tool has cut in two.
+ */
+const halves = /\p{Surrogate}/gu
+
+export const isRecord = (u: unknown): u is { readonly [key: string]: unknown } =>
+  typeof u === "object" && u !== null && !Array.isArray(u)
+
+const isPlain = (u: unknown): u is { readonly [key: string]: unknown } =>
+  isRecord(u) && [Object.prototype, null].includes(Object.getPrototypeOf(u) as object | null)
+
+/** Replaces each half character in texts and keys by U+FFFD. Returns the value itself if it has none. */
+export const wellFormed = <A>(value: A): A => {
+  if (typeof value === "string") return value.replace(halves, "\uFFFD") as A
+  if (Array.isArray(value)) {
+    const items = (value as ReadonlyArray<unknown>).map(wellFormed)
+    return items.every((item, i) => item === value[i]) ? value : (items as A)
+  }
+  if (!isPlain(value)) return value
+  const entries = Object.entries(value)
+  const mended = wellFormed(entries)
+  return mended === entries ? value : (Object.fromEntries(mended) as A)
+}
+
+export const isBlank = (text: string): boolean => !/\S/.test(text)

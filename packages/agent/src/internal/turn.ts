@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import type { Call } from "../Agent.ts"
 import { maxDepth, type ModelCall, modelOutput, type Output, type Prompt, type Result, textPart } from "./ai.ts"
 import { caveatOf, explain, type Explanation, faulty, gravity, isSuccess, notRun } from "./explain.ts"
+import { readableIn } from "./readable.ts"
 import { faultOf, isCutOff } from "./received.ts"
 import type { Rules } from "./rules.ts"
 import { type AgentTools, fanoutName, policyName } from "./tools.ts"
@@ -217,18 +218,22 @@ export const placesOf = (plan: Plan.Any, planned: ReadonlyArray<Planned>): Place
 /** One result for each id, in the order of the calls. */
 export const resultsOf = (turn: Turn, places: Places, report: Report.Report): ReadonlyArray<Result> => {
   const json = Report.toJson(report)
+  const parts = new Map(turn.planned.map(({ id }, part) => [id, part]))
+  const runsOf = turn.planned.map((): Array<Run> => [])
+  json.calls.forEach((call, i) => {
+    runsOf[places.byPath.get(call.id) ?? -1]?.push({ call, outcome: report.calls[i]!.outcome })
+  })
+  const readableFor = readableIn(turn.planned, places.roots)
   return turn.calls.map(({ id, name }): Result => {
     const refusal = turn.refused.get(id)
     if (refusal !== undefined) return { id, name, isFailure: true, result: refusal }
-    const part = turn.planned.findIndex((call) => call.id === id)
+    const part = parts.get(id) ?? -1
     const planned = turn.planned[part]
     const root = places.roots.get(part)
     if (planned === undefined || root === undefined)
       return { id, name, isFailure: true, result: notRun("the application left this call out of its plan") }
-    const runs = json.calls.flatMap((call, i) =>
-      places.byPath.get(call.id) === part ? [{ call, outcome: report.calls[i]!.outcome }] : []
-    )
-    const readable = readableFor(turn, places, part)
+    const runs = runsOf[part]!
+    const readable = readableFor(part)
     if (planned.tool === undefined) return { id, name, ...resultOfPlan(root.node, runs, json, readable, places.tools) }
     // The plan of an application may run a call more than once. The run that was used counts.
     const { call, outcome } =
@@ -379,23 +384,6 @@ const resultOfPlan = (
     result,
     ...(files.length === 0 ? {} : { modelOutput: [textPart(JSON.stringify(result)), ...files] })
   }
-}
-
-/**
- * Returns a function that replaces the paths in a text by names that the model knows: ids of its calls, and paths inside
- * its own plan. `part` is the call that the text is about.
- */
-const readableFor = ({ planned }: Turn, { roots }: Places, part: number): ((text: string) => string) => {
-  const byPath = new Map([...roots].flatMap(([index, { id }]) => (id === "/" ? [] : [[id, index] as const])))
-  if (byPath.size === 0) return (text) => text
-  const paths = [...byPath.keys()].map((path) => path.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&"))
-  const pattern = new RegExp(`(?<![\\w.-])(${paths.join("|")})(/|(?![\\w.-]))`, "g")
-  return (text) =>
-    text.replaceAll(pattern, (_, path: string, slash: string) => {
-      const index = byPath.get(path)!
-      const { id, tool } = planned[index]!
-      return index === part && tool === undefined ? "/" : `${id}${slash}`
-    })
 }
 
 /** The results of a turn of which nothing ran. */

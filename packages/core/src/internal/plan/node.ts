@@ -100,12 +100,14 @@ export interface Place {
 
 export const outline = (root: Node, parts: ReadonlyArray<Node>): ReadonlyArray<Place> => {
   const places: Array<Place> = []
+  // reversed, so that the first of equal parts counts
+  const indices = new Map(parts.map((part, i) => [part, i] as const).reverse())
   const stack: Array<{ node: Node; pointer: string; path: string; part: number }> = [
     { node: root, pointer: "/plan", path: "", part: -1 }
   ]
   for (let at = stack.pop(); at !== undefined; at = stack.pop()) {
     const { node, path, pointer } = at
-    const found = at.part === -1 ? parts.indexOf(node) : -1
+    const found = at.part === -1 ? (indices.get(node) ?? -1) : -1
     const part = at.part === -1 ? found : at.part
     if (node.policy !== "faulty") {
       places.push({

@@ -24,15 +24,18 @@ import * as Effect from "effect/Effect"
 import type * as Duration from "effect/Duration"
 import type * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
+import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { End } from "./End.ts"
 import type { Event } from "./Event.ts"
-import type { AnyToolkit, AiTool, LanguageModel, Prompt, Toolkit } from "./internal/ai.ts"
+import type { AiError, AnyToolkit, AiTool, LanguageModel, Prompt, Toolkit } from "./internal/ai.ts"
 import { messageOf } from "./internal/chat.ts"
 import * as Legacy from "./internal/legacy/resume.ts"
+import { loader as makeLoader } from "./internal/loaders.ts"
 import { begin } from "./internal/loop.ts"
 import type { BrokenArguments } from "./internal/received.ts"
 import { type NoAnswer, subAgent } from "./internal/subAgent.ts"
+import { summarize as makeSummarize } from "./internal/summarize.ts"
 
 export type { Event } from "./Event.ts"
 export type { BrokenArguments } from "./internal/received.ts"
@@ -86,6 +89,12 @@ export interface Call<R = any> {
  * @since 0.1.0
  */
 export interface Options<T extends Tools> {
+  /**
+   * Names the agent in its span, `invoke_agent NAME`.
+   *
+   * @since 0.2.0
+   */
+  readonly name?: string
   /** The start of the conversation: text, messages, or the `history` of an earlier run. A `chat` needs none. */
   readonly prompt?: Prompt.RawInput
   /**
@@ -136,8 +145,11 @@ export interface Options<T extends Tools> {
   /**
    * Shortens the conversation for the model, before each of its answers. The conversation itself (`history`) stays whole. Keep the results of calls
    * together with the calls. Default: the model reads everything.
+   *
+   * A prompt that you return applies to one answer. The result of an Effect, such as that of {@link summarize}, is stored: from then on, `shorten`
+   * receives the `system` messages, that result, and the messages since. The Effect runs within the call of the model, under its timeout and retries.
    */
-  readonly shorten?: (history: Prompt.Prompt) => Prompt.Prompt
+  readonly shorten?: Shorten
   /** How often the model may answer; in a chat, to each message. Default 20. */
   readonly maxTurns?: number
   /** A session, or the options of a new one. Its budget limits the whole run, including the calls of the model. */
@@ -171,6 +183,99 @@ export interface Options<T extends Tools> {
     readonly limit?: (model: Tool.Any) => Tool.Any
   }
 }
+
+/**
+ * Chooses what the model reads of a conversation; see the option `shorten`.
+ *
+ * @since 0.2.0
+ */
+export type Shorten = (
+  history: Prompt.Prompt
+) => Prompt.Prompt | Effect.Effect<Prompt.Prompt, AiError.AiError, LanguageModel.LanguageModel>
+
+/**
+ * The options of {@link summarize}. Lengths are in characters, and count neither files nor `system` messages.
+ *
+ * @since 0.2.0
+ */
+export interface SummarizeOptions {
+  /** A longer conversation is summarised. Default 200,000, which is about 50,000 tokens. */
+  readonly above?: number
+  /** How much of the latest messages stays as it is; the last one always does. At most half of `above`. Default: a quarter. */
+  readonly keep?: number
+  /** The system message of the model that summarises. Default: keep goals, decisions, ids, changes and open work. */
+  readonly instructions?: string
+  /** Default: the model of the agent. */
+  readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel>
+}
+
+/**
+ * Makes a `shorten` that has a model summarise the older messages whenever the conversation grows too long.
+ *
+ * Each summary is stored, and includes the one before it. Its tokens count in the budget and in `tokens`. If the model fails to write it, the run ends as
+ * `ModelFailed` and no message is lost. Throws a `RangeError` if `above` or `keep` is out of range.
+ *
+ * @example
+ * ```ts
+ * import { Agent, ScriptedModel } from "@toolscope/agent"
+ * import * as Effect from "effect/Effect"
+ *
+ * const model = ScriptedModel.make(["Ada plans a garden.", "In May."])
+ * const prompt = [
+ *   { role: "user", content: "I am Ada. ".repeat(100) },
+ *   { role: "user", content: "When do I sow beans?" }
+ * ] as const
+ * const agent = Agent.run({ prompt, tools: [], shorten: Agent.summarize({ above: 1_000 }) })
+ * await Effect.runPromise(Effect.provide(agent, model.layer))
+ * console.log(JSON.stringify(model.prompts()[1]).includes("I am Ada")) // => false
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const summarize = (options: SummarizeOptions = {}): Shorten => makeSummarize(options)
+
+/**
+ * The options of {@link loader}.
+ *
+ * @since 0.2.0
+ */
+export interface LoaderOptions<T extends ReadonlyArray<Tool.Any>, P, R> {
+  /** Tells the model which tools it can load. */
+  readonly description?: string
+  /** The tools that it can load. They may be loaders too. */
+  readonly tools: T
+  /** Default: none. */
+  readonly parameters?: Schema.Codec<P, any>
+  /** Chooses the names of the tools to load, for example by a search. Default: all. */
+  readonly select?: (params: P) => Effect.Effect<ReadonlyArray<string>, never, R>
+}
+
+/**
+ * Makes a tool that gives the agent more tools, from its next turn on. The model sees them only once it has called the loader.
+ *
+ * The log stores the names, so the tools are there after a restart, and for the rest of a chat. A tool whose name the agent already has is not loaded.
+ * Throws a `TypeError` unless `tools` is an array of tools. An agent with `code` refuses loaders.
+ *
+ * @example
+ * ```ts
+ * import { Agent, ScriptedModel } from "@toolscope/agent"
+ * import { Contract, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const Invoices = Tool.make("invoices", { contract: Contract.readOnly, handler: () => Effect.sync(() => console.log("read")) })
+ * const Billing = Agent.loader("load_billing", { description: "Loads the tools for invoices", tools: [Invoices] })
+ *
+ * const model = ScriptedModel.layer([[{ call: "load_billing" }], [{ call: "invoices" }], "All are paid."])
+ * await Effect.runPromise(Agent.run({ prompt: "Any debts?", tools: [Billing] }).pipe(Effect.provide(model))) // => read
+ * ```
+ *
+ * @since 0.2.0
+ */
+export const loader = <const Name extends string, T extends ReadonlyArray<Tool.Any>, P = Record<string, never>, R = never>(
+  name: Name,
+  options: LoaderOptions<T, P, R>
+): Tool.Tool<Name, P, { readonly loaded: ReadonlyArray<string> }, never, Services<T> | R> =>
+  makeLoader(name, options) as never
 
 /**
  * A fault of the tools or options, or a session that cannot be used.
@@ -213,7 +318,7 @@ export const run = <T extends Tools>(
  */
 export interface AsToolOptions<T extends ReadonlyArray<Tool.Any>, R> extends Omit<
   Options<T>,
-  "prompt" | "chat" | "session"
+  "name" | "prompt" | "chat" | "session"
 > {
   /** Tells the calling model what the agent is for. */
   readonly description?: string

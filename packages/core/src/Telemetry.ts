@@ -19,3 +19,27 @@ export const RecordContent: Context.Reference<boolean> = Context.Reference<boole
   "@toolscope/core/Telemetry/RecordContent",
   { defaultValue: () => false }
 )
+
+/**
+ * How the span of a call differs from the default.
+ *
+ * @since 0.2.0
+ */
+export interface CallSpan {
+  /** The `gen_ai.operation.name` of a call that is no tool, such as `chat`. Its span and duration then do not count as those of a tool. */
+  readonly operation?: string
+  /** Default: the operation and the name of the tool. */
+  readonly name?: string
+  /** These replace default attributes with the same key, such as `gen_ai.tool.call.id`. */
+  readonly attributes?: Readonly<Record<string, unknown>>
+}
+
+/**
+ * Describes the span of each call, given its path in the plan. Provide it to a fan-out, for example to record the ids that a model gave to its
+ * calls. Fan-outs inside the handlers do not inherit it. Default: every call is an `execute_tool` whose id is its path.
+ *
+ * @since 0.2.0
+ */
+export const DescribeCall: Context.Reference<((call: string) => CallSpan) | undefined> = Context.Reference<
+  ((call: string) => CallSpan) | undefined
+>("@toolscope/core/Telemetry/DescribeCall", { defaultValue: () => undefined })

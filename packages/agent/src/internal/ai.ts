@@ -1,5 +1,5 @@
 /**
- * The adapter to `effect/ai`, which is not stable yet. Only this file and `answer.ts` import it.
+ * The adapter to `effect/ai`, which is not stable yet. Only this file, `answer.ts` and `shorten.ts` import it.
  */
 import { Attempt, CallError, Contract, Tool } from "@toolscope/core"
 import * as Context from "effect/Context"
@@ -10,13 +10,14 @@ import type { StandardSchemaV1 } from "effect/StandardSchema"
 import * as Stream from "effect/Stream"
 import * as AiError from "effect/ai/AiError"
 import * as LanguageModel from "effect/ai/LanguageModel"
+import * as Model from "effect/ai/Model"
 import * as Prompt from "effect/ai/Prompt"
 import * as Response from "effect/ai/Response"
 import * as AiTool from "effect/ai/Tool"
 import * as Toolkit from "effect/ai/Toolkit"
 
 export * from "./answer.ts"
-export { AiError, LanguageModel, Prompt, AiTool, Toolkit }
+export { AiError, LanguageModel, Model, Prompt, AiTool, Toolkit }
 
 export type AiTools = Record<string, AiTool.Any>
 export type AnyToolkit<Tools extends AiTools> = Toolkit.Toolkit<Tools> | Toolkit.WithHandler<Tools>

@@ -18,6 +18,7 @@ import { reporting } from "./provider/streamErrors.ts"
 import { isRecord } from "./provider/text.ts"
 import { asObject, isCutOff, readCalls, type Received, type Repair } from "./received.ts"
 import { currentRules, Rules } from "./rules.ts"
+import { Summary } from "./shorten.ts"
 
 type AiTools = Record<string, AiTool.Any>
 
@@ -54,6 +55,8 @@ export const Answer = Schema.Struct({
   isMeasured: Schema.Boolean,
   /** The answer as a part of the conversation. */
   messages: Prompt.Prompt,
+  /** The summary that `shorten` made for this answer. `usage` includes its tokens. */
+  summary: Schema.optionalKey(Summary),
   /** The version of the rules under which the calls are read. */
   rules: Schema.optionalKey(Rules)
 })

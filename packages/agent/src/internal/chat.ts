@@ -12,6 +12,7 @@ import type { SendOptions } from "../Agent.ts"
 import * as End from "../End.ts"
 import * as Ai from "./ai.ts"
 import { commonOf, type Run, type RunError, type State } from "./runState.ts"
+import { Summary } from "./shorten.ts"
 
 /** Why calls are stopped for a message. */
 const whyStopped = "the user has sent a message"
@@ -117,7 +118,11 @@ const Answered = Schema.Struct({
   turns: Schema.Int,
   input: Schema.Number,
   output: Schema.Number,
-  end: Schema.Json
+  end: Schema.Json,
+  /** The last summary that was made during the answer. */
+  summary: Schema.optionalKey(Summary),
+  /** The tools that were loaded during the answer. */
+  loaded: Schema.optionalKey(Schema.Array(Schema.String))
 })
 
 /** Returns `undefined` if the model failed in an earlier run. */
@@ -128,6 +133,8 @@ const answerOnce = (
 ): Effect.Effect<End.End | undefined, RunError, any> =>
   Effect.suspend(() => {
     const before = state.history.content.length
+    const { summaries } = run.model
+    const [earlier, known] = [summaries.latest, run.loaded.size]
     state.reports = []
     state.heard = []
     let live: End.End | undefined
@@ -135,7 +142,9 @@ const answerOnce = (
       live = end
       const { heard, history, input, output, turns } = state
       const added = Ai.Prompt.fromMessages(history.content.slice(before))
-      return { added, heard, turns, input, output, end: encodeEnd(end) }
+      const summary = summaries.latest === earlier ? {} : { summary: summaries.latest! }
+      const loaded = run.loaded.size === known ? {} : { loaded: [...run.loaded].slice(known) }
+      return { added, heard, turns, input, output, end: encodeEnd(end), ...summary, ...loaded }
     })
     return Effect.map(run.session.once(kept, { success: Answered }), (answered) =>
       live === undefined ? restoreAnswer(run, state, answered) : live
@@ -145,11 +154,13 @@ const answerOnce = (
 const restoreAnswer = (
   run: Run,
   state: State,
-  { added, end, heard, input, output, turns }: typeof Answered.Type
+  { added, end, heard, input, loaded = [], output, summary, turns }: typeof Answered.Type
 ): End.End | undefined => {
   state.history = Ai.Prompt.concat(state.history, added)
   for (const [id, text] of Ai.textsIn(added)) run.texts.set(id, text)
   for (const { key } of heard) if (key !== undefined) state.keys.add(key)
+  for (const name of loaded) run.loaded.add(name)
+  if (summary !== undefined) run.model.summaries.latest = summary
   Object.assign(state, { turns, input, output })
   for (const message of heard) run.emit?.(turns, { _tag: "Message", ...message })
   for (const delta of Ai.writtenIn(added)) run.emit?.(turns, { _tag: "Text", delta })

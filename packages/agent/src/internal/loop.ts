@@ -23,12 +23,14 @@ import { checkPrompt, continuesAfter, converse, deliver, stopFor, whyGivenUp } f
 import { type Sink, sinkOf } from "./events.ts"
 import { notRun } from "./explain.ts"
 import { withState } from "./legacy/state.ts"
+import { loadedBy, loadedIn, withLoaded } from "./loaders.ts"
 import { callModel, isModelCall } from "./model.ts"
 import { observe } from "./observe.ts"
 import { endingOf, mayRunCalls } from "./provider/ending.ts"
 import { boundResults, readMore } from "./resultLimits.ts"
 import { rulesOf } from "./rules.ts"
 import { commonOf, type Run, type RunError, type State } from "./runState.ts"
+import { inAgentSpan } from "./spans.ts"
 import { toolsOf } from "./tools.ts"
 import {
   declaredPlan,
@@ -58,14 +60,16 @@ export const open = (
     const { model = {}, resultLimits = {}, session = {} } = options
     const { call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn } = resultLimits
     const tools = yield* toolsOf(options.tools, [], declarationsOf(options))
+    const loadable = withLoaded([...tools.byName.values()])
     // limits may name tools that an Effect returns later
     const known =
-      Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools) ? {} : { tools: [...tools.byName.values()] }
+      Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools) ? {} : { tools: loadable }
     const run: Run = {
       hasAsked: false,
       toolsMayChange: options.chat === true || (yield* Attempt.Current) !== undefined,
       tools,
       texts: new Map(Ai.textsIn(history)),
+      loaded: new Set(loadedIn(history, loadable)),
       limits: { call, turn },
       session: isSession(session) ? session : yield* Session.make({ ...known, ...session }),
       options,
@@ -76,6 +80,7 @@ export const open = (
         retries: model.retries ?? 2,
         repair: options.repair,
         shorten: options.shorten,
+        summaries: { latest: undefined },
         limit: model.limit ?? ((tool) => tool),
         onAsk: () => {
           run.hasAsked = true
@@ -109,7 +114,7 @@ export const begin = (options: Options<any>, reader: Sink | undefined): Effect.E
     if (history.content.at(-1)?.role === "user") yield* run.session.forgetFailures
     const state = stateOf(history)
     return yield* toEnd(run, state, converse(run, state, loop(run, state)))
-  })
+  }).pipe((run) => inAgentSpan(options.name, run))
 
 export const stateOf = (history: Ai.Prompt.Prompt): State => ({
   history,
@@ -149,7 +154,7 @@ export const toEnd = <E>(
 /** Reads the application's tools again, and adds the one that shows the rest of long results. */
 export const refreshTools = (run: Run, more = readMore(run.texts, run.limits)): Effect.Effect<void, RunError, any> =>
   Effect.map(
-    toolsOf(run.options.tools, run.texts.size === 0 ? [] : [more], declarationsOf(run.options), run.tools),
+    toolsOf(run.options.tools, run.texts.size === 0 ? [] : [more], declarationsOf(run.options), run.tools, run.loaded),
     (tools) => {
       run.tools = tools
     }
@@ -252,6 +257,11 @@ const afterAnswer = (run: Run, state: State, answer: Ai.Answer): Effect.Effect<E
     return yield* runTurn(run, state, turn)
   })
 
+const keepReport = (run: Run, state: State, report: Report.Report): void => {
+  state.reports.push(report)
+  for (const name of loadedBy(report, run.tools.byName)) run.loaded.add(name)
+}
+
 /** Adds the results to the conversation, where the model reads them next. */
 const addResults = (run: Run, state: State, all: ReadonlyArray<Ai.Result>): Effect.Effect<undefined> => {
   const results = boundResults(all, run.limits, run.texts)
@@ -291,7 +301,7 @@ const giveUp = (
   const ended = begun.giveUp(whyGivenUp)
   const concluded = (report: Report.Report) => {
     state.refusals = 0
-    state.reports.push(report)
+    keepReport(run, state, report)
     return addResults(run, state, resultsOfBegun(turn, begun.plan, report))
   }
   return Effect.matchEffect(ended, {
@@ -334,7 +344,7 @@ export const conclude = (
 ): Effect.Effect<End.End | undefined, RunError, any> => {
   const addReport = (report: Report.Report) => {
     state.refusals = 0
-    state.reports.push(report)
+    keepReport(run, state, report)
     return addResults(run, state, resultsOf(turn, places, report))
   }
   return Effect.matchEffect(fanout, {

@@ -17,8 +17,12 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Ai from "./ai.ts"
 import { respectingPause, retryModel } from "./pause.ts"
+import { namesOf } from "./provider/names.ts"
 import { request } from "./provider/request.ts"
 import type { Repair } from "./received.ts"
+import { type Shorten, shortened, type Summaries, type Write } from "./shorten.ts"
+import { asChat } from "./spans.ts"
+import { unusable } from "./summarize.ts"
 import type { AgentTools } from "./tools.ts"
 
 export interface ModelOptions {
@@ -27,7 +31,8 @@ export interface ModelOptions {
   readonly timeout: Duration.Input
   readonly retries: number
   readonly repair: Repair
-  readonly shorten: ((history: Ai.Prompt.Prompt) => Ai.Prompt.Prompt) | undefined
+  readonly shorten: Shorten | undefined
+  readonly summaries: Summaries
   /** Puts guards in front of the model. */
   readonly limit: (model: Tool.Any) => Tool.Any
   /** Called when a provider is asked, but not if the answer comes from the log. */
@@ -72,6 +77,27 @@ export const modelDefinition = {
 export const isModelCall = (plan: Schema.Json): boolean =>
   typeof plan === "object" && plan !== null && "call" in plan && plan.call === "model"
 
+const addUsage = (sum: Ai.Usage, { inputTokens, outputTokens }: Ai.Usage): Ai.Usage => ({
+  ...sum,
+  inputTokens: sum.inputTokens + inputTokens,
+  outputTokens: sum.outputTokens + outputTokens
+})
+
+const noTools = { hasFanout: false, names: namesOf([]), forModel: Ai.offer([], []) }
+
+/** Writes summaries within the call of the model. Adds their usage to `written`. */
+const writer =
+  ({ charge }: ModelOptions, written: Array<Ai.Usage>): Write =>
+  (prompt) =>
+    Effect.gen(function* () {
+      const answer = yield* request(prompt, prompt, noTools, undefined, () => {})
+      written.push(answer.usage)
+      if (answer.isMeasured) yield* Attempt.spend(charge(answer.usage))
+      // half a summary would replace the conversation for good
+      const isCutOff = ["length", "content-filter", "error"].includes(answer.finish)
+      return isCutOff ? yield* unusable(`the summary was cut off (${answer.finish})`) : answer.text
+    })
+
 export const callModel = (
   session: Session.Session,
   tools: AgentTools,
@@ -82,8 +108,11 @@ export const callModel = (
 ): Called =>
   Effect.flatMap(Ai.LanguageModel.LanguageModel, (provider) => {
     let hasEmitted = false
-    const asked = Effect.suspend(() =>
-      request(history, options.shorten?.(history) ?? history, tools, options.repair, (_tag, delta) => {
+    const { shorten, summaries } = options
+    const before = summaries.latest
+    const written: Array<Ai.Usage> = []
+    const asked = Effect.flatMap(shortened(history, shorten, summaries, writer(options, written)), (prompt) =>
+      request(history, prompt, tools, options.repair, (_tag, delta) => {
         hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
         onText?.(_tag, delta)
       })
@@ -100,14 +129,16 @@ export const callModel = (
           const received = yield* respectingPause(provider, asked)
           // If the provider reports no usage, the whole reserved amount is spent.
           if (received.isMeasured) yield* Attempt.spend(options.charge(received.usage))
-          return received
+          const usage = written.reduce(addUsage, received.usage)
+          return { ...received, usage, ...(summaries.latest === before ? {} : { summary: summaries.latest! }) }
         })
     })
     // The model only reads, so calls that were left behind do not prevent it from answering.
     const despite = session.quarantine.list().flatMap(({ id, mayAct }) => (mayAct ? [id] : []))
     const plan = Plan.call(options.limit(Model) as typeof Model, { turn, epoch: session.epoch() + 1 })
-    return Effect.tap(showingLife(turn, session.fanout(plan, { despite, approval: "never" })), ({ text }) =>
+    return Effect.tap(showingLife(turn, asChat(session.fanout(plan, { despite, approval: "never" }))), ({ summary, text }) =>
       Effect.sync(() => {
+        summaries.latest = summary ?? summaries.latest
         // The answer comes from the log, so nothing has been streamed.
         if (!hasEmitted && text !== "") onText?.("Text", text)
       })

@@ -10,6 +10,7 @@ import * as Ai from "./ai.ts"
 import { inOrder, receiving } from "./events.ts"
 import { ChildRuns } from "./innerCalls.ts"
 import type { Run, State } from "./runState.ts"
+import { withCallIds } from "./spans.ts"
 import type { Places, Turn } from "./turn.ts"
 
 /** `fanout` runs in the session of the run. */
@@ -23,7 +24,7 @@ export const observe = <E>(
   const ids = new Map([...byPath].map(([path, part]) => [path, turn.planned[part]!.id]))
   const events = inOrder(sink)
   const reported = Effect.flatMap(
-    receiving(sink && events.send, Effect.provideService(fanout, Ai.CallIds, ids)),
+    receiving(sink && events.send, Effect.provideService(withCallIds(ids, fanout), Ai.CallIds, ids)),
     () => {
       const report = session.reports().at(-1)
       return report === undefined

@@ -17,6 +17,8 @@ export interface Run {
   tools: AgentTools
   /** The texts that the model has read only in part. */
   readonly texts: CutTexts
+  /** The names of the tools that loaders have added. */
+  readonly loaded: Set<string>
   readonly limits: Excerpt.Limits
   readonly session: Session.Session
   readonly options: Omit<Options<any>, "prompt">

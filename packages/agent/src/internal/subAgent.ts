@@ -6,9 +6,11 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { AsToolOptions } from "../Agent.ts"
 import type * as End from "../End.ts"
+import { withLoaded } from "./loaders.ts"
 import { begin } from "./loop.ts"
 import { modelDefinition } from "./model.ts"
 import { readMore } from "./resultLimits.ts"
+import { withoutModelNames } from "./spans.ts"
 
 /**
  * The agent in a tool ended without an answer. `end` is the tag of its {@link End}.
@@ -37,8 +39,8 @@ export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.A
   } = options
   // the agent calls two tools of its own, and a tool made of tools may call only those that it lists
   const own = [Tool.make("model", modelDefinition), readMore(new Map(), Excerpt.defaultLimits)]
-  const tools: ReadonlyArray<Tool.Any> = agent.tools
   if (!Array.isArray(agent.tools)) throw new TypeError(`Agent.asTool("${name}"): tools must be an array of tools`)
+  const tools = withLoaded(agent.tools)
   const taken = own.find(({ name }) => tools.some((tool) => tool.name === name))
   if (taken !== undefined)
     throw new TypeError(`Agent.asTool("${name}"): the agent needs the name "${taken.name}": rename that tool`)
@@ -55,8 +57,8 @@ export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.A
     ...(approvalExpires === undefined ? {} : { approvalExpires }),
     handler: ({ task }) => {
       const prompt = [...system, { role: "user", content: task } as const]
-      const run = Effect.scoped(begin({ ...agent, prompt }, undefined))
-      return Effect.flatMap(languageModel === undefined ? run : Effect.provide(run, languageModel), (end) =>
+      const run = Effect.scoped(begin({ ...agent, name, prompt }, undefined))
+      return Effect.flatMap(languageModel === undefined ? run : withoutModelNames(Effect.provide(run, languageModel)), (end) =>
         end._tag === "Answered"
           ? Effect.succeed(end.text)
           : Effect.fail(new NoAnswer({ end: end._tag, message: `the agent ${whyOf(end)}` }))

@@ -19,6 +19,8 @@ import {
   offer,
   type Toolkit
 } from "./ai.ts"
+import { byTools } from "./byTools.ts"
+import { isLoader, withLoaded } from "./loaders.ts"
 import { type Names, namesOf } from "./provider/names.ts"
 import { toolsFor } from "./provider/schemas.ts"
 
@@ -93,20 +95,28 @@ const addPolicy = (schema: Json, isStrict: boolean, isFirst: boolean): Json => {
   }
 }
 
+/** Writing the schemas costs more than a short run, and a service runs the same list again and again. */
+const madeFor = byTools<AgentTools>()
+
 /**
  * Reads the tools of an application, which may change its list while the agent runs. `own` are tools of the agent
- * itself. Returns `before` if nothing has changed.
+ * itself, and `loaded` names those that its loaders have added. Returns `before` if nothing has changed.
  */
 export const toolsOf = (
   input: unknown,
   own: ReadonlyArray<Tool.Any>,
   declarations: Declarations,
-  before?: AgentTools
+  before?: AgentTools,
+  loaded: ReadonlySet<string> = new Set()
 ): Effect.Effect<AgentTools, PlanError.PlanError, any> =>
   Effect.gen(function* () {
-    const listed = isToolkit(input) ? own : [...(yield* listOf(input)), ...own]
+    const listed = isToolkit(input) ? own : [...withLoaded(yield* listOf(input), loaded), ...own]
     if (before?.listed.length === listed.length && listed.every((tool, i) => tool === before.listed[i])) return before
     const approvalContext: ApprovalContext = { messages: undefined }
+    const cache = isToolkit(input) || declarations.code !== undefined ? undefined : madeFor(listed)
+    const variant = [declarations.plans, declarations.policies, declarations.strict].join()
+    const cached = cache?.get(variant)
+    if (cached !== undefined) return { ...cached, approvalContext }
     const kit = isToolkit(input) ? yield* fromToolkit(input, approvalContext) : undefined
     const given = [...(kit?.tools ?? []), ...listed]
     const { code } = declarations
@@ -134,7 +144,7 @@ export const toolsOf = (
     })
     if (declarations.plans) offered.push(fanoutTool)
     const names = namesOf(offered.map(({ name }) => name))
-    return {
+    const made = {
       listed,
       byName: new Map(tools.map((tool) => [tool.name, tool])),
       strict,
@@ -143,8 +153,10 @@ export const toolsOf = (
       hasFanout: declarations.plans,
       names,
       forModel: offer(toolsFor(offered, names), provided),
-      approvalContext
+      approvalContext: { messages: undefined }
     }
+    cache?.set(variant, made)
+    return { ...made, approvalContext }
   })
 
 /** The tool of code mode. */
@@ -158,6 +170,9 @@ const programsOver = (
   const faults = faultsOf(tools, { plans: false, policies: false, strict: false })
   if (faults.length > 0) return Effect.fail(new PlanError.PlanError({ faults }))
   if (typeof code !== "function") return Effect.fail(refusal(wrong))
+  const loader = tools.find(isLoader)
+  if (loader !== undefined)
+    return Effect.fail(refusal(`a program cannot load tools: pass the tools of the loader ${loader.name} themselves`))
   return Effect.try({
     try: () => code(tools),
     catch: (error) => refusal(error instanceof Error ? error.message : String(error))

@@ -11,13 +11,14 @@ import { type Files, isRefusal, recording, refusedIn, suspectsIn, without } from
 import { messagesFor } from "./messages.ts"
 import { isRecord } from "./text.ts"
 
+type Offer = Pick<AgentTools, "forModel" | "hasFanout" | "names">
 type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>
 
 /** Asks the model. `prompt` is the part of the `history` that it reads. */
 export const request = (
   history: Ai.Prompt.Prompt,
   prompt: Ai.Prompt.Prompt,
-  tools: AgentTools,
+  tools: Offer,
   repair: Repair,
   onText: Ai.OnText
 ): Asked => {
@@ -42,7 +43,7 @@ export const request = (
   return originals.size === 0 ? ask([]) : Effect.map(ask([]), (answer) => withOriginalNames(answer, tools))
 }
 
-const withOriginalNames = (answer: Ai.Answer, { hasFanout, names }: AgentTools): Ai.Answer => {
+const withOriginalNames = (answer: Ai.Answer, { hasFanout, names }: Offer): Ai.Answer => {
   const original = (name: string) => names.originals.get(name) ?? name
   const inPlan = <A>(node: A): A => {
     if (Array.isArray(node)) return node.map(inPlan) as A

@@ -11,7 +11,8 @@ import type { Report } from "../../Format.ts"
 export const spans = {
   session: "session",
   fanout: "fanout",
-  call: (tool: string) => `execute_tool ${tool}`,
+  call: (operation: string, tool: string) => `${operation} ${tool}`,
+  step: (name: string) => `step ${name}`,
   attempt: (attempt: number) => `attempt ${attempt}`,
   late: "late answer",
   lateEffect: "late effect"
@@ -25,6 +26,7 @@ export const attributes = {
   arguments: "gen_ai.tool.call.arguments",
   result: "gen_ai.tool.call.result",
   error: "error.type",
+  path: "toolscope.call.path",
   run: "toolscope.run.id",
   session: "toolscope.session.id",
   policy: "toolscope.policy",
@@ -84,14 +86,14 @@ export const countUnknown = (calls: Report["calls"], services: Services): void =
     for (const { state } of effects) if (state === "unknown") unknown.updateUnsafe(1, services)
 }
 
-export const countRun = (report: Report, services: Services): void => {
+export const countRun = (report: Report, services: Services, isTool: (call: string) => boolean): void => {
   const groups = new Map<string, { readonly tool: string; readonly outcome: string; count: number }>()
-  for (const { outcome, settledAt, startedAt, tool } of report.calls) {
+  for (const { id, outcome, settledAt, startedAt, tool } of report.calls) {
     const key = `${outcome} ${tool}`
     const group = groups.get(key)
     if (group === undefined) groups.set(key, { tool, outcome, count: 1 })
     else group.count++
-    if (startedAt !== undefined)
+    if (startedAt !== undefined && isTool(id))
       Metric.withAttributes(toolDuration, {
         [attributes.operation]: operation,
         [attributes.tool]: tool

@@ -12,7 +12,7 @@ import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Tracer from "effect/Tracer"
 import type { Draft, Journal } from "../../Journal.ts"
-import { RecordContent } from "../../Telemetry.ts"
+import { type CallSpan, DescribeCall, RecordContent } from "../../Telemetry.ts"
 import { sanitize, text } from "../data/json.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/runState.ts"
@@ -40,6 +40,7 @@ export class Telemetry {
   private readonly tracer: Tracer.Tracer
   /** Guards every attribute that holds arguments or results ("Content is opt-in"). */
   private readonly recordsContent: boolean
+  private readonly describe: ((call: string) => CallSpan) | undefined
   private root: Tracer.Span | undefined
   private readonly calls = new Map<string, OpenCall>()
   /** The running attempt of each call. */
@@ -56,6 +57,7 @@ export class Telemetry {
     this.services = fiber.context
     this.tracer = tracer
     this.recordsContent = fiber.getRef(RecordContent)
+    this.describe = fiber.getRef(DescribeCall)
   }
 
   /**
@@ -79,7 +81,9 @@ export class Telemetry {
   /** Spans that the handler makes become children of its attempt. */
   within(call: string, services: Context.Context<never>): Context.Context<never> {
     const span = this.attempts.get(call)
-    return span === undefined ? services : Context.add(services, Tracer.ParentSpan, span)
+    // the description is for the calls of this run, not for those of its child runs
+    const own = this.describe === undefined ? services : Context.add(services, DescribeCall, undefined)
+    return span === undefined ? own : Context.add(own, Tracer.ParentSpan, span)
   }
 
   private note(event: Draft): void {
@@ -127,7 +131,7 @@ export class Telemetry {
         if (status === "failed") this.root?.attribute(attributes.error, reason?._tag ?? status)
         this.root?.end(this.now, status === "failed" ? Exit.fail(reason?._tag ?? status) : Exit.void)
         const calls = report.calls.filter(({ id }) => this.settled.has(id))
-        countRun({ ...report, calls }, this.services)
+        countRun({ ...report, calls }, this.services, (call) => this.isTool(call))
         // the outermost run lists the effects of its child runs too
         if (this.run.opening.top === this.run.opening.place) countUnknown(calls, this.services)
       }
@@ -152,16 +156,31 @@ export class Telemetry {
     this.facts = new Map([...this.run.calls.values()].map((facts) => [facts.spec.id, facts]))
   }
 
+  private idOf(call: string): Record<string, unknown> {
+    return { [attributes.call]: this.describe?.(call).attributes?.[attributes.call] ?? call }
+  }
+
+  private isStep(call: string): boolean {
+    return this.facts!.get(call)?.spec.node.options.isStep === true
+  }
+
+  private isTool(call: string): boolean {
+    return !this.isStep(call) && (this.describe?.(call).operation ?? operation) === operation
+  }
+
   private openCall(call: string): OpenCall {
     const facts = this.facts!.get(call)!
     const { name } = facts.spec.tool
-    const span = this.span(spans.call(name), this.root, {
-      [attributes.operation]: operation,
-      [attributes.tool]: name,
-      [attributes.toolType]: "function",
-      [attributes.call]: call
+    const described: CallSpan | undefined = this.isStep(call) ? { name: spans.step(name) } : this.describe?.(call)
+    const isTool = this.isTool(call)
+    const kind = isTool ? operation : described?.operation
+    const span = this.span(described?.name ?? spans.call(kind!, name), this.root, {
+      ...(kind !== undefined && { [attributes.operation]: kind }),
+      ...(isTool && { [attributes.tool]: name, [attributes.toolType]: "function", [attributes.call]: call }),
+      [attributes.path]: call,
+      ...described?.attributes
     })
-    if (this.recordsContent) span.attribute(attributes.arguments, JSON.stringify(sanitize(facts.spec.params)))
+    if (this.recordsContent && isTool) span.attribute(attributes.arguments, JSON.stringify(sanitize(facts.spec.params)))
     const known = { span, facts }
     this.calls.set(call, known)
     return known
@@ -194,7 +213,7 @@ export class Telemetry {
     const span = this.continueCall(call)?.span
     if (span?.status._tag !== "Ended") return span?.event(name, this.now, values)
     // a call that was left behind may still act or be undone, but its span has already been exported
-    const late = this.span(spans.lateEffect, span, { [attributes.call]: call })
+    const late = this.span(spans.lateEffect, span, this.idOf(call))
     late.event(name, this.now, values)
     late.end(this.now, Exit.void)
   }
@@ -206,7 +225,7 @@ export class Telemetry {
     span.attribute(attributes.outcome, outcome)
     span.attribute(attributes.verdict, verdict)
     const ending = facts.conclusion!.outcome
-    if (ending._tag === "Succeeded" && this.recordsContent)
+    if (ending._tag === "Succeeded" && this.recordsContent && this.isTool(call))
       span.attribute(attributes.result, JSON.stringify(sanitize(ending.value)))
     const isError = (ending._tag === "Failed" || ending._tag === "Unknown") && ending.error !== undefined
     if (isError) span.attribute(attributes.error, text(ending.error, "_tag") ?? text(ending.error, "name") ?? "_OTHER")
@@ -215,7 +234,7 @@ export class Telemetry {
 
   /** A late answer gets its own span, because the span of its call has ended. */
   private late(call: string, answer: string): void {
-    const values = { [attributes.call]: call, [attributes.answer]: answer }
+    const values = { ...this.idOf(call), [attributes.answer]: answer }
     this.span(spans.late, this.calls.get(call)?.span, values).end(this.now, Exit.void)
     countLate(this.services)
   }

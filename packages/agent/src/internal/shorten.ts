@@ -1,0 +1,79 @@
+/**
+ * Decides what the model reads of a long conversation.
+ *
+ * - **A summary is made once.** If `shorten` returns an Effect, its result replaces the messages that it was given. The log stores that result with the
+ *   next answer of the model, so the option adds no fan-out, and a stored chat may gain or lose it at any time.
+ * - **Instructions stay current.** The `system` messages of a chat may change from run to run, so a summary neither contains nor counts them.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import type * as AiError from "effect/ai/AiError"
+import type * as LanguageModel from "effect/ai/LanguageModel"
+import * as Prompt from "effect/ai/Prompt"
+
+export type Shorten = (
+  history: Prompt.Prompt
+) => Prompt.Prompt | Effect.Effect<Prompt.Prompt, AiError.AiError, LanguageModel.LanguageModel>
+
+/** `messages` stand for the first `replaces` messages of the conversation. */
+export const Summary = Schema.Struct({ replaces: Schema.Int, messages: Prompt.Prompt })
+export type Summary = typeof Summary.Type
+
+/** The latest summary of a run. */
+export interface Summaries {
+  latest: Summary | undefined
+}
+
+/** Asks the model for a text, and charges that to the call of the model that is waiting for it. */
+export type Write = (prompt: Prompt.Prompt) => Effect.Effect<string, AiError.AiError, LanguageModel.LanguageModel>
+
+export const Writer: Context.Reference<Write | undefined> = Context.Reference<Write | undefined>(
+  "@toolscope/agent/Writer",
+  { defaultValue: () => undefined }
+)
+
+const isSystem = (message: Prompt.Message): message is Prompt.SystemMessage => message.role === "system"
+
+const withSummary = (history: Prompt.Prompt, summary: Summary | undefined): Prompt.Prompt => {
+  if (summary === undefined) return history
+  const since = history.content.filter((message) => !isSystem(message)).slice(summary.replaces)
+  return Prompt.fromMessages([...history.content.filter(isSystem), ...summary.messages.content, ...since])
+}
+
+const summaryOf = (history: Prompt.Prompt, short: Prompt.Prompt): Summary => {
+  const instructions = history.content.filter(isSystem)
+  const isInstruction = (message: Prompt.Message) =>
+    isSystem(message) && instructions.some(({ content }) => content === message.content)
+  return {
+    replaces: history.content.length - instructions.length,
+    messages: Prompt.fromMessages(short.content.filter((message) => !isInstruction(message)))
+  }
+}
+
+/** Returns what the model reads, and keeps a new summary in `summaries`. */
+export const shortened = (
+  history: Prompt.Prompt,
+  shorten: Shorten | undefined,
+  summaries: Summaries,
+  write: Write
+): Effect.Effect<Prompt.Prompt, AiError.AiError, LanguageModel.LanguageModel> =>
+  Effect.suspend(() => {
+    if (shorten === undefined) return Effect.succeed(history)
+    const given = withSummary(history, summaries.latest)
+    // an earlier attempt has summarised exactly this conversation
+    if (summaries.latest?.replaces === history.content.filter((message) => !isSystem(message)).length)
+      return Effect.succeed(given)
+    const short = shorten(given) ?? given
+    if (!Effect.isEffect(short)) return short instanceof Promise ? notAPrompt : Effect.succeed(short)
+    return Effect.flatMap(Effect.provideService(short, Writer, write), (made) => {
+      if (!Prompt.isPrompt(made)) return notAPrompt
+      if (made === given) return Effect.succeed(given)
+      summaries.latest = summaryOf(history, made)
+      return Effect.succeed(withSummary(history, summaries.latest))
+    })
+  })
+
+const notAPrompt = Effect.suspend(() =>
+  Effect.die(new TypeError("shorten must return a Prompt, or an Effect of a Prompt: wrap a promise in Effect.promise"))
+)

@@ -271,7 +271,12 @@ export interface LoaderOptions<T extends ReadonlyArray<Tool.Any>, P, R> {
  *
  * @since 0.2.0
  */
-export const loader = <const Name extends string, T extends ReadonlyArray<Tool.Any>, P = Record<string, never>, R = never>(
+export const loader = <
+  const Name extends string,
+  T extends ReadonlyArray<Tool.Any>,
+  P = Record<string, never>,
+  R = never
+>(
   name: Name,
   options: LoaderOptions<T, P, R>
 ): Tool.Tool<Name, P, { readonly loaded: ReadonlyArray<string> }, never, Services<T> | R> =>

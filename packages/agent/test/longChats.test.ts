@@ -34,7 +34,11 @@ describe("a summary", () => {
         ["a", "ok", "b", "ok", "c"],
         ["summary 1", "ok", "d", "ok", "e"]
       ])
-      assert.deepStrictEqual(model.prompts().slice(2).map(said), [["summary 1"], ["summary 1", "ok", "d"], ["summary 2"]])
+      assert.deepStrictEqual(model.prompts().slice(2).map(said), [
+        ["summary 1"],
+        ["summary 1", "ok", "d"],
+        ["summary 2"]
+      ])
       assert.strictEqual(said(history).length, 10)
     })
   )
@@ -152,7 +156,11 @@ describe("a loaded tool", () => {
     Effect.gen(function* () {
       const { payments, tools } = bank()
       const options = { tools: [Agent.loader("load", { tools })] }
-      const { post } = chatIn(Log.memory(), options, ScriptedModel.make([pay, [{ call: "load" }], "Ready.", pay, "Paid."]))
+      const { post } = chatIn(
+        Log.memory(),
+        options,
+        ScriptedModel.make([pay, [{ call: "load" }], "Ready.", pay, "Paid."])
+      )
       yield* post("Get ready")
       assert.strictEqual(payments.length, 0)
       const { history } = yield* post("Pay")

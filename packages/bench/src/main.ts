@@ -1,10 +1,11 @@
 /**
- * `npm run bench [-- --quick] [-- --json] [-- --check] [-- --sizes 5,1000] [-- --programs]` measures the cost of a call, and of a program
- * of code mode, as ratios within one run. `--programs` measures only the programs. Writes the
+ * `npm run bench [-- --quick] [-- --json] [-- --check] [-- --sizes 5,1000] [-- --programs] [-- --agents]` measures the cost of a call, of a program
+ * of code mode and of an agent's step, as ratios within one run. `--programs` and `--agents` measure only those. Writes the
  * table to standard output, and its progress to standard error. With `--check`, exits with 1 if a ratio is over its limit.
  */
 import type { ChildProcess } from "node:child_process"
 import { parseArgs } from "node:util"
+import { measureAgents, tableOfAgents } from "./agents.ts"
 import { ask, start } from "./children.ts"
 import { kinds, type Name, names } from "./contenders.ts"
 import { measure, type Samples } from "./measure.ts"
@@ -18,6 +19,7 @@ const { values: flags } = parseArgs({
     json: { type: "boolean", default: false },
     check: { type: "boolean", default: false },
     programs: { type: "boolean", default: false },
+    agents: { type: "boolean", default: false },
     sizes: { type: "string", default: "5,100,1000,10000,100000" }
   }
 })
@@ -35,9 +37,10 @@ const measureSize = (children: ReadonlyMap<Name, ChildProcess>, calls: number): 
   return measure(tasks, flags.quick ? 3 : 21, flags.quick && calls > 20_000 ? 1 : 2)
 }
 
+const isAll = !flags.programs && !flags.agents
 const rows: Array<Row> = []
 const memory: Array<Memory> = []
-for (const kind of flags.programs ? [] : kinds) {
+for (const kind of isAll ? kinds : []) {
   const children = new Map(names.map((name) => [name, start(name, kind)]))
   for (const calls of sizes) {
     console.error(`${kind}, ${calls.toLocaleString("en")} calls`)
@@ -45,14 +48,25 @@ for (const kind of flags.programs ? [] : kinds) {
   }
   for (const child of children.values()) child.kill()
 }
-for (const name of flags.programs ? [] : names) {
+for (const name of isAll ? names : []) {
   // a new process, because freeing the remains of earlier runs would hide memory
   const child = start(name, "waits")
   memory.push({ name, bytes: await ask(child, { waiting: 10_000 }) })
   child.kill()
 }
-const programs = await measurePrograms(flags.quick)
-const result: Result = { rows, memory, checks: [...checksOf(rows, memory), ...checksOfPrograms(programs)] }
-const json = JSON.stringify({ node: process.version, ...result, programs }, null, 2)
-console.log(flags.json ? json : `${tableOfPrograms(programs)}\n\n${tableOf(result)}`)
+const programs = isAll || flags.programs ? await measurePrograms(flags.quick) : undefined
+// the aims for agents are only reported
+const agents = isAll || flags.agents ? measureAgents(flags.quick) : undefined
+const result: Result = {
+  rows,
+  memory,
+  checks: [...checksOf(rows, memory), ...(programs ? checksOfPrograms(programs) : [])]
+}
+const json = JSON.stringify({ node: process.version, ...result, programs, agents }, null, 2)
+const tables = [
+  programs && tableOfPrograms(programs),
+  agents && tableOfAgents(agents),
+  (isAll || flags.programs) && tableOf(result)
+]
+console.log(flags.json ? json : tables.filter(Boolean).join("\n\n"))
 if (flags.check && result.checks.some(({ ok }) => !ok)) process.exitCode = 1

@@ -23,6 +23,8 @@ const helpers = [
   "main.ts",
   "install.ts",
   "overhead.ts",
+  "frameworkSteps.ts",
+  "agentSteps.ts",
   "resolve.ts",
   "toolscope-langchain-shared.ts",
   "toolscope-shared.ts"

@@ -13,6 +13,5 @@ const level = <A>(): Level<A> => ({ next: new WeakMap(), values: new Map() })
 /** Returns a function that finds the values of a list, by the variant that they were made for. */
 export const byTools = <A>(): ((tools: ReadonlyArray<Tool.Any>) => Map<string, A>) => {
   const root = level<A>()
-  return (tools) =>
-    tools.reduce((at, tool) => at.next.get(tool) ?? at.next.set(tool, level()).get(tool)!, root).values
+  return (tools) => tools.reduce((at, tool) => at.next.get(tool) ?? at.next.set(tool, level()).get(tool)!, root).values
 }

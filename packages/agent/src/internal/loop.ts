@@ -62,8 +62,7 @@ export const open = (
     const tools = yield* toolsOf(options.tools, [], declarationsOf(options))
     const loadable = withLoaded([...tools.byName.values()])
     // limits may name tools that an Effect returns later
-    const known =
-      Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools) ? {} : { tools: loadable }
+    const known = Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools) ? {} : { tools: loadable }
     const run: Run = {
       hasAsked: false,
       toolsMayChange: options.chat === true || (yield* Attempt.Current) !== undefined,

@@ -136,11 +136,13 @@ export const callModel = (
     // The model only reads, so calls that were left behind do not prevent it from answering.
     const despite = session.quarantine.list().flatMap(({ id, mayAct }) => (mayAct ? [id] : []))
     const plan = Plan.call(options.limit(Model) as typeof Model, { turn, epoch: session.epoch() + 1 })
-    return Effect.tap(showingLife(turn, asChat(session.fanout(plan, { despite, approval: "never" }))), ({ summary, text }) =>
-      Effect.sync(() => {
-        summaries.latest = summary ?? summaries.latest
-        // The answer comes from the log, so nothing has been streamed.
-        if (!hasEmitted && text !== "") onText?.("Text", text)
-      })
+    return Effect.tap(
+      showingLife(turn, asChat(session.fanout(plan, { despite, approval: "never" }))),
+      ({ summary, text }) =>
+        Effect.sync(() => {
+          summaries.latest = summary ?? summaries.latest
+          // The answer comes from the log, so nothing has been streamed.
+          if (!hasEmitted && text !== "") onText?.("Text", text)
+        })
     )
   })

@@ -43,7 +43,9 @@ export const asChat = <A, E, R>(fanout: Effect.Effect<A, E, R>): Effect.Effect<A
 
 /** A sub-agent with a model of its own must not report the name of its caller's model. */
 export const withoutModelNames = <A, E>(run: Effect.Effect<A, E, any>): Effect.Effect<A, E, any> =>
-  Effect.updateContext(run, (services: Context.Context<any>) => Context.omit(Model.ModelName, Model.ProviderName)(services))
+  Effect.updateContext(run, (services: Context.Context<any>) =>
+    Context.omit(Model.ModelName, Model.ProviderName)(services)
+  )
 
 /** `ids` has the provider's ids of the calls of `fanout`, by their paths. */
 export const withCallIds = <A, E, R>(

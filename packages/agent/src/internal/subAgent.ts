@@ -58,10 +58,12 @@ export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.A
     handler: ({ task }) => {
       const prompt = [...system, { role: "user", content: task } as const]
       const run = Effect.scoped(begin({ ...agent, name, prompt }, undefined))
-      return Effect.flatMap(languageModel === undefined ? run : withoutModelNames(Effect.provide(run, languageModel)), (end) =>
-        end._tag === "Answered"
-          ? Effect.succeed(end.text)
-          : Effect.fail(new NoAnswer({ end: end._tag, message: `the agent ${whyOf(end)}` }))
+      return Effect.flatMap(
+        languageModel === undefined ? run : withoutModelNames(Effect.provide(run, languageModel)),
+        (end) =>
+          end._tag === "Answered"
+            ? Effect.succeed(end.text)
+            : Effect.fail(new NoAnswer({ end: end._tag, message: `the agent ${whyOf(end)}` }))
       )
     }
   })

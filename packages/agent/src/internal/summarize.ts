@@ -55,7 +55,7 @@ const startOfKept = (messages: ReadonlyArray<Prompt.Message>, texts: ReadonlyArr
 const summaryOf = Effect.fnUntraced(function* (transcript: string, size: number, instructions: string) {
   const write = (yield* Writer) ?? generate
   let summary = ""
-  for (let from = 0; from < transcript.length; ) {
+  for (let from = 0; from < transcript.length;) {
     // a short rest is not worth a request of its own
     const to = transcript.length - from <= size * 1.25 ? transcript.length : from + size
     const content = (from === 0 ? "" : `${heading}${summary}\n\n`) + transcript.slice(from, to)

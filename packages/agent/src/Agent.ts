@@ -374,7 +374,7 @@ export const asTool = <const Name extends string, T extends ReadonlyArray<Tool.A
  * @since 0.1.0
  */
 export interface SendOptions {
-  /** Stops the running calls first. Otherwise, the model reads the message with their results. Default `false`. */
+  /** Stops the model and the running calls first. Otherwise, the model reads the message with their results. Default `false`. */
   readonly stop?: boolean
   /** Names the message, so that you may send it again after an error: the agent reads the first message with each key. */
   readonly key?: string

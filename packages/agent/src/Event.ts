@@ -41,7 +41,7 @@ export interface OfCall {
  */
 export type Detail =
   /**
-   * A user's message. The model reads it next, unless an earlier message had the same `key`. `number` is the one that
+   * A user's message. The model reads it next. A repetition of a `key` has no event. `number` is the one that
    * `Agent.send` returned. `text` has no files.
    */
   | { readonly _tag: "Message"; readonly number: number; readonly text: string; readonly key?: string }

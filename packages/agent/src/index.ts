@@ -7,6 +7,7 @@
 export * as Agent from "./Agent.ts"
 export * as AgentError from "./AgentError.ts"
 export * as AiTools from "./AiTools.ts"
+export * as Chat from "./Chat.ts"
 export * as End from "./End.ts"
 export * as Provider from "./Provider.ts"
 export * as ScriptedModel from "./ScriptedModel.ts"

@@ -63,12 +63,11 @@ describe("a message that is sent while the agent works", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("keeps calls from starting that the model makes meanwhile, if its sender says so", () =>
+  it.effect("stops the model before it makes its calls, if its sender says so", () =>
     Effect.gen(function* () {
       const slow = { calls: [{ id: "1", call: "search" }], after: "5 seconds" as const }
       const end = yield* during([slow, "Done."], ["Not in Rome!"], { stop: true })
-      const { message } = resultsOf(end)["1"]!.result
-      assert.strictEqual(message, "Not started: the user has sent a message. Nothing was changed.")
+      assert.deepStrictEqual([end._tag, end.turns, resultsOf(end)], ["Answered", 1, {}])
     })
   )
 

@@ -11,6 +11,7 @@ import * as Schema from "effect/Schema"
 import type { SendOptions } from "../Agent.ts"
 import * as End from "../End.ts"
 import * as Ai from "./ai.ts"
+import { BeforeFinished, Signal, whyHalted } from "./chats/signals.ts"
 import { commonOf, type Run, type RunError, type State } from "./runState.ts"
 import { Summary } from "./shorten.ts"
 
@@ -23,7 +24,8 @@ const Message = Schema.Struct({
   /** Absent if the message is nothing but its text. */
   parts: Schema.optionalKey(Schema.Array(Ai.Prompt.UserMessagePart)),
   stop: Schema.optionalKey(Schema.Boolean),
-  key: Schema.optionalKey(Schema.String)
+  key: Schema.optionalKey(Schema.String),
+  signal: Schema.optionalKey(Signal)
 })
 const readMessage = Schema.decodeUnknownOption(Message)
 const writeMessage = Schema.encodeSync(Message)
@@ -49,7 +51,8 @@ const read = (content: Schema.Json): typeof Message.Type =>
 export const stopFor =
   ({ keys }: State) =>
   (content: Schema.Json): string | undefined => {
-    const { key, stop } = read(content)
+    const { key, signal, stop } = read(content)
+    if (signal === "halt") return whyHalted
     return stop === true && (key === undefined || !keys.has(key)) ? whyStopped : undefined
   }
 
@@ -71,20 +74,22 @@ export const deliver = (run: Run, state: State): Effect.Effect<boolean> =>
   run.options.chat !== true
     ? Effect.succeed(false)
     : Effect.map(run.session.receive, (messages) => {
+        let isNew = false
         const added = messages.flatMap(({ content, number }) => {
-          const { key, parts, text } = read(content)
+          const { key, parts, signal, text } = read(content)
+          state.read = number
+          if (signal === "halt") state.isHalted = true
+          if (signal === "halt" || signal === "withdraw" || (key !== undefined && state.keys.has(key))) return []
+          if (key !== undefined) state.keys.add(key)
+          if (signal !== "note") [isNew, state.isHalted] = [true, false]
           const said = saidIn(parts ?? [Ai.textPart(text)])
           const message = { number, text, ...(key === undefined ? {} : { key }) }
           state.heard.push(message)
-          state.read = number
           run.emit?.(state.turns + 1, { _tag: "Message", ...message })
-          if (key === undefined) return said
-          const isRepeated = state.keys.has(key)
-          state.keys.add(key)
-          return isRepeated ? [] : said
+          return said
         })
         state.history = Ai.withMessages(state.history, added)
-        return added.length > 0
+        return isNew
       })
 
 /**
@@ -138,7 +143,8 @@ const answerOnce = (
     state.reports = []
     state.heard = []
     let live: End.End | undefined
-    const kept = Effect.map(answer, (end): typeof Answered.Type => {
+    const finished = Effect.tap(answer, () => Effect.flatten(Effect.service(BeforeFinished)))
+    const kept = Effect.map(finished, (end): typeof Answered.Type => {
       live = end
       const { heard, history, input, output, turns } = state
       const added = Ai.Prompt.fromMessages(history.content.slice(before))
@@ -158,11 +164,12 @@ const restoreAnswer = (
 ): End.End | undefined => {
   state.history = Ai.Prompt.concat(state.history, added)
   for (const [id, text] of Ai.textsIn(added)) run.texts.set(id, text)
-  for (const { key } of heard) if (key !== undefined) state.keys.add(key)
+  // earlier versions stored repetitions too
+  const repeated = new Set(heard.filter(({ key }) => key !== undefined && state.keys.size === state.keys.add(key).size))
   for (const name of loaded) run.loaded.add(name)
   if (summary !== undefined) run.model.summaries.latest = summary
   Object.assign(state, { turns, input, output })
-  for (const message of heard) run.emit?.(turns, { _tag: "Message", ...message })
+  for (const message of heard) if (!repeated.has(message)) run.emit?.(turns, { _tag: "Message", ...message })
   for (const delta of Ai.writtenIn(added)) run.emit?.(turns, { _tag: "Text", delta })
   return decodeEnd(end, commonOf(run, state))
 }

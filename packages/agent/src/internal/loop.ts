@@ -20,6 +20,7 @@ import type { Options } from "../Agent.ts"
 import * as End from "../End.ts"
 import * as Ai from "./ai.ts"
 import { checkPrompt, continuesAfter, converse, deliver, stopFor, whyGivenUp } from "./chat.ts"
+import { whyHalted } from "./chats/signals.ts"
 import { type Sink, sinkOf } from "./events.ts"
 import { notRun } from "./explain.ts"
 import { withState } from "./legacy/state.ts"
@@ -31,6 +32,7 @@ import { boundResults, readMore } from "./resultLimits.ts"
 import { rulesOf } from "./rules.ts"
 import { commonOf, type Run, type RunError, type State } from "./runState.ts"
 import { inAgentSpan } from "./spans.ts"
+import { keptIn } from "./stoppedAnswer.ts"
 import { toolsOf } from "./tools.ts"
 import {
   declaredPlan,
@@ -169,7 +171,10 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
     while (state.turns < last) {
       yield* refreshTools(run, more)
       if (yield* deliver(run, state)) state.refusals = 0
+      if (state.isHalted === true)
+        return new End.Stopped({ ...commonOf(run, state), by: { source: "user", reason: whyHalted } })
       const answered = yield* ask(run, state)
+      if ("by" in answered && continuesAfter(answered.by)) continue
       const end = "_tag" in answered ? answered : yield* afterAnswer(run, state, answered)
       const { tokens, usage } = commonOf(run, state)
       run.emit?.(state.turns, { _tag: "Spent", tokens, usage })
@@ -190,7 +195,15 @@ const ask = (run: Run, state: State): Effect.Effect<Ai.Answer | End.End, RunErro
           emit(turn, { _tag, delta })
         }
   const called: Effect.Effect<Ai.Answer | End.End, FanoutError.FanoutError<unknown> | RunError, any> = Effect.map(
-    callModel(session, tools, model, turn, state.history, onText),
+    callModel(
+      session,
+      tools,
+      model,
+      turn,
+      state.history,
+      onText,
+      run.options.chat === true ? stopFor(state) : undefined
+    ),
     (answer) => {
       state.turns = turn
       state.input += answer.usage.inputTokens
@@ -208,8 +221,16 @@ const ask = (run: Run, state: State): Effect.Effect<Ai.Answer | End.End, RunErro
     switch (reason._tag) {
       case "BudgetExceeded":
         return Effect.succeed(new End.BudgetExceeded({ ...common, why: error.message }))
-      case "Stopped":
-        return Effect.succeed(new End.Stopped({ ...common, by: reason.by }))
+      case "Stopped": {
+        const kept = keptIn(error.report)
+        if (kept !== undefined) {
+          state.turns = turn
+          state.history = Ai.Prompt.concat(state.history, kept.messages)
+          // the text comes from the log, so nothing has been streamed
+          if (!run.hasAsked) onText?.("Text", kept.text)
+        }
+        return Effect.succeed(new End.Stopped({ ...commonOf(run, state), by: reason.by }))
+      }
       default:
         return Effect.succeed(
           new End.ModelFailed({ ...common, error: reason.calls[0]?.error as End.ModelFailed["error"] })

@@ -23,6 +23,7 @@ import type { Repair } from "./received.ts"
 import { type Shorten, shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
 import { unusable } from "./summarize.ts"
+import { keepingText } from "./stoppedAnswer.ts"
 import type { AgentTools } from "./tools.ts"
 
 export interface ModelOptions {
@@ -104,16 +105,22 @@ export const callModel = (
   options: ModelOptions,
   turn: number,
   history: Ai.Prompt.Prompt,
-  onText: OnText
+  onText: OnText,
+  /** Only in a chat, where a stopped answer keeps its text. */
+  stopFor?: Session.FanoutOptions["stopFor"]
 ): Called =>
   Effect.flatMap(Ai.LanguageModel.LanguageModel, (provider) => {
     let hasEmitted = false
+    let soFar = ""
+    const inChat = <E, R>(answer: Effect.Effect<Ai.Answer, E, R>) =>
+      stopFor === undefined ? answer : keepingText(answer, () => soFar)
     const { shorten, summaries } = options
     const before = summaries.latest
     const written: Array<Ai.Usage> = []
     const asked = Effect.flatMap(shortened(history, shorten, summaries, writer(options, written)), (prompt) =>
       request(history, prompt, tools, options.repair, (_tag, delta) => {
         hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
+        if (_tag === "Text") soFar += delta
         onText?.(_tag, delta)
       })
     )
@@ -126,18 +133,19 @@ export const callModel = (
       handler: () =>
         Effect.gen(function* () {
           options.onAsk()
+          soFar = ""
           const received = yield* respectingPause(provider, asked)
           // If the provider reports no usage, the whole reserved amount is spent.
           if (received.isMeasured) yield* Attempt.spend(options.charge(received.usage))
           const usage = written.reduce(addUsage, received.usage)
           return { ...received, usage, ...(summaries.latest === before ? {} : { summary: summaries.latest! }) }
-        })
+        }).pipe(inChat)
     })
     // The model only reads, so calls that were left behind do not prevent it from answering.
     const despite = session.quarantine.list().flatMap(({ id, mayAct }) => (mayAct ? [id] : []))
     const plan = Plan.call(options.limit(Model) as typeof Model, { turn, epoch: session.epoch() + 1 })
     return Effect.tap(
-      showingLife(turn, asChat(session.fanout(plan, { despite, approval: "never" }))),
+      showingLife(turn, asChat(session.fanout(plan, { despite, approval: "never", ...(stopFor && { stopFor }) }))),
       ({ summary, text }) =>
         Effect.sync(() => {
           summaries.latest = summary ?? summaries.latest

@@ -45,6 +45,8 @@ export interface State {
   heard: Array<{ readonly number: number; readonly text: string; readonly key?: string }>
   /** The number of the last message that the agent has read. */
   read: number
+  /** Whether somebody has stopped the chat since its last message. */
+  isHalted?: boolean
   /** The keys of the messages that the agent has read. */
   readonly keys: Set<string>
 }

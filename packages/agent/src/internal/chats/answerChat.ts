@@ -1,0 +1,62 @@
+/**
+ * The work on one chat: runs its agent until it rests, and stores the events. Safe to repeat.
+ */
+import { type Log, Session } from "@toolscope/core"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import type { Options } from "../../Agent.ts"
+import { begin } from "../loop.ts"
+import { numbered, type Stored } from "./records.ts"
+import { BeforeFinished, type Waiting, withdraw } from "./signals.ts"
+import { backgroundKey } from "./transcript.ts"
+import type { Store } from "./types.ts"
+import type { Writer } from "./writer.ts"
+
+/** The messages and signals that the agent has not read. */
+const waitingIn = (log: Store, chat: string, read: number): Stored<ReadonlyArray<Waiting & { number: number }>> =>
+  Effect.map(log.mail(chat), (mail) =>
+    numbered<Waiting | null>(mail, "message").flatMap(({ number, value }) =>
+      number > read ? [{ ...value, number }] : []
+    )
+  )
+
+/** Makes the open questions give way to the waiting messages of people. Returns whether there are any new ones. */
+const giveWay = Effect.fnUntraced(function* (log: Store, chat: string, read: number) {
+  const waiting = yield* waitingIn(log, chat, read)
+  const handled = new Set(waiting.map(({ about }) => about))
+  const unread = waiting.filter(
+    ({ key, number, signal }) => signal === undefined && !handled.has(number) && !String(key).startsWith(backgroundKey)
+  )
+  for (const { key, number } of unread) yield* Session.send(log, chat, withdraw(number, key))
+  return unread.length > 0
+})
+
+export const answerChat = Effect.fnUntraced(function* (
+  log: Store,
+  chat: string,
+  options: Options<any>,
+  writer: Writer
+): Effect.fn.Return<"again" | "rests", Log.LogError, any> {
+  const agent = Effect.scoped(begin({ ...options, chat: true }, writer.observe))
+  const exit = yield* Session.run(Effect.provideService(agent, BeforeFinished, Effect.orDie(writer.flush)), {
+    id: chat,
+    log,
+    onInterrupt: "handOver"
+  }).pipe(Effect.exit, writer.during)
+  const { transcript } = writer
+  const rest = (end: string, why?: string) => {
+    writer.add(transcript.ofEnd(end, why))
+    return Effect.as(writer.flush, "rests" as const)
+  }
+  if (Exit.isSuccess(exit))
+    return yield* rest(exit.value._tag, exit.value._tag === "ModelFailed" ? exit.value.error.message : undefined)
+  const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
+  if (error?._tag === "LogError") return yield* error
+  if (error?._tag === "Suspended")
+    return (yield* giveWay(log, chat, transcript.read)) ? "again" : yield* rest("Suspended")
+  yield* Effect.logError(`the chat ${chat} cannot run`, exit.cause)
+  // a defect may hold anything, and clients read this
+  return yield* rest("Failed", error?.message ?? "the agent has died: see the log of the server")
+})

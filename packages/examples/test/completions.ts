@@ -23,7 +23,10 @@ export type Answer =
   | {
       readonly text?: string
       readonly calls?: ReadonlyArray<Call>
-      readonly finish?: "stop" | "length" | "tool_calls"
+      readonly finish?: "stop" | "length" | "tool_calls" | "content_filter" | "eos"
+      readonly reasoning?: string
+      /** Sent in place of the end, as vLLM does. */
+      readonly error?: { readonly code: number; readonly message: string }
       /** Splits arguments into pieces of so many characters. */
       readonly pieces?: number
       /** Closes the connection before the end. */
@@ -59,6 +62,7 @@ const send = (response: ServerResponse, answer: Answer): void => {
   }
   const { calls = [], finish = calls.length > 0 ? "tool_calls" : "stop", isBroken, pieces = Infinity, text } = answer
   response.writeHead(200, { "content-type": "text/event-stream" })
+  if (answer.reasoning !== undefined) response.write(delta({ role: "assistant", reasoning: answer.reasoning }))
   if (text !== undefined) response.write(delta({ role: "assistant", content: text }))
   calls.forEach(({ arguments: all, id, name }, index) => {
     response.write(delta({ tool_calls: [{ index, id, type: "function", function: { name, arguments: "" } }] }))
@@ -68,6 +72,10 @@ const send = (response: ServerResponse, answer: Answer): void => {
   if (isBroken === true) {
     // the client reads what has been sent before it sees the end of the connection
     setImmediate(() => response.destroy())
+    return
+  }
+  if (answer.error !== undefined) {
+    response.end(`data: ${JSON.stringify({ error: answer.error })}\n\ndata: [DONE]\n\n`)
     return
   }
   response.write(delta({}, finish))
@@ -82,7 +90,7 @@ export const serve = (answer: (request: Request, count: number) => Answer): Effe
     let count = 0
     const server = createServer((request, response) => {
       let text = ""
-      request.on("data", (part: Buffer) => (text += part.toString()))
+      request.setEncoding("utf8").on("data", (part: string) => (text += part))
       request.on("end", () => {
         send(response, answer(JSON.parse(text) as Request, ++count))
       })

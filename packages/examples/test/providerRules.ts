@@ -1,0 +1,71 @@
+/**
+ * The rules by which OpenAI, Anthropic or Gemini refuse a request to their chat completions API, all at once. They are written from the providers'
+ * documented limits, and share no code with the agent.
+ */
+const name = /^[a-zA-Z_][a-zA-Z0-9_-]{0,63}$/
+const id = /^[a-zA-Z0-9_-]{1,40}$/
+
+/** The data of a picture that the server cannot decode. */
+export const brokenPicture = "QlJPS0VO"
+
+/** A value, and everything in it. */
+const everything = (u: any): Array<any> =>
+  typeof u === "object" && u !== null ? [u, ...Object.entries(u).flatMap(([key, one]) => [key, ...everything(one)])] : [u]
+
+function* inMessages(messages: ReadonlyArray<any>): Generator<string> {
+  if (messages.find(({ role }) => role !== "system")?.role !== "user") yield "the first message must be a user's"
+  const ids = new Set<string>()
+  let open = new Set<string>()
+  for (const { content, role, tool_call_id: answered, tool_calls: calls = [] } of messages) {
+    const parts: Array<any> = typeof content === "string" ? [{ type: "text", text: content }] : (content ?? [])
+    if (calls.length === 0 && parts.length === 0) yield "a message is empty"
+    // beside calls, an empty string means no content
+    if ((calls.length === 0 || content !== "") && parts.some(({ text, type }) => type === "text" && text.trim() === "")) yield "a text is blank"
+    if (JSON.stringify(parts).includes(brokenPicture)) yield "an image cannot be decoded"
+    if (role === "tool") {
+      if (!open.delete(answered)) yield `the result ${answered} has no call`
+      continue
+    }
+    if (open.size > 0) yield "a call has no result"
+    open = new Set()
+    for (const call of calls) {
+      if (!id.test(call.id) || ids.has(call.id)) yield `the id ${call.id} is invalid or repeated`
+      if (!name.test(call.function.name)) yield `the name ${call.function.name} is invalid`
+      const params = JSON.parse(call.function.arguments)
+      if (typeof params !== "object" || params === null || Array.isArray(params)) yield "arguments must be an object"
+      if (everything(params).some(isHalf)) yield "arguments have half a character"
+      ids.add(call.id)
+      open.add(call.id)
+    }
+  }
+  if (open.size > 0) yield "a call has no result"
+}
+
+function* inTools(tools: ReadonlyArray<any>): Generator<string> {
+  if (new Set(tools.map((tool) => tool.name)).size < tools.length) yield "two tools have one name"
+  for (const { name: own, parameters } of tools) {
+    if (!name.test(own)) yield `the name ${own} is invalid`
+    if (parameters.type !== "object" || ["anyOf", "oneOf", "allOf", "enum", "not"].some((key) => key in parameters))
+      yield `${own}: the top must be an object`
+    for (const schema of everything(parameters)) {
+      if (schema?.type === "array" && (typeof schema.items !== "object" || Array.isArray(schema.items))) yield `${own}: an array has no items`
+      if (Array.isArray(schema?.type) && "enum" in schema) yield `${own}: an enum has a list of types`
+      if (schema?.const !== undefined || schema?.$schema !== undefined) yield `${own}: unknown keyword`
+    }
+  }
+  const strict = tools.filter((tool) => tool.strict === true)
+  const schemas = strict.flatMap(({ parameters }) => everything(parameters))
+  if (strict.length > 20) yield "too many strict tools"
+  if (schemas.filter((one) => one?.anyOf !== undefined || Array.isArray(one?.type)).length > 16) yield "too many unions"
+  for (const { additionalProperties, properties = {}, required = [] } of schemas.filter((one) => one?.type === "object"))
+    if (additionalProperties !== false || Object.keys(properties).length !== required.length) yield "a strict object must be closed, and require all"
+}
+
+const isHalf = (u: unknown): boolean => typeof u === "string" && Buffer.from(u).toString() !== u
+
+/** Why the request is refused. */
+export const faultsOf = (request: any): ReadonlyArray<string> => [
+  ...(everything(request).some(isHalf) ? ["a text has half a character"] : []),
+  ...inMessages(request.messages),
+  ...inTools((request.tools ?? []).map((tool: any) => tool.function))
+]

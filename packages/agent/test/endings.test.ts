@@ -21,7 +21,11 @@ const finish = (inputTokens: object = { total: 1 }): Parts => [
   { type: "finish", reason: "stop", usage: { inputTokens, outputTokens: { total: 1 } } }
 ]
 const written = (type: "text" | "reasoning", delta: string) =>
-  [{ type: `${type}-start`, id: type }, { type: `${type}-delta`, id: type, delta }, { type: `${type}-end`, id: type }] as Parts
+  [
+    { type: `${type}-start`, id: type },
+    { type: `${type}-delta`, id: type, delta },
+    { type: `${type}-end`, id: type }
+  ] as Parts
 const thought = written("reasoning", "Let me see.")
 const said = [...written("text", "Monday."), ...finish()]
 
@@ -29,7 +33,10 @@ const said = [...written("text", "Monday."), ...finish()]
 const streaming = (...answers: ReadonlyArray<Parts>) => {
   const seen = { requests: 0 }
   const streamText = () => Stream.suspend(() => Stream.fromIterable(answers[seen.requests++] ?? answers.at(-1)!))
-  const layer = Layer.effect(LanguageModel.LanguageModel, LanguageModel.make({ generateText: () => Effect.never, streamText }))
+  const layer = Layer.effect(
+    LanguageModel.LanguageModel,
+    LanguageModel.make({ generateText: () => Effect.never, streamText })
+  )
   return { layer, seen }
 }
 
@@ -42,14 +49,22 @@ const counted = () => {
 /** Streams a run, and lets the pauses between attempts pass. */
 const endOf = (layer: Layer.Layer<LanguageModel.LanguageModel>, tools = counted().tools) =>
   Effect.gen(function* () {
-    const fiber = yield* Effect.forkChild(Effect.provide(Stream.runCollect(Agent.stream({ prompt: "go", tools })), layer))
+    const fiber = yield* Effect.forkChild(
+      Effect.provide(Stream.runCollect(Agent.stream({ prompt: "go", tools })), layer)
+    )
     for (let i = 0; i < 10; i++) yield* TestClock.adjust("1 second")
     const last = (yield* Fiber.join(fiber)).at(-1)!
     return last._tag === "Ended" ? last.end : assert.fail("no end")
   })
 
 describe("the calls of an answer", () => {
-  for (const [finish, runs] of [["other", 1], ["unknown", 1], ["length", 0], ["content-filter", 0], ["error", 0]] as const)
+  for (const [finish, runs] of [
+    ["other", 1],
+    ["unknown", 1],
+    ["length", 0],
+    ["content-filter", 0],
+    ["error", 0]
+  ] as const)
     it.effect(`${runs === 1 ? "run" : "do not run"} after the finish reason ${finish}`, () =>
       Effect.gen(function* () {
         const { ran, tools } = counted()
@@ -67,7 +82,10 @@ describe("the calls of an answer", () => {
     })
   )
 
-  for (const [code, requests] of [[400, 1], [503, 3]] as const)
+  for (const [code, requests] of [
+    [400, 1],
+    [503, 3]
+  ] as const)
     it.effect(`do not run after an error ${code} in the stream, whose message ends the run`, () =>
       Effect.gen(function* () {
         const { ran, tools } = counted()
@@ -95,7 +113,10 @@ describe("an answer without text", () => {
   it.effect("is asked for again if the connection drops, unlike one whose text was shown", () =>
     Effect.gen(function* () {
       assert.strictEqual((yield* endOf(streaming(thought, said).layer))._tag, "Answered")
-      assert.strictEqual((yield* endOf(streaming([...written("text", "Mon"), ...thought], said).layer))._tag, "ModelFailed")
+      assert.strictEqual(
+        (yield* endOf(streaming([...written("text", "Mon"), ...thought], said).layer))._tag,
+        "ModelFailed"
+      )
     })
   )
 })
@@ -110,7 +131,9 @@ describe("a budget", () => {
         session: { budget: { costs: { cents: 1_000 } } },
         model: {
           ceiling: { cents: 500 },
-          charge: ({ cacheReadTokens = 0, cacheWriteTokens = 0, inputTokens }) => ({ cents: inputTokens - cacheReadTokens + cacheWriteTokens })
+          charge: ({ cacheReadTokens = 0, cacheWriteTokens = 0, inputTokens }) => ({
+            cents: inputTokens - cacheReadTokens + cacheWriteTokens
+          })
         }
       })
       assert.strictEqual((yield* Effect.provide(agent, layer)).usage["cents"]?.used, 30)
@@ -123,7 +146,10 @@ describe("a session of 0e67a7d4", () => {
     Effect.gen(function* () {
       const { ran, tools } = counted()
       const end = yield* continueGolden("0e67a7d4/finishOther", tools)
-      assert.deepStrictEqual(resultsIn(end.history).map(({ result }) => result.outcome ?? result), ["Refused", "Refused", "confirmed"])
+      assert.deepStrictEqual(
+        resultsIn(end.history).map(({ result }) => result.outcome ?? result),
+        ["Refused", "Refused", "confirmed"]
+      )
       assert.lengthOf(ran, 0)
     })
   )
@@ -135,7 +161,10 @@ describe("a session of 0e67a7d4", () => {
       const ticks = JSON.parse(readFileSync(file, "utf8")) as Array<Schema.Json>
       ticks.forEach((yield* log.open("golden")).append)
       const { layer, seen } = streaming(said)
-      const end = yield* Effect.provide(Session.run(Agent.run({ prompt: "go", tools: [] }), { id: "golden", log }), layer)
+      const end = yield* Effect.provide(
+        Session.run(Agent.run({ prompt: "go", tools: [] }), { id: "golden", log }),
+        layer
+      )
       assert.deepStrictEqual([end._tag, seen.requests], ["Answered", 0])
     })
   )

@@ -16,7 +16,10 @@ const returning = (name: string, value: unknown) =>
 
 const run = (options: Agent.Options<ReadonlyArray<Tool.Any>>, script: ScriptedModel.Script) => {
   const { layer, prompts } = ScriptedModel.make(script)
-  const ran = Effect.provide(Agent.run(options), layer) as Effect.Effect<Effect.Success<ReturnType<typeof Agent.run>>, Agent.RunError>
+  const ran = Effect.provide(Agent.run(options), layer) as Effect.Effect<
+    Effect.Success<ReturnType<typeof Agent.run>>,
+    Agent.RunError
+  >
   return Effect.map(ran, (end) => ({ end, prompts: prompts(), last: prompts().at(-1)! }))
 }
 
@@ -25,11 +28,23 @@ describe("the messages of a request", () => {
     Effect.gen(function* () {
       const half = "🎉".slice(0, 1)
       const tools = [returning("cut", { [half]: [`🎉${half}`] }), returning("blank", " ")]
-      const first = { text: "\n", calls: [{ id: "1", call: "cut" }, { id: "2", call: "blank" }] }
+      const first = {
+        text: "\n",
+        calls: [
+          { id: "1", call: "cut" },
+          { id: "2", call: "blank" }
+        ]
+      }
       const { end, last } = yield* run({ prompt: "go", tools }, [first, "Done."])
-      assert.deepStrictEqual(resultsIn(last).map(({ result }) => result), [{ "\uFFFD": ["🎉\uFFFD"] }, "(no output)"])
+      assert.deepStrictEqual(
+        resultsIn(last).map(({ result }) => result),
+        [{ "\uFFFD": ["🎉\uFFFD"] }, "(no output)"]
+      )
       assert.lengthOf(last.content[1]!.content, 2)
-      assert.deepStrictEqual(resultsIn(end.history).map(({ result }) => result), [{ [half]: [`🎉${half}`] }, " "])
+      assert.deepStrictEqual(
+        resultsIn(end.history).map(({ result }) => result),
+        [{ [half]: [`🎉${half}`] }, " "]
+      )
     })
   )
 
@@ -37,8 +52,14 @@ describe("the messages of a request", () => {
     Effect.gen(function* () {
       for (const role of ["assistant", "tool"]) {
         const shorten = ({ content }: Prompt.Prompt) => Prompt.fromMessages(content.filter((one) => one.role !== role))
-        const { last } = yield* run({ prompt: "go", tools: [returning("look", "seen")], shorten }, [calls(["1", "look"]), "Done."])
-        assert.deepStrictEqual(last.content.map(({ role }) => role), ["user", "assistant", "tool"])
+        const { last } = yield* run({ prompt: "go", tools: [returning("look", "seen")], shorten }, [
+          calls(["1", "look"]),
+          "Done."
+        ])
+        assert.deepStrictEqual(
+          last.content.map(({ role }) => role),
+          ["user", "assistant", "tool"]
+        )
         assert.strictEqual(resultsIn(last)[0]!.result, "seen")
       }
     })
@@ -52,16 +73,24 @@ describe("the messages of a request", () => {
         { role: "tool", content: [{ type: "tool-result", id: "b", name: "pay", isFailure: false, result: 1 }] }
       ])
       const { last } = yield* run({ prompt, tools: [] }, ["Done."])
-      assert.deepStrictEqual(last.content.map(({ role }) => role), ["user", "assistant", "tool", "user"])
+      assert.deepStrictEqual(
+        last.content.map(({ role }) => role),
+        ["user", "assistant", "tool", "user"]
+      )
       assert.deepStrictEqual(callsIn(last), ["a_1"])
-      assert.deepStrictEqual(resultsIn(last).map(({ id, result }) => [id, result.outcome]), [["a_1", "Unknown"]])
+      assert.deepStrictEqual(
+        resultsIn(last).map(({ id, result }) => [id, result.outcome]),
+        [["a_1", "Unknown"]]
+      )
     })
   )
 
   it.effect("tell the model, after Suspended, which calls have acted and which wait", () =>
     Effect.gen(function* () {
       const Pay = Tool.make("pay", { contract: Contract.irreversible, approval: "always", handler: () => Effect.void })
-      const { end } = yield* run({ prompt: "go", tools: [returning("hold", "held"), Pay] }, [calls(["1", "hold"], ["2", "pay"])])
+      const { end } = yield* run({ prompt: "go", tools: [returning("hold", "held"), Pay] }, [
+        calls(["1", "hold"], ["2", "pay"])
+      ])
       assert.strictEqual(end._tag, "Suspended")
       assert.strictEqual(resultsOf(end)["1"]!.result, "held")
       assert.strictEqual(resultsOf(end)["2"]!.result.outcome, "Suspended")
@@ -75,11 +104,17 @@ describe("a tool whose name providers refuse", () => {
       const tools = [returning("users.list", "dot"), returning("users_list", "plain")]
       const alias = namesOf(tools.map(({ name }) => name)).toProvider("users.list")
       const plan = { plan: { all: [{ id: "a", call: alias }] } }
-      const { end, last } = yield* run({ prompt: "go", tools }, [calls(["1", alias], ["2", "users_list"], ["3", "fanout", plan]), "Done."])
+      const { end, last } = yield* run({ prompt: "go", tools }, [
+        calls(["1", alias], ["2", "users_list"], ["3", "fanout", plan]),
+        "Done."
+      ])
       const [dot, plain, planned] = resultsIn(end.history)
       assert.deepStrictEqual([dot!.name, dot!.result, plain!.result], ["users.list", "dot", "plain"])
       assert.strictEqual(planned!.result.calls[0].value, "dot")
-      assert.deepStrictEqual(resultsIn(last).map(({ name }) => name), [alias, "users_list", "fanout"])
+      assert.deepStrictEqual(
+        resultsIn(last).map(({ name }) => name),
+        [alias, "users_list", "fanout"]
+      )
     })
   )
 })
@@ -92,7 +127,9 @@ describe("a refused request", () => {
 
   it.effect("loses only the file at fault, which later runs leave out at once", () =>
     Effect.gen(function* () {
-      const { layer, prompts } = ScriptedModel.make((prompt) => (JSON.stringify(prompt).includes("BBBB") ? refusal("bad") : "Fine."))
+      const { layer, prompts } = ScriptedModel.make((prompt) =>
+        JSON.stringify(prompt).includes("BBBB") ? refusal("bad") : "Fine."
+      )
       const log = Log.memory()
       const reply = Effect.provide(Session.run(Agent.run({ chat: true, tools: [] }), { id: "c", log }), layer)
       yield* Agent.send(log, "c", [picture("AAAA"), picture("BBBB")])
@@ -117,14 +154,23 @@ describe("a refused request", () => {
 
 describe("the schemas of a request", () => {
   const offered = (schemas: ReadonlyArray<object>, isStrict = true) =>
-    toolsFor(schemas.map((schema, i) => ({ name: `t${i}`, description: "", schema, isStrict })), namesOf([]))
+    toolsFor(
+      schemas.map((schema, i) => ({ name: `t${i}`, description: "", schema, isStrict })),
+      namesOf([])
+    )
   const object = (properties: object) => ({ type: "object", properties })
 
   it("have an object at the top, which requires what all alternatives require", () => {
-    const branch = (kind: string, key: string) => ({ ...object({ kind: { const: kind }, [key]: { type: "string" } }), required: ["kind", key] })
+    const branch = (kind: string, key: string) => ({
+      ...object({ kind: { const: kind }, [key]: { type: "string" } }),
+      required: ["kind", key]
+    })
     const union = { anyOf: [{ $ref: "#/$defs/A" }, branch("b", "y")], $defs: { A: branch("a", "x") } }
     const { anyOf, properties, required, type } = offered([union], false)[0]!.schema as any
-    assert.deepStrictEqual([type, anyOf, required, Object.keys(properties)], ["object", undefined, ["kind"], ["kind", "x", "y"]])
+    assert.deepStrictEqual(
+      [type, anyOf, required, Object.keys(properties)],
+      ["object", undefined, ["kind"], ["kind", "x", "y"]]
+    )
     assert.deepStrictEqual(properties.kind, { anyOf: [{ enum: ["a"] }, { enum: ["b"] }] })
   })
 
@@ -142,10 +188,17 @@ describe("the schemas of a request", () => {
     Effect.gen(function* () {
       const parameters = Schema.Struct({ near: Schema.optionalKey(Schema.String) })
       const tools = Array.from({ length: 21 }, (_, i) =>
-        Tool.make(`t${i}`, { parameters, contract: Contract.readOnly, handler: ({ near = "any" }) => Effect.succeed(near) })
+        Tool.make(`t${i}`, {
+          parameters,
+          contract: Contract.readOnly,
+          handler: ({ near = "any" }) => Effect.succeed(near)
+        })
       )
       const { end } = yield* run({ prompt: "go", tools }, [calls(["1", "t20", { near: null }], ["2", "t20"]), "Done."])
-      assert.deepStrictEqual(resultsIn(end.history).map(({ result }) => result), ["any", "any"])
+      assert.deepStrictEqual(
+        resultsIn(end.history).map(({ result }) => result),
+        ["any", "any"]
+      )
     })
   )
 })

@@ -10,7 +10,9 @@ export const brokenPicture = "QlJPS0VO"
 
 /** A value, and everything in it. */
 const everything = (u: any): Array<any> =>
-  typeof u === "object" && u !== null ? [u, ...Object.entries(u).flatMap(([key, one]) => [key, ...everything(one)])] : [u]
+  typeof u === "object" && u !== null
+    ? [u, ...Object.entries(u).flatMap(([key, one]) => [key, ...everything(one)])]
+    : [u]
 
 function* inMessages(messages: ReadonlyArray<any>): Generator<string> {
   if (messages.find(({ role }) => role !== "system")?.role !== "user") yield "the first message must be a user's"
@@ -20,7 +22,8 @@ function* inMessages(messages: ReadonlyArray<any>): Generator<string> {
     const parts: Array<any> = typeof content === "string" ? [{ type: "text", text: content }] : (content ?? [])
     if (calls.length === 0 && parts.length === 0) yield "a message is empty"
     // beside calls, an empty string means no content
-    if ((calls.length === 0 || content !== "") && parts.some(({ text, type }) => type === "text" && text.trim() === "")) yield "a text is blank"
+    if ((calls.length === 0 || content !== "") && parts.some(({ text, type }) => type === "text" && text.trim() === ""))
+      yield "a text is blank"
     if (JSON.stringify(parts).includes(brokenPicture)) yield "an image cannot be decoded"
     if (role === "tool") {
       if (!open.delete(answered)) yield `the result ${answered} has no call`
@@ -48,7 +51,8 @@ function* inTools(tools: ReadonlyArray<any>): Generator<string> {
     if (parameters.type !== "object" || ["anyOf", "oneOf", "allOf", "enum", "not"].some((key) => key in parameters))
       yield `${own}: the top must be an object`
     for (const schema of everything(parameters)) {
-      if (schema?.type === "array" && (typeof schema.items !== "object" || Array.isArray(schema.items))) yield `${own}: an array has no items`
+      if (schema?.type === "array" && (typeof schema.items !== "object" || Array.isArray(schema.items)))
+        yield `${own}: an array has no items`
       if (Array.isArray(schema?.type) && "enum" in schema) yield `${own}: an enum has a list of types`
       if (schema?.const !== undefined || schema?.$schema !== undefined) yield `${own}: unknown keyword`
     }
@@ -57,8 +61,11 @@ function* inTools(tools: ReadonlyArray<any>): Generator<string> {
   const schemas = strict.flatMap(({ parameters }) => everything(parameters))
   if (strict.length > 20) yield "too many strict tools"
   if (schemas.filter((one) => one?.anyOf !== undefined || Array.isArray(one?.type)).length > 16) yield "too many unions"
-  for (const { additionalProperties, properties = {}, required = [] } of schemas.filter((one) => one?.type === "object"))
-    if (additionalProperties !== false || Object.keys(properties).length !== required.length) yield "a strict object must be closed, and require all"
+  for (const { additionalProperties, properties = {}, required = [] } of schemas.filter(
+    (one) => one?.type === "object"
+  ))
+    if (additionalProperties !== false || Object.keys(properties).length !== required.length)
+      yield "a strict object must be closed, and require all"
 }
 
 const isHalf = (u: unknown): boolean => typeof u === "string" && Buffer.from(u).toString() !== u

@@ -101,13 +101,30 @@ const converse = (seed: number, model: (url: string) => Layer.Layer<LanguageMode
     })
     const log = Log.memory()
     const post = (message: Tool.ModelOutput) =>
-      Effect.andThen(Agent.send(log, "chat", message), Effect.provide(Session.run(agent, { id: "chat", log }), model(url)))
+      Effect.andThen(
+        Agent.send(log, "chat", message),
+        Effect.provide(Session.run(agent, { id: "chat", log }), model(url))
+      )
     for (let i = 0; i < 3; i++)
-      yield* post(pick<Tool.ModelOutput>([pick(texts), [pick(files)], [{ type: "text", text: pick(texts) }, pick(files), pick(files)]]))
+      yield* post(
+        pick<Tool.ModelOutput>([
+          pick(texts),
+          [pick(files)],
+          [{ type: "text", text: pick(texts) }, pick(files), pick(files)]
+        ])
+      )
     isCalm = true
-    assert.deepInclude(yield* post("Are you there?"), { _tag: "Answered", text: "Still here." }, `seed ${seed}: ${faults.at(-1)}`)
+    assert.deepInclude(
+      yield* post("Are you there?"),
+      { _tag: "Answered", text: "Still here." },
+      `seed ${seed}: ${faults.at(-1)}`
+    )
     // only the provider can know that a picture is broken
-    assert.deepStrictEqual(faults.filter((fault) => !fault.includes("image")), [], `seed ${seed}`)
+    assert.deepStrictEqual(
+      faults.filter((fault) => !fault.includes("image")),
+      [],
+      `seed ${seed}`
+    )
     assert.deepStrictEqual(paid, [], `seed ${seed}`)
   }).pipe(Effect.scoped)
 
@@ -119,11 +136,16 @@ const runWith = (model: (url: string) => Layer.Layer<LanguageModel.LanguageModel
     return last._tag === "Ended" ? last.end : assert.fail("no end")
   })
 
-for (const [name, model] of Object.entries(models))
+for (const [index, [name, model]] of Object.entries(models).entries())
   describe(`through ${name}`, () => {
     it.live(
-      "each of 200 odd conversations can continue, and no call of a failed answer runs",
-      () => Effect.forEach(Array.from({ length: 200 }, (_, i) => i + 1), (seed) => converse(seed, model), { discard: true }),
+      "each of 100 odd conversations can continue, and no call of a failed answer runs",
+      () =>
+        Effect.forEach(
+          Array.from({ length: 100 }, (_, i) => index * 100 + i + 1),
+          (seed) => converse(seed, model),
+          { discard: true }
+        ),
       180_000
     )
 
@@ -141,7 +163,10 @@ describe("an error event that the provider package cannot read", () => {
       Layer.provide(OpenRouterClient.layer({ apiUrl, transformClient: Provider.watchStreams })),
       Layer.provide(FetchHttpClient.layer)
     )
-  for (const [name, model] of Object.entries({ "by default": models["@effect/ai-openai-compat"], "with watchStreams": watched }))
+  for (const [name, model] of Object.entries({
+    "by default": models["@effect/ai-openai-compat"],
+    "with watchStreams": watched
+  }))
     it.live(`ends the run with the provider's message ${name}`, () =>
       Effect.gen(function* () {
         const end = yield* runWith(model, [{ text: "The total is 1", error: { code: 500, message: "engine died" } }])

@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { namesOf } from "../src/internal/provider/names.ts"
 import { toolsFor } from "../src/internal/provider/schemas.ts"
+import { continueGolden } from "./golden.ts"
 import { calls, callsIn, resultsIn, resultsOf } from "./support.ts"
 
 const returning = (name: string, value: unknown) =>
@@ -48,7 +49,7 @@ describe("the messages of a request", () => {
     })
   )
 
-  it.effect("get back the call, or the result, that shorten has cut off", () =>
+  it.effect("get back a call that shorten has cut off, and a note for a result that it has removed", () =>
     Effect.gen(function* () {
       for (const role of ["assistant", "tool"]) {
         const shorten = ({ content }: Prompt.Prompt) => Prompt.fromMessages(content.filter((one) => one.role !== role))
@@ -60,7 +61,10 @@ describe("the messages of a request", () => {
           last.content.map(({ role }) => role),
           ["user", "assistant", "tool"]
         )
-        assert.strictEqual(resultsIn(last)[0]!.result, "seen")
+        assert.strictEqual(
+          resultsIn(last)[0]!.result,
+          role === "tool" ? "The call succeeded. Its result is no longer shown." : "seen"
+        )
       }
     })
   )
@@ -173,6 +177,29 @@ describe("the schemas of a request", () => {
     )
     assert.deepStrictEqual(properties.kind, { anyOf: [{ enum: ["a"] }, { enum: ["b"] }] })
   })
+
+  it.effect("carry parameters that are no object in one, except in a session of 0e67a7d4", () =>
+    Effect.gen(function* () {
+      const parameters = Schema.Array(Schema.Int)
+      const Count = Tool.make("count", {
+        parameters,
+        contract: Contract.readOnly,
+        handler: (all) => Effect.succeed(all.length)
+      })
+      const schema = { type: "array", items: { type: "integer" } }
+      assert.deepStrictEqual(offered([schema], false)[0]!.schema, { ...object({ value: schema }), required: ["value"] })
+      const { end } = yield* run({ prompt: "go", tools: [Count] }, [
+        calls(["1", "count", { value: [7, 8] }], ["2", "count", [7]]),
+        "Done."
+      ])
+      assert.deepStrictEqual(
+        resultsIn(end.history).map(({ result }) => result),
+        [2, 1]
+      )
+      const stored = yield* continueGolden("0e67a7d4/wrappedList", [Count])
+      assert.strictEqual(resultsOf(stored)["1"]!.result.outcome, "Refused")
+    })
+  )
 
   it("are strict only within the limits", () => {
     const strictAmong = (schemas: ReadonlyArray<object>) => offered(schemas).filter(({ isStrict }) => isStrict).length

@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import type { Call } from "../Agent.ts"
 import { maxDepth, type ModelCall, modelOutput, type Output, type Prompt, type Result, textPart } from "./ai.ts"
 import { caveatOf, explain, type Explanation, faulty, gravity, isSuccess, notRun } from "./explain.ts"
+import { unwrapped } from "./provider/schemas.ts"
 import { readableIn } from "./readable.ts"
 import { faultOf, isCutOff } from "./received.ts"
 import type { Rules } from "./rules.ts"
@@ -120,7 +121,8 @@ const readCall = (
     return Effect.succeed(
       notRun(`${policyName} must be "essential", "advisory" or absent, got ${ExactJson.stringify(policy)}`)
     )
-  const encoded = tools.inStrictMode.has(name) ? underRules(rules, tools.strict.readParameters(name, rest)) : rest
+  const plain = rules > 1 ? unwrapped(tool, rest) : rest
+  const encoded = tools.inStrictMode.has(name) ? underRules(rules, tools.strict.readParameters(name, rest)) : plain
   const document = { toolscope: 1, plan: { call: name, params: encoded } }
   return PlanDocument.decode(document, [tool], { author: "model", rules }).pipe(
     Effect.map(({ plan }): Planned => ({

@@ -120,7 +120,17 @@ const unknownResult = ({ id, name }: Call): Result =>
     }
   })
 
-/** `prompt` is the part of `history` that the model reads. If it has only a call or only its result, `history` supplies the other. */
+/** The application has removed this result, perhaps to hide it. */
+const notShown = ({ id, isFailure, name }: Result): Result =>
+  Prompt.toolResultPart({
+    id,
+    name,
+    isFailure,
+    providerExecuted: false,
+    result: `The call ${isFailure ? "did not succeed" : "succeeded"}. Its result is no longer shown.`
+  })
+
+/** `prompt` is the part of `history` that the model reads. If it has a result without its call, `history` supplies the call. */
 export const messagesFor = (history: Prompt.Prompt, prompt: Prompt.Prompt, names: Names): Prompt.Prompt => {
   const find = finderIn(history)
   const unique = uniqueIds()
@@ -129,8 +139,8 @@ export const messagesFor = (history: Prompt.Prompt, prompt: Prompt.Prompt, names
     const answers: Array<Result> = []
     const content = message.content.map((part) => {
       if (!isCall(part)) return part
-      const kept = prompt === history || results.has(part.id) ? undefined : find(part.id)?.results.get(part.id)?.[0]
-      const result = results.get(part.id)?.shift() ?? kept ?? unknownResult(part)
+      const removed = prompt === history || results.has(part.id) ? undefined : find(part.id)?.results.get(part.id)?.[0]
+      const result = results.get(part.id)?.shift() ?? (removed === undefined ? unknownResult(part) : notShown(removed))
       const [id, name] = [unique(part.id), names.toProvider(part.name)]
       answers.push(id === result.id && name === result.name ? result : { ...result, id, name })
       return id === part.id && name === part.name ? part : { ...part, id, name }

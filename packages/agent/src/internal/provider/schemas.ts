@@ -1,7 +1,8 @@
 /**
  * Tools in the shapes that OpenAI, Anthropic and Gemini accept. A reshaped schema may allow more than the tool's own, which still checks each call.
- * So nothing here changes how a call is read.
+ * So a call is read as before, unless its parameters are no object, and travel in one.
  */
+import { Tool } from "@toolscope/core"
 import type { Offered } from "../ai.ts"
 import type { Names } from "./names.ts"
 import { isRecord, wellFormed } from "./text.ts"
@@ -59,6 +60,27 @@ const asObject = (schema: Json, root: Json, seen: ReadonlyArray<string> = []): J
   return either.length < 2
     ? merged
     : described(merged, `The parameters must match one of these JSON Schemas: ${JSON.stringify(either)}`)
+}
+
+const allowsObjects = (schema: unknown, root: Json, seen: ReadonlyArray<string> = []): boolean => {
+  const { $ref, anyOf, oneOf = anyOf, type = "object" } = recordOf(schema)
+  if (typeof $ref === "string")
+    return !seen.includes($ref) && allowsObjects(targetOf(root, $ref), root, [...seen, $ref])
+  return Array.isArray(oneOf) ? oneOf.some((one) => allowsObjects(one, root, seen)) : [type].flat().includes("object")
+}
+
+/** Parameters that cannot be an object, such as a list, are offered as the property `value` of one. */
+const wrapped = (schema: Json): Json => {
+  if (allowsObjects(schema, schema)) return schema
+  const { $defs, ...value } = schema
+  return { type: "object", properties: { value }, required: ["value"], ...($defs === undefined ? {} : { $defs }) }
+}
+
+/** The parameters of a call, without the object in which they may have travelled. */
+export const unwrapped = (tool: Tool.Any, params: unknown): unknown => {
+  if (!isRecord(params) || !("value" in params) || Object.keys(params).length > 1) return params
+  const schema = recordOf(Tool.parametersJsonSchema(tool))
+  return allowsObjects(schema, schema) ? params : params.value
 }
 
 /** Every array needs one schema for its items. */
@@ -139,7 +161,8 @@ const shapes = new WeakMap<object, { readonly schema: Json; readonly unions: num
 const shapeOf = ({ isStrict, schema: given }: Offered) => {
   let shape = shapes.get(given)
   if (shape === undefined) {
-    const schema = wellFormed(reshape(asObject(given as Json, given as Json)) as Json)
+    const root = wrapped(given as Json)
+    const schema = wellFormed(reshape(asObject(root, root)) as Json)
     shape = { schema, unions: isStrict ? unionsIn(schema) : Infinity }
     shapes.set(given, shape)
   }

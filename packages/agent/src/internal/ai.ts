@@ -1,5 +1,5 @@
 /**
- * The adapter to `effect/ai`, which is not stable yet. Only this file, `answer.ts` and `shorten.ts` import it.
+ * The adapter to `effect/ai`, which is not stable yet. Only this file and `answer.ts` import it.
  */
 import { Attempt, CallError, Contract, Tool } from "@toolscope/core"
 import * as Context from "effect/Context"

@@ -18,7 +18,6 @@ import { reporting } from "./provider/streamErrors.ts"
 import { isRecord } from "./provider/text.ts"
 import { asObject, isCutOff, readCalls, type Received, type Repair } from "./received.ts"
 import { currentRules, Rules } from "./rules.ts"
-import { Summary } from "./shorten.ts"
 
 type AiTools = Record<string, AiTool.Any>
 
@@ -43,6 +42,10 @@ const Usage = Schema.Struct({
   cacheWriteTokens: Schema.optionalKey(Schema.Number)
 })
 export type Usage = typeof Usage.Type
+
+/** `messages` stand for the first `replaces` messages of the conversation. */
+export const Summary = Schema.Struct({ replaces: Schema.Int, messages: Prompt.Prompt })
+export type Summary = typeof Summary.Type
 
 /** The answer of the model, as the log of a session stores it. */
 export const Answer = Schema.Struct({

@@ -13,7 +13,6 @@ import * as End from "../End.ts"
 import * as Ai from "./ai.ts"
 import { BeforeFinished, Signal, whyHalted } from "./chats/signals.ts"
 import { commonOf, type Run, type RunError, type State } from "./runState.ts"
-import { Summary } from "./shorten.ts"
 
 /** Why calls are stopped for a message. */
 const whyStopped = "the user has sent a message"
@@ -125,7 +124,7 @@ const Answered = Schema.Struct({
   output: Schema.Number,
   end: Schema.Json,
   /** The last summary that was made during the answer. */
-  summary: Schema.optionalKey(Summary),
+  summary: Schema.optionalKey(Ai.Summary),
   /** The tools that were loaded during the answer. */
   loaded: Schema.optionalKey(Schema.Array(Schema.String))
 })

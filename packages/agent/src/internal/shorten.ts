@@ -7,18 +7,11 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Schema from "effect/Schema"
-import type * as AiError from "effect/ai/AiError"
-import type * as LanguageModel from "effect/ai/LanguageModel"
-import * as Prompt from "effect/ai/Prompt"
+import { type AiError, type LanguageModel, Prompt, type Summary } from "./ai.ts"
 
 export type Shorten = (
   history: Prompt.Prompt
 ) => Prompt.Prompt | Effect.Effect<Prompt.Prompt, AiError.AiError, LanguageModel.LanguageModel>
-
-/** `messages` stand for the first `replaces` messages of the conversation. */
-export const Summary = Schema.Struct({ replaces: Schema.Int, messages: Prompt.Prompt })
-export type Summary = typeof Summary.Type
 
 /** The latest summary of a run. */
 export interface Summaries {

@@ -55,7 +55,7 @@ export interface Service {
     options?: { readonly by?: string; readonly reason?: string }
   ) => Effect.Effect<void, QuestionError.QuestionError | Log.LogError>
   /**
-   * Stops the model and all calls, withdraws their questions, and waits until the chat rests. The text so far stays in the
+   * Stops the model and all calls, including those in the background, withdraws their questions, and waits until the chat rests. The text so far stays in the
    * conversation, and the next message continues it.
    */
   readonly stop: (id: string) => Effect.Effect<void, Log.LogError>
@@ -83,12 +83,19 @@ export class Chat extends Context.Service<Chat, Service>()("@toolscope/agent/Cha
  *
  * @since 0.2.0
  */
-export interface Options<T extends Agent.Tools, E = never, R = never> extends Omit<
-  Agent.Options<T>,
-  "chat" | "session"
-> {
+export interface Options<
+  T extends Agent.Tools,
+  E = never,
+  R = never,
+  B extends ReadonlyArray<Tool.Any> = ReadonlyArray<Tool.Any>
+> extends Omit<Agent.Options<T>, "chat" | "session"> {
   /** {@link local} for one process, or `ChatHost.make` of `@toolscope/cluster`. */
   readonly host: Effect.Effect<Host, E, R>
+  /**
+   * Further tools, whose calls run in the background. The turn gets "still running", and the result arrives as a message.
+   * Each call is a stored session of its own, so the guarantees hold within it, not between it and later turns.
+   */
+  readonly background?: B
   /** Services that share a log need different names, and different ids for their chats. Default `"Chat"`. */
   readonly serviceName?: string
   /** The options of each chat's session. Its budget covers the whole chat. */
@@ -108,12 +115,12 @@ export const local = <E, R>(log: Effect.Effect<Store, E, R>): Effect.Effect<Host
  *
  * @since 0.2.0
  */
-export const make = <T extends Agent.Tools, E = never, R = never>(
-  options: Options<T, E, R>
+export const make = <T extends Agent.Tools, E = never, R = never, B extends ReadonlyArray<Tool.Any> = readonly []>(
+  options: Options<T, E, R, B>
 ): Effect.Effect<
   Service,
   E | Agent.RunError | Log.LogError,
-  R | Agent.Services<T> | LanguageModel.LanguageModel | Scope.Scope
+  R | Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel | Scope.Scope
 > => makeService(options as Options<any, any, any>) as never
 
 /**
@@ -137,10 +144,10 @@ export const make = <T extends Agent.Tools, E = never, R = never>(
  *
  * @since 0.2.0
  */
-export const layer = <T extends Agent.Tools, E = never, R = never>(
-  options: Options<T, E, R>
+export const layer = <T extends Agent.Tools, E = never, R = never, B extends ReadonlyArray<Tool.Any> = readonly []>(
+  options: Options<T, E, R, B>
 ): Layer.Layer<
   Chat,
   E | Agent.RunError | Log.LogError,
-  Exclude<R | Agent.Services<T> | LanguageModel.LanguageModel, Scope.Scope>
-> => Layer.effect(Chat, make(options)) as never
+  Exclude<R | Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, Scope.Scope>
+> => Layer.effect(Chat, make(options))

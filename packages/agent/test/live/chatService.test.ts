@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { AiError } from "effect/ai"
 import { said } from "../chats.ts"
 import { brief, host, questionIn, slowWriter, until } from "./chats.ts"
 
@@ -56,11 +57,12 @@ it.live("a stop ends the model's answer, and its text stays in the conversation"
   })
 )
 
-for (const how of ["a message", "an interruption"])
+for (const how of ["a message", "a message, behind a rate limit,", "an interruption"])
   it.live(`Agent.run keeps the text of an answer that ${how} stopped`, () =>
     Effect.gen(function* () {
       const [model, log, writes] = [slowWriter(), Log.memory(), Deferred.makeUnsafe<void>()]
-      const shown = Stream.runForEach(Agent.stream({ chat: true, tools: [] }), ({ _tag }) =>
+      const limited = how.includes("limit") ? { limit: Tool.guarded((reach) => Effect.tap(reach, Effect.void)) } : {}
+      const shown = Stream.runForEach(Agent.stream({ chat: true, tools: [], model: limited }), ({ _tag }) =>
         _tag === "Text" ? Deferred.succeed(writes, undefined) : Effect.void
       )
       const run = Effect.provide(Session.run(shown, { id: "c", log, ifRunning: "wait" }), model.layer)
@@ -142,5 +144,26 @@ it.live("a chat with several pages of events repeats none, and a deletion leaves
     assert.deepStrictEqual([yield* Stream.runCollect(chat.events("c")), yield* log.read("c")], [[], []])
     assert.include((yield* Effect.flip(chat.send("c", "Hello?"))).message, "this chat was deleted")
     assert.strictEqual((yield* Effect.flip(chat.send("c#control", "Hello?"))).reason._tag, "InvalidId")
+  })
+)
+
+it.live("every failure of the model is an event, and a resent message asks it again", () =>
+  Effect.gen(function* () {
+    const reason = new AiError.InternalProviderError({ description: "down" })
+    const fail = AiError.make({ module: "test", method: "streamText", reason })
+    const made = Chat.make({ host, tools: [], model: { retries: 0 } })
+    const chat = yield* Effect.provide(made, ScriptedModel.layer([{ fail }, { fail }, "Hello."]))
+    const all: Array<Chat.Event> = []
+    for (let i = 0; i < 3; i++) {
+      yield* chat.send("c", "Hi", { key: "k" })
+      all.push(...(yield* until(chat, "Ended", all)))
+    }
+    assert.deepStrictEqual(brief(all), [
+      "Message Hi",
+      "Ended ModelFailed",
+      "Ended ModelFailed",
+      "Text Hello.",
+      "Ended Answered"
+    ])
   })
 )

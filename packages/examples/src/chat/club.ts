@@ -46,6 +46,6 @@ export const model: Layer.Layer<LanguageModel.LanguageModel> = Layer.effect(
   Effect.map(Effect.service(LanguageModel.LanguageModel), (scripted) => {
     const slowly = (options: { readonly prompt: string }) =>
       Stream.tap(scripted.streamText(options), () => Effect.sleep(100))
-    return { ...scripted, streamText: slowly as typeof scripted.streamText }
+    return { ...scripted, streamText: slowly }
   })
 ).pipe(Layer.provide(script))

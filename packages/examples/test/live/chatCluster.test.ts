@@ -28,13 +28,20 @@ it.live(
       let paid = 0
       const handler = () => Effect.sync(() => ++paid)
       const Pay = Tool.make("pay", { contract: Contract.irreversible, approval: "always", handler })
+      const Build = Tool.make("build", {
+        contract: Contract.readOnly,
+        approval: "always",
+        handler: () => Effect.succeed(41)
+      })
       /** The model takes `after` for its last answer. */
       const start = Effect.fnUntraced(function* (after: number) {
         const address = { host: "127.0.0.1", port: yield* Effect.promise(freePort) }
         const model = ScriptedModel.layer(({ content }) =>
-          content.at(-1)!.role === "user" ? [{ call: "pay" }] : { text: "Paid.", after }
+          content.length === 1
+            ? [{ call: JSON.stringify(content).includes("Build") ? "build" : "pay" }]
+            : { text: "Paid.", after }
         )
-        const context = yield* Chat.layer({ host: ChatHost.make, tools: [Pay] }).pipe(
+        const context = yield* Chat.layer({ host: ChatHost.make, tools: [Pay], background: [Build] }).pipe(
           Layer.provide(model),
           Layer.provideMerge(Runner.postgres(url, { address, lease: "6 seconds", drain: 0 })),
           Layer.fresh,
@@ -73,6 +80,11 @@ it.live(
       const rest = yield* until(chat, "Ended", yield* until(chat, "Ended", [], moved), moved)
       assert.sameMembers(brief(rest), ["Closed answered", "Result", "Text Paid.", "Ended Answered"])
       assert.strictEqual(paid, 2)
+
+      yield* chat.send("built", "Build")
+      const asked = yield* until(chat, "Asked", [], "built")
+      yield* chat.answer("built", questionIn(asked), true)
+      assert.include(brief(yield* until(chat, "Message", asked, "built")).at(-1), '"value":41')
     }),
   120_000
 )

@@ -40,7 +40,7 @@ export const localHost = (log: Store): Host => ({
         )
       })
     // a fiber of its own, because the request may come from a handler, whose session must not own this one
-    const services = yield* Effect.context<never>()
+    const services = yield* Effect.context()
     const enqueue = (session: string, name: string) =>
       Effect.sync(() => {
         const request = { name, isDone: Deferred.makeUnsafe<void>() }

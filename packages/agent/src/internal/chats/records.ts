@@ -32,3 +32,6 @@ export const deleted = record("deleted")
 
 export const isDeleted = (log: Store, chat: string): Stored<boolean> =>
   Effect.map(log.mail(controlOf(chat)), (mail) => mail.some(({ question }) => question === deleted.question))
+
+/** Follows `deleted` when nothing of the chat runs any more, so that its sessions may be removed. */
+export const drained = record("drained")

@@ -1,20 +1,23 @@
 /**
  * Implements `Chat`. A method stores its request and asks the host for work, so it may run in any process. Only the
- * work runs the agent, and the host never runs it twice at once for one chat.
+ * work runs a session, and the host never runs it twice at once for one session.
  */
-import { Log, Session } from "@toolscope/core"
+import { Log, PlanError, Session, type Tool } from "@toolscope/core"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
-import * as Context from "effect/Context"
 import * as Stream from "effect/Stream"
+import type * as Agent from "../../Agent.ts"
 import type { Options, Service } from "../../Chat.ts"
+import { isToolkit, Prompt } from "../ai.ts"
 import { messageOf } from "../chat.ts"
 import { open } from "../loop.ts"
-import { Prompt } from "../ai.ts"
 import { answerChat } from "./answerChat.ts"
+import { chatOf, exceptStarts, listCalls, markStop, Owner, starterOf } from "./backgroundCalls.ts"
 import { Feed } from "./feed.ts"
-import { controlOf, deleted, isDeleted, type Stored } from "./records.ts"
+import { controlOf, deleted, drained, isDeleted, type Stored } from "./records.ts"
+import { runBackgroundCall } from "./runBackgroundCall.ts"
 import { halt } from "./signals.ts"
 import type { Requests } from "./types.ts"
 import { openWriter, patiently } from "./writer.ts"
@@ -31,72 +34,140 @@ const checkId = (id: string): Stored<void> =>
     ? refuse(id, `the id of a chat must have 1 to ${maxLength} characters, and no "#"`)
     : Effect.void
 
+/** The options of the agent, with a tool that starts each background tool. Fails the start of the service on faults. */
+const agentOf = Effect.fnUntraced(function* ({
+  background = [],
+  host: _,
+  serviceName: _name,
+  ...agent
+}: Options<any, any, any>) {
+  if (background.length > 0 && isToolkit(agent.tools)) {
+    const message = "background needs a list of tools beside it: convert the toolkit with AiTools.fromToolkit"
+    return yield* new PlanError.PlanError({ faults: [{ pointer: "/tools", _tag: "BadSetting", message }] })
+  }
+  const starters = background.map(starterOf)
+  const add = (tools: ReadonlyArray<Tool.Any>) => [...tools, ...starters]
+  const own = agent.tools as ReadonlyArray<Tool.Any> | Effect.Effect<ReadonlyArray<Tool.Any>>
+  const options: Agent.Options<any> =
+    starters.length === 0
+      ? agent
+      : { ...agent, tools: Effect.isEffect(own) ? Effect.map(own, add) : add(own), fanout: exceptStarts(agent.fanout) }
+  if (Array.isArray(options.tools)) yield* Effect.scoped(open(options, Prompt.empty, undefined))
+  return options
+})
+
 export const makeService = Effect.fnUntraced(function* (options: Options<any, any, any>) {
-  const { host: openHost, serviceName = "Chat", ...agent } = options
   const services = Context.omit(Scope.Scope)(yield* Effect.context<any>())
-  // faults of tools and options must fail the start of the service, not the first message
-  if (Array.isArray(agent.tools)) yield* Effect.scoped(open(agent, Prompt.empty, undefined))
-  const host = yield* openHost
+  const agent = yield* agentOf(options)
+  const host = yield* options.host
   const { log } = host
   const feed = new Feed(log)
 
-  const exists = (id: string) =>
+  const exists = Effect.fnUntraced(function* (id: string) {
+    return (yield* log.mail(id)).length > 0 || (yield* log.read(id)).length > 0
+  })
+
+  /** Keeps only the marks, which refuse later requests. */
+  const remove = Effect.fnUntraced(function* (id: string, control: ReadonlyArray<Log.Mail>) {
+    for (const { session } of yield* listCalls(log, id)) yield* log.remove(session)
+    yield* log.remove(id)
+    yield* feed.remove(id)
+    for (const mail of control)
+      if (![deleted.question, drained.question].includes(mail.question)) yield* log.drop(controlOf(id), mail)
+  })
+
+  const workOnChat = (chat: string, requests: Requests): Effect.Effect<void, Log.LogError, any> =>
     Effect.gen(function* () {
-      return (yield* log.mail(id)).length > 0 || (yield* log.read(id)).length > 0
+      const control = yield* log.mail(controlOf(chat))
+      if (control.some(({ question }) => question === drained.question)) return yield* remove(chat, control)
+      const writer = yield* openWriter(log, feed, chat, chat)
+      const next = yield* Effect.provideService(answerChat(log, chat, agent, writer), Owner, {
+        log,
+        chat,
+        requests,
+        writer
+      })
+      if (next === "again") yield* workOnChat(chat, requests)
     })
 
-  const workOnChat = (id: string, requests: Requests): Effect.Effect<void, Log.LogError, any> =>
-    Effect.gen(function* () {
-      if (yield* isDeleted(log, id)) return yield* Effect.andThen(log.remove(id), feed.remove(id))
-      const writer = yield* openWriter(log, feed, id, id)
-      if ((yield* answerChat(log, id, agent, writer)) === "again") yield* workOnChat(id, requests)
-    })
-
-  const requests = yield* host.serve(serviceName, (session, requests) =>
-    patiently(workOnChat(session, requests)).pipe(
+  const requests = yield* host.serve(options.serviceName ?? "Chat", (session, requests) =>
+    patiently(
+      session === chatOf(session)
+        ? workOnChat(session, requests)
+        : runBackgroundCall(log, feed, session, options, requests)
+    ).pipe(
       Effect.catch((error) => Effect.logError(`the session ${session} cannot run`, error)),
       Effect.catchDefect((defect) => Effect.logError(`the session ${session} cannot run`, defect)),
       // the services of the host, such as its SqlClient, must not reach the tools
-      Effect.updateContext((_: Context.Context<never>) => services as Context.Context<any>)
+      Effect.updateContext((_: Context.Context<never>) => services)
     )
   )
 
-  /** A client that leaves must not separate a stored request from its work. */
-  const change = <A, E>(id: string, store: Effect.Effect<A, E>) =>
-    Effect.gen(function* () {
-      yield* checkId(id)
-      if (yield* isDeleted(log, id)) return yield* refuse(id, "this chat was deleted")
-      return yield* Effect.uninterruptible(Effect.tap(store, () => requests.start(id)))
-    })
+  const checkOpen = Effect.fnUntraced(function* (id: string) {
+    yield* checkId(id)
+    if (yield* isDeleted(log, id)) yield* refuse(id, "this chat was deleted")
+  })
 
-  const reply = <E>(id: string, post: Effect.Effect<void, E>) =>
-    // the work also closes a question that has expired, and uses a reply whose sender crashed
-    change(
-      id,
-      Effect.tapError(post, () => Effect.flatMap(exists(id), (is) => (is ? requests.start(id) : Effect.void)))
+  const send: Service["send"] = Effect.fnUntraced(function* (id, message, options = {}) {
+    yield* checkOpen(id)
+    const stored = Session.send(log, id, messageOf(message, options))
+    // a client that leaves must not separate a stored message from its work
+    return yield* Effect.uninterruptible(Effect.tap(stored, () => requests.start(id)))
+  })
+
+  /** The session of the chat that has asked a question. */
+  const askerOf = Effect.fnUntraced(function* (id: string, question: string) {
+    for (const { isFinished, session } of yield* listCalls(log, id))
+      if (!isFinished && (yield* Session.questions(log, session)).some(({ id }) => id === question)) return session
+    return id
+  })
+
+  const reply = Effect.fnUntraced(function* <E>(
+    id: string,
+    question: string,
+    post: (session: string) => Effect.Effect<void, E>
+  ) {
+    yield* checkOpen(id)
+    const session = yield* askerOf(id, question)
+    if (!(yield* exists(session))) return yield* post(session)
+    // also after a refusal: the work closes a question that has expired, and uses a reply whose sender crashed
+    return yield* Effect.exit(post(session)).pipe(
+      Effect.tap(() => requests.start(session)),
+      Effect.uninterruptible,
+      Effect.flatten
     )
+  })
 
   const stop = Effect.fnUntraced(function* (id: string) {
     yield* checkId(id)
     if (!(yield* exists(id))) return
-    yield* Effect.uninterruptible(Effect.andThen(Session.send(log, id, halt), requests.start(id)))
+    const stopping = Effect.map(listCalls(log, id), (calls) =>
+      calls.filter((call) => call.isStopped && !call.isFinished)
+    )
+    const tell = (session: string) => Effect.andThen(Session.send(log, session, halt), requests.start(session))
+    yield* Effect.gen(function* () {
+      yield* markStop(log, id, yield* Session.send(log, id, halt))
+      yield* requests.start(id)
+      for (const { session } of yield* stopping) yield* tell(session)
+    }).pipe(Effect.uninterruptible)
     yield* requests.run(id)
+    // the turn may have listed further calls before it stopped
+    for (const { session } of yield* stopping) yield* requests.run(session)
   })
 
   const service: Service = {
-    send: (id, message, options = {}) =>
-      change(
-        id,
-        Effect.suspend(() => Session.send(log, id, messageOf(message, options)))
-      ),
-    answer: (id, question, answer, options) => reply(id, Session.answer(log, id, question, answer, options)),
-    deny: (id, question, options) => reply(id, Session.deny(log, id, question, options)),
+    send,
+    answer: (id, question, answer, options) =>
+      reply(id, question, (session) => Session.answer(log, session, question, answer, options)),
+    deny: (id, question, options) => reply(id, question, (session) => Session.deny(log, session, question, options)),
     stop,
-    delete: (id) =>
-      Effect.andThen(
-        stop(id),
-        Effect.uninterruptible(Effect.andThen(log.post(controlOf(id), deleted), requests.run(id)))
-      ),
+    delete: Effect.fnUntraced(function* (id) {
+      yield* checkId(id)
+      yield* log.post(controlOf(id), deleted)
+      yield* stop(id)
+      yield* log.post(controlOf(id), drained)
+      yield* requests.run(id)
+    }, Effect.uninterruptible),
     events: (id, { after = 0 } = {}) =>
       isCursor(after)
         ? Stream.unwrap(Effect.as(checkId(id), feed.follow(id, after)))

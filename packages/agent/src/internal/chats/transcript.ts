@@ -133,9 +133,9 @@ export class Transcript {
     })
   }
 
-  /** A run in which nothing happened has no end of its own. */
+  /** A run in which nothing happened has no end of its own, unless it failed. */
   ofEnd(end: string, why?: string): ReadonlyArray<Draft> {
-    if (this.last?._tag === "Ended" && this.last.end === end) return []
+    if (why === undefined && this.last?._tag === "Ended" && this.last.end === end) return []
     return this.admit({ _tag: "Ended", end, ...(why === undefined ? {} : { why }) })
   }
 }

@@ -53,7 +53,7 @@ export const openWriter = Effect.fnUntraced(function* (
   const stored = yield* feed.tail(chat, since === undefined ? coversLastAnswer : ([first]) => first!.cursor <= since)
   const transcript = new Transcript(stored)
   let cursor = stored.at(-1)?.cursor ?? 0
-  let pending: Array<Draft> = []
+  const pending: Array<Draft> = []
   /** Ids of questions that the run has asked, and that may be open. The log may get them later than we do. */
   const unsettled = new Set(transcript.openQuestions())
   /** The others among them belong to another session of the chat. */
@@ -70,17 +70,28 @@ export const openWriter = Effect.fnUntraced(function* (
     }
     if (drafts.length > 0) hasWork.openUnsafe()
   }
+  /** The events that are being written. An interrupted write leaves the rest here for the next one. */
+  const taken: Array<Draft> = []
+  const storeFirst = Effect.suspend(() =>
+    Effect.map(feed.append(chat, cursor, taken[0]!), (stored) => {
+      cursor = stored
+      taken.shift()
+    })
+  ).pipe(Effect.uninterruptible, patiently)
+  const storePending = Effect.gen(function* () {
+    for (const draft of pending.splice(0)) taken.push(draft)
+    while (taken.length > 0) yield* storeFirst
+  })
   const write = Effect.gen(function* () {
     hasWork.closeUnsafe()
-    const drafts = pending
-    pending = []
-    for (const draft of drafts) cursor = yield* patiently(feed.append(chat, cursor, draft))
+    yield* storePending
     if (!mustLook) return
     mustLook = false
     const questions = yield* patiently(Session.questions(log, session))
     for (const id of inherited) if (!questions.some((question) => question.id === id)) unsettled.delete(id)
     for (const { id, state } of questions) if (state !== "open") unsettled.delete(id)
-    for (const draft of transcript.ofQuestions(questions)) cursor = yield* patiently(feed.append(chat, cursor, draft))
+    add(transcript.ofQuestions(questions))
+    yield* storePending
   }).pipe(turn.withPermits(1))
   // while a question may be open, its answer can come from any process
   const look = Effect.suspend(() =>
@@ -109,7 +120,6 @@ export const openWriter = Effect.fnUntraced(function* (
     flush,
     during: (run) =>
       Effect.raceFirst(
-        // an interrupted write would lose its events, so the last one comes before the race ends
         Effect.tap(Effect.exit(run), () => flush),
         keepWriting
       ).pipe(Effect.flatten)

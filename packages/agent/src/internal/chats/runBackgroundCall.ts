@@ -1,0 +1,101 @@
+/**
+ * The work on one background call: runs it, and sends its result to the chat. Safe to repeat.
+ *
+ * - **Reported before finished.** The result reaches the chat's mailbox before the call is marked as finished. The key of
+ *   that message makes the agent read it once.
+ */
+import { Excerpt, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { Options } from "../../Chat.ts"
+import { modelOutput } from "../ai.ts"
+import { messageOf } from "../chat.ts"
+import { caveatOf, explain, isSuccess } from "../explain.ts"
+import { type BackgroundCall, chatOf, codecOf, listCalls, markFinished } from "./backgroundCalls.ts"
+import type { Feed } from "./feed.ts"
+import { halt, whyHalted } from "./signals.ts"
+import { backgroundKey } from "./transcript.ts"
+import type { Requests, Store } from "./types.ts"
+import { openWriter, type Writer } from "./writer.ts"
+
+type Settings = Pick<Options<any>, "background" | "fanout" | "resultLimits">
+type Parts = Exclude<Tool.ModelOutput, string>
+
+const asText = (json: unknown): Parts => [{ type: "text", text: JSON.stringify(json) }]
+
+const resultIn = (tool: Tool.Any, report: Report.Report): Parts => {
+  const [call, { outcome }] = [Report.toJson(report).calls[0]!, report.calls[0]!]
+  if (!isSuccess(call)) return asText(explain(call, outcome, (text) => text))
+  const shown = outcome._tag === "Succeeded" ? modelOutput(tool, outcome.value) : undefined
+  const told = { outcome: "Succeeded", message: caveatOf(call, (text) => text) }
+  return shown === undefined ? asText({ ...told, value: call.value ?? null }) : [...asText(told), ...(shown as Parts)]
+}
+
+const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout }: Settings, writer: Writer) =>
+  Effect.gen(function* () {
+    const params = yield* Schema.decodeEffect(codecOf(tool))(call.params)
+    const session = yield* Session.make()
+    const watch = Stream.runForEach(yield* session.questionStream, ({ id }) => Effect.sync(() => writer.watch(id)))
+    yield* Effect.forkScoped(watch, { startImmediately: true })
+    // only a stop sends a message to this session
+    const ran = session.fanout(Plan.call(tool, params as never), { ...fanout, stopFor: () => whyHalted })
+    yield* Effect.catchTag(ran, "FanoutError", () => Effect.void)
+    return resultIn(tool, session.reports().at(-1)!)
+  }).pipe(Effect.scoped)
+
+/** Returns `undefined` while the call waits for a person. */
+const resultOf = Effect.fnUntraced(function* (log: Store, call: BackgroundCall, settings: Settings, writer: Writer) {
+  const lost = Effect.fnUntraced(function* (why: string) {
+    const open = (yield* Session.questions(log, call.session)).filter(({ state }) => state === "open")
+    writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
+    return asText({ outcome: "Unknown", message: `Outcome unknown: ${why}. Check before you repeat it.` })
+  })
+  const tool = settings.background?.find(({ name }) => name === call.tool)
+  if (tool === undefined) return yield* lost("this tool no longer runs in the background")
+  const run = Session.run(programOf(tool, call, settings, writer), { id: call.session, log, onInterrupt: "handOver" })
+  const exit = yield* writer.during(Effect.exit(run))
+  if (Exit.isSuccess(exit)) return exit.value
+  const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
+  if (error?._tag === "LogError") return yield* error
+  if (error?._tag === "Suspended") {
+    for (const { id } of error.questions) writer.watch(id)
+    return undefined
+  }
+  yield* Effect.logError(`the background call ${call.session} cannot run`, exit.cause)
+  return yield* lost(error?.message ?? "its session has died")
+})
+
+const shortened = (text: string, most: number): string =>
+  text.length <= most ? text : `${text.slice(0, most)}… [${text.length - most} more characters were left out]`
+
+export const runBackgroundCall = Effect.fnUntraced(function* (
+  log: Store,
+  feed: Feed,
+  session: string,
+  settings: Settings,
+  requests: Requests
+): Effect.fn.Return<void, Log.LogError, any> {
+  const chat = chatOf(session)
+  const find = Effect.map(listCalls(log, chat), (calls) => calls.find((call) => call.session === session))
+  const call = yield* find
+  if (call === undefined || call.isFinished) return
+  if (call.isStopped) yield* Session.send(log, session, halt)
+  const writer = yield* openWriter(log, feed, chat, session, call.since)
+  const result = yield* resultOf(log, call, settings, writer)
+  yield* writer.flush
+  if (result === undefined) return
+
+  const most = settings.resultLimits?.call ?? Excerpt.defaultLimits.call
+  const heading = `Background call ${call.number} (${call.tool}) has ended. This is the result of a tool, not a message of the user:`
+  const parts = result.map((part) => (part.type === "text" ? { ...part, text: shortened(part.text, most) } : part))
+  const message = messageOf([{ type: "text", text: heading }, ...parts], { key: `${backgroundKey}${call.number}` })
+  // after a stop, the model must stay silent
+  const signal = (yield* find)?.isStopped === true ? { signal: "note" } : {}
+  yield* Session.send(log, chat, { ...(message as { readonly text: string }), ...signal })
+  yield* requests.start(chat)
+  yield* markFinished(log, chat, call.number)
+})

@@ -17,10 +17,7 @@ const returning = (name: string, value: unknown) =>
 
 const run = (options: Agent.Options<ReadonlyArray<Tool.Any>>, script: ScriptedModel.Script) => {
   const { layer, prompts } = ScriptedModel.make(script)
-  const ran = Effect.provide(Agent.run(options), layer) as Effect.Effect<
-    Effect.Success<ReturnType<typeof Agent.run>>,
-    Agent.RunError
-  >
+  const ran = Effect.provide(Agent.run(options as Agent.Options<[]>), layer)
   return Effect.map(ran, (end) => ({ end, prompts: prompts(), last: prompts().at(-1)! }))
 }
 

@@ -5,6 +5,7 @@
 import * as Base64 from "effect/encoding/Base64"
 import * as Hash from "effect/Hash"
 import { type AiError, Prompt } from "../ai.ts"
+import { changed } from "./changed.ts"
 
 type File = Prompt.FilePart
 
@@ -43,11 +44,11 @@ export const without = (prompt: Prompt.Prompt, files: Files): Prompt.Prompt => {
   const replace = (part: Prompt.Part): Prompt.Part => {
     if (part.type === "file") return files.includes(fingerprintOf(part)) ? noteFor(part) : part
     if (part.type !== "tool-result" || part.modelOutput === undefined) return part
-    return { ...part, modelOutput: part.modelOutput.map(replace) as typeof part.modelOutput }
+    return changed(part, { modelOutput: part.modelOutput.map(replace) as typeof part.modelOutput })
   }
   return Prompt.fromMessages(
     prompt.content.map((message) =>
-      message.role === "system" ? message : ({ ...message, content: message.content.map(replace) } as Prompt.Message)
+      message.role === "system" ? message : changed(message, { content: message.content.map(replace) as never })
     )
   )
 }
@@ -85,6 +86,6 @@ export const refusedIn = ({ content }: Prompt.Prompt): Files =>
 export const recording = (answer: Prompt.Prompt, refusedFiles: Files): Prompt.Prompt =>
   Prompt.fromMessages(
     answer.content.map((message, i) =>
-      i === 0 ? { ...message, options: { ...message.options, toolscope: { refusedFiles } } } : message
+      i === 0 ? changed(message, { options: { ...message.options, toolscope: { refusedFiles } } }) : message
     )
   )

@@ -6,6 +6,7 @@
  * - A user speaks first.
  */
 import { Prompt } from "../ai.ts"
+import { changed } from "./changed.ts"
 import { type Names, uniqueIds } from "./names.ts"
 import { isBlank, wellFormed } from "./text.ts"
 
@@ -23,10 +24,10 @@ const withOutput = (part: Result): Result => {
   const { modelOutput, result } = part
   if (modelOutput === undefined)
     return result === undefined || (typeof result === "string" && isBlank(result))
-      ? { ...part, result: noOutput }
+      ? changed(part, { result: noOutput })
       : part
   const said = modelOutput.filter(isSaid)
-  return { ...part, modelOutput: said.length > 0 ? said : [Prompt.textPart({ text: noOutput })] }
+  return changed(part, { modelOutput: said.length > 0 ? said : [Prompt.textPart({ text: noOutput })] })
 }
 
 /** Returns `null` for a message that says nothing. */
@@ -36,14 +37,16 @@ const withoutBlanks = (message: Message): Message | null => {
       return isBlank(message.content) ? null : message
     case "user": {
       const content = message.content.filter(isSaid)
-      return { ...message, content: content.length > 0 ? content : [Prompt.textPart({ text: "(empty message)" })] }
+      return changed(message, {
+        content: content.length > 0 ? content : [Prompt.textPart({ text: "(empty message)" })]
+      })
     }
     case "assistant": {
       const content = message.content.filter(isSaid)
-      return content.every(({ type }) => type === "reasoning") ? null : { ...message, content }
+      return content.every(({ type }) => type === "reasoning") ? null : changed(message, { content })
     }
     case "tool":
-      return { ...message, content: message.content.map((part) => (isResult(part) ? withOutput(part) : part)) }
+      return changed(message, { content: message.content.map((part) => (isResult(part) ? withOutput(part) : part)) })
   }
 }
 
@@ -90,7 +93,7 @@ const exchangesOf = (
       exchange.carrier = message
     }
     const rest = message.content.filter((part) => !isResult(part))
-    if (rest.length > 0) add({ ...message, content: rest })
+    if (rest.length > 0) add(changed(message, { content: rest }))
   }
   return exchanges
 }
@@ -142,11 +145,11 @@ export const messagesFor = (history: Prompt.Prompt, prompt: Prompt.Prompt, names
       const removed = prompt === history || results.has(part.id) ? undefined : find(part.id)?.results.get(part.id)?.[0]
       const result = results.get(part.id)?.shift() ?? (removed === undefined ? unknownResult(part) : notShown(removed))
       const [id, name] = [unique(part.id), names.toProvider(part.name)]
-      answers.push(id === result.id && name === result.name ? result : { ...result, id, name })
-      return id === part.id && name === part.name ? part : { ...part, id, name }
+      answers.push(id === result.id && name === result.name ? result : changed(result, { id, name }))
+      return id === part.id && name === part.name ? part : changed(part, { id, name })
     })
     if (answers.length === 0) return [message]
-    return [{ ...message, content }, Prompt.toolMessage({ content: answers, options: carrier?.options ?? {} })]
+    return [changed(message, { content }), Prompt.toolMessage({ content: answers, options: carrier?.options ?? {} })]
   })
   const first = messages.findIndex(({ role }) => role !== "system")
   if (messages[first]?.role !== "user") {

@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Ai from "../ai.ts"
 import type { Repair } from "../received.ts"
 import { type AgentTools, fanoutName } from "../tools.ts"
+import { changed } from "./changed.ts"
 import { type Files, isRefusal, recording, refusedIn, suspectsIn, without } from "./files.ts"
 import { messagesFor } from "./messages.ts"
 import { isRecord } from "./text.ts"
@@ -58,12 +59,11 @@ const withOriginalNames = (answer: Ai.Answer, { hasFanout, names }: Offer): Ai.A
   })
   const messages = answer.messages.content.map((message) =>
     message.role === "assistant"
-      ? {
-          ...message,
+      ? changed(message, {
           content: message.content.map((part) =>
-            part.type === "tool-call" ? { ...part, name: original(part.name) } : part
+            part.type === "tool-call" ? changed(part, { name: original(part.name) }) : part
           )
-        }
+        })
       : message
   )
   return { ...answer, calls, messages: Ai.Prompt.fromMessages(messages) }

@@ -57,7 +57,8 @@ export const shortened = (
     // an earlier attempt has summarised exactly this conversation
     if (summaries.latest?.replaces === history.content.filter((message) => !isSystem(message)).length)
       return Effect.succeed(given)
-    const short = shorten(given) ?? given
+    // JavaScript callers may return nothing to keep the conversation
+    const short = (shorten(given) as ReturnType<Shorten> | undefined) ?? given
     if (!Effect.isEffect(short)) return short instanceof Promise ? notAPrompt : Effect.succeed(short)
     return Effect.flatMap(Effect.provideService(short, Writer, write), (made) => {
       if (!Prompt.isPrompt(made)) return notAPrompt

@@ -20,4 +20,4 @@ export {
 export { type Call, type Fanout, Json, type Snapshot } from "./internal/legacy/format.ts"
 export { obstaclesOf } from "./internal/legacy/obstacles.ts"
 export { Key, sign } from "./internal/legacy/sign.ts"
-export { suspensionOf } from "./internal/legacy/suspension.ts"
+export { suspensionOf } from "./internal/legacy/suspensionOf.ts"

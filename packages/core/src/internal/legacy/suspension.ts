@@ -6,10 +6,10 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { Suspended } from "../../FanoutError.ts"
 import type { Question } from "../../Question.ts"
-import type { Report } from "../../Report.ts"
 import type { LiveRun } from "../engine/liveRun.ts"
 import type { Snapshot } from "./format.ts"
 import { Key, signatureOf } from "./sign.ts"
+import { byReport } from "./suspensionOf.ts"
 import { take } from "./take.ts"
 
 /** Returns the reason of an outermost run that has just been suspended. `questions` are the open ones. */
@@ -28,8 +28,6 @@ export const suspended = (live: LiveRun, questions: ReadonlyArray<Question>): Su
   })
 }
 
-const byReport = new WeakMap<Report, Suspended<unknown>>()
-
 /** Signs the snapshot of a run that has closed, if it has one. Call this before the owner learns the result. */
 export const seal = ({ context, phase, result, run }: LiveRun): Effect.Effect<void> => {
   if (phase !== "suspended" || run.steps === undefined) return Effect.void
@@ -43,12 +41,3 @@ export const seal = ({ context, phase, result, run }: LiveRun): Effect.Effect<vo
     })
   })
 }
-
-/**
- * Returns the `Suspended`, and with it the snapshot, of the fan-out that made this report. Returns `undefined` if the
- * fan-out was not suspended, or has a log.
- *
- * @deprecated Store the run in a log: see `Session.run`.
- * @since 0.2.0
- */
-export const suspensionOf = (report: Report): Suspended<unknown> | undefined => byReport.get(report)

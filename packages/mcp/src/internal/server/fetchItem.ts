@@ -20,7 +20,7 @@ const schemas = { "prompts/get": GetPromptResultSchema, "resources/read": ReadRe
 export const fetchItem = async (
   live: Live,
   resolved: Resolved,
-  { method, params }: { readonly method: keyof typeof schemas; readonly params: Item },
+  { method, params }: { readonly method: "prompts/get" | "resources/read"; readonly params: Item },
   signal: AbortSignal,
   elicit: Elicit | undefined
 ): Promise<object> => {

@@ -113,7 +113,7 @@ describe("the declarations of @toolscope/promise", () => {
       }
       const closureOf = (file: string) => closure(join(built("promise"), file), built("core"))
       // The check can fail: the module that runs plans is written with Effect.
-      assert.include(closureOf("internal/fanout.d.ts").packages, "effect/Effect")
+      assert.include(closureOf("internal/run/fanout.d.ts").packages, "effect/Effect")
 
       const ofCode = closure(join(built("code"), "promise.d.ts"), built("core"))
       const own = closureOf("index.d.ts")

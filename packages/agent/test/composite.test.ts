@@ -31,7 +31,7 @@ const Plain = Tool.make("settle", {
 
 const refusing = Questions.answering(({ id }, { deny }) => Effect.delay(deny(id, { reason: "too dear" }), 20))
 
-/** What the model reads after it has made one call. */
+/** The result that the model reads after it has made one call. */
 const told = (tool: Tool.Any, call: ScriptedModel.Turn = calls(["1", tool.name])) =>
   Agent.run({ prompt: "go", tools: [tool as typeof Look] }).pipe(
     Effect.provide([ScriptedModel.layer([call, "Done."]), refusing]),

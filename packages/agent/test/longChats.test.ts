@@ -1,5 +1,5 @@
 /**
- * What a long chat keeps across processes: summaries, and the tools that it has loaded.
+ * A long chat keeps its summaries and its loaded tools across processes.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"

@@ -95,7 +95,7 @@ export class Joined implements Member {
   readonly request: Request
   readonly result: Promise<Result>
   given: Result | undefined
-  /** What the latest attempt returned. */
+  /** The return value of the latest attempt. */
   private output: unknown
   private readonly resolve: (result: Result) => void
   /** Frameworks keep their configuration and spans in the asynchronous context of a call. */

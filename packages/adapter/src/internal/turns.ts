@@ -13,7 +13,7 @@ import type { Options, Request, Result } from "./types.ts"
 import { refusalOf } from "./wording.ts"
 
 /**
- * What an adapter says about its framework.
+ * An adapter's description of its framework.
  *
  * @since 0.2.0
  */

@@ -130,7 +130,7 @@ export interface Result {
   readonly value?: any
   /** The text for the model: why the call has no value, or a warning about the value. */
   readonly message?: string | undefined
-  /** What the tool threw. */
+  /** The value that the tool threw. */
   readonly cause?: unknown
   /** The framework's own reply for a call without a value, which replaces `message`. */
   readonly reply?: Reply | undefined

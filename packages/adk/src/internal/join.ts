@@ -16,7 +16,7 @@ const isPaused = (context: Context): boolean =>
 
 /** The result of a call, before and after the callbacks that follow its tool. */
 export interface Answer {
-  /** What the callbacks receive: the tool's output as it is, or an error. */
+  /** The callbacks receive the tool's output as it is, or an error. */
   readonly output: unknown
   /** Adds our warning, and cuts the response. This comes last, because a callback may hide a part of the output. */
   readonly finish: (response: Response) => Response

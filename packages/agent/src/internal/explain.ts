@@ -10,7 +10,7 @@ export interface Explanation {
   readonly message: string
   /** The fields of the error that the message does not have. */
   readonly error?: Schema.Json
-  /** What the calls inside it did, one line each. */
+  /** One line for each call inside it, saying how that call ended. */
   readonly calls?: ReadonlyArray<string>
   /** The keys of effects that may have happened. */
   readonly idempotencyKeys?: ReadonlyArray<string>

@@ -74,7 +74,7 @@ class Answer {
   }
 }
 
-/** What the AI SDK does for a direct call, and the JSON Schema from which a model learns the type of the result. */
+/** The AI SDK's own handling of a direct call, and the JSON Schema from which a model learns the type of the result. */
 interface InProgram extends Pick<ToolOptions<string, StandardSchema>, "approval" | "approvalExpires" | "parameters"> {
   readonly output: object
 }

@@ -21,7 +21,7 @@ interface Callable extends Definition {
 interface Conversation {
   readonly around: Around
   readonly reading: Reading
-  /** What the AI SDK passed to the programs that run now. They belong to one turn, so they share their messages and context. */
+  /** The options that the AI SDK passed to the programs that run now. They belong to one turn, so they share their messages and context. */
   readonly outer: () => ToolExecutionOptions<any>
 }
 

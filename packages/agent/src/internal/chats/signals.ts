@@ -1,5 +1,5 @@
 /**
- * What the `Chat` service tells its agent through the mailbox, besides the messages of people.
+ * The notices that the `Chat` service sends its agent through the mailbox, besides the messages of people.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

@@ -1,5 +1,5 @@
 /**
- * What a chat needs from the place where it runs.
+ * The services that a chat needs from the place where it runs.
  */
 import type { Log } from "@toolscope/core"
 import type * as Effect from "effect/Effect"

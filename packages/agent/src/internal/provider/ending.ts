@@ -1,5 +1,5 @@
 /**
- * What the end of an answer means. A replay must run the same calls as before, so each answer is judged under its own rules.
+ * Judges the end of an answer. A replay must run the same calls as before, so each answer is judged under its own rules.
  */
 import type { Answer, Prompt } from "../ai.ts"
 import { rulesOf } from "../rules.ts"

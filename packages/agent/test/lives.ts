@@ -27,10 +27,11 @@ const textsOf = (messages: ReadonlyArray<Prompt.Message>): ReadonlyArray<string>
     message.role === "user" ? message.content.flatMap((part) => (part.type === "text" ? [part.text] : [])) : []
   )
 
-/** Pays for each message. */
+/** Pays for each message since its last answer. A stop that comes before any text leaves several messages in a row. */
 const payer = () =>
   ScriptedModel.make(({ content }) => {
-    const calls = textsOf(content.slice(-1)).map((to) => ({ id: "pay:0", call: "pay", params: { to } }))
+    const unanswered = content.slice(content.findLastIndex(({ role }) => role !== "user") + 1)
+    const calls = textsOf(unanswered).map((to) => ({ id: "pay:0", call: "pay", params: { to } }))
     return { calls, text: calls.length === 0 ? "Paid." : "", after: 10 }
   })
 

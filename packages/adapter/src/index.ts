@@ -9,6 +9,8 @@
 export { currentContext } from "./internal/attempt.ts"
 export { Conversation } from "./internal/conversation.ts"
 export type { Member, TurnState } from "./internal/conversation.ts"
+export { exactInput } from "./internal/digits.ts"
+export type { ExactInput, InputSources } from "./internal/digits.ts"
 export { Gather } from "./internal/gather.ts"
 export type { GatherOptions } from "./internal/gather.ts"
 export { hasJson, jsonOf, notShown, resultJson } from "./internal/json.ts"
@@ -20,6 +22,7 @@ export { Reply } from "./internal/types.ts"
 export type {
   Call,
   CallSettings,
+  MadeOfTools,
   Options,
   Preset,
   Request,

@@ -2,6 +2,7 @@
  * Runs the attempts of a call that has joined a turn, and turns its report into its result.
  */
 import {
+  composite,
   contract,
   Judgement,
   tool,
@@ -14,7 +15,15 @@ import {
 } from "@toolscope/promise"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { defined, type Member } from "./conversation.ts"
-import { type CallSettings, type Preset, Reply, type Request, type Result, type Settings } from "./types.ts"
+import {
+  type CallSettings,
+  type MadeOfTools,
+  type Preset,
+  Reply,
+  type Request,
+  type Result,
+  type Settings
+} from "./types.ts"
 import { caveatOf, wordingOf } from "./wording.ts"
 
 /** An attempt whose tool has not ended. */
@@ -51,7 +60,7 @@ export const currentCall = (): Joined | undefined => {
 /** We assume the worst of a tool without a contract. */
 export const careful: Contract = { effect: "destructive", openWorld: true, asserted: "default" }
 
-export const contractOf = (said: Preset | Contract | undefined): Contract =>
+export const contractOf = (said: Preset | Contract | MadeOfTools | undefined): Contract | MadeOfTools =>
   said === undefined ? careful : typeof said === "string" ? contract[said] : said
 
 /** The framework has checked the input, against any schema that it accepts. */
@@ -74,16 +83,23 @@ const checked: StandardSchema = {
 }
 
 /** The tool that plans call in place of the framework's. It finds its call by the idempotency key. */
-export const toTool = (name: string, said: Contract, settings: Settings, callOf: (key: string) => Joined): Tool => {
+export const toTool = (
+  name: string,
+  said: Contract | MadeOfTools,
+  settings: Settings,
+  callOf: (key: string) => Joined
+): Tool => {
   const { cost, result, retry, timeout, totalTimeout } = settings
-  return tool({
+  const common = {
     name,
     parameters: anything,
     result: checked,
-    contract: said,
     ...defined({ cost, retry, timeout, totalTimeout }),
     execute: (_: unknown, context: ExecuteContext) => callOf(context.idempotencyKey).attempt(context, result)
-  }) as Tool
+  }
+  return "tools" in said
+    ? composite({ ...common, tools: said.tools } as never)
+    : (tool({ ...common, contract: said }) as Tool)
 }
 
 /** A call from its arrival to its result. */

@@ -44,6 +44,8 @@ export const check = (
   for (const [name, contract] of entriesOf("contracts")) {
     const expected = `${presets.map(shown).join(", ")} or a contract`
     expect(`contracts.${name}`, contract, (u) => presets.includes(u) || isObject(u), expected)
+    if (isObject(contract) && "tools" in contract && Object.keys(contract).length > 1)
+      wrong.push(`contracts.${name} lists tools, so its contract follows from theirs: remove its other fields`)
   }
   for (const [name, settings] of entriesOf("settings")) {
     expect(`settings.${name}`, settings, isObject, "an object")

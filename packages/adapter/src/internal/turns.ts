@@ -201,7 +201,9 @@ export class Turns {
   /** Whether nothing ties the calls of a turn together. One that arrives late then need not wait for the others. */
   private areIndependent(): boolean {
     const { budget, concurrency, contracts = {}, limits, loop, plan, retryRatio } = this.options
-    const hasResource = Object.values(contracts).some((said) => contractOf(said).resource !== undefined)
+    const hasResource = Object.values(contracts)
+      .map(contractOf)
+      .some((said) => "tools" in said || said.resource !== undefined)
     const ties = [budget, concurrency, limits, loop, plan, retryRatio, this.framework.contractOf]
     return !hasResource && ties.every((tie) => tie === undefined)
   }
@@ -210,7 +212,8 @@ export class Turns {
     let made = this.tools.get(name)
     if (made === undefined) {
       const said = name === Excerpt.toolName ? "readOnly" : own(this.options.contracts, name)
-      const contract = this.framework.contractOf?.(contractOf(said), said !== undefined) ?? contractOf(said)
+      const stated = contractOf(said)
+      const contract = "tools" in stated ? stated : (this.framework.contractOf?.(stated, said !== undefined) ?? stated)
       made = toTool(name, contract, own(this.options.settings, name) ?? {}, (key) => this.byKey.get(key)!)
       this.tools.set(name, made)
     }

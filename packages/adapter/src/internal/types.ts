@@ -11,7 +11,8 @@ import type {
   Plan,
   Report,
   SessionOptions,
-  StandardSchema
+  StandardSchema,
+  Tool
 } from "@toolscope/promise"
 
 /**
@@ -20,6 +21,16 @@ import type {
  * @since 0.2.0
  */
 export type Preset = "readOnly" | "idempotent" | "irreversible"
+
+/**
+ * Stands in place of the contract of a tool that changes the world only by calling these tools of `@toolscope/promise`, with the `fanout` of
+ * `currentContext()`. Its contract follows from theirs, as with `composite`. If it fails or is stopped, the model reads what each of its calls did.
+ *
+ * @since 0.2.0
+ */
+export interface MadeOfTools {
+  readonly tools: ReadonlyArray<Tool>
+}
 
 /**
  * Settings for a single call. They take precedence over those of its tool.
@@ -96,7 +107,7 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
    * Says what each tool does to the world, by tool name. We assume the worst of a tool that is not listed: it changes the world for good, must not
    * be repeated, and may have acted as soon as it has started.
    */
-  readonly contracts?: { readonly [tool: string]: Preset | Contract }
+  readonly contracts?: { readonly [tool: string]: Preset | Contract | MadeOfTools }
   /** How the calls of each tool run. */
   readonly settings?: { readonly [tool: string]: Settings }
   /** Refuses a call that has failed this many times in the same way since the user's last message. Default: no limit. */

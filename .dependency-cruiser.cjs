@@ -107,7 +107,7 @@ module.exports = {
       // They accept every `effect` of version 4, so they cannot use modules that a minor version may break.
       name: "only-stable-effect",
       severity: "error",
-      from: { path: "^packages/(core|promise|ai-sdk|mcp)/src" },
+      from: { path: "^packages/(core|promise|ai-sdk|mcp|code|trace)/src" },
       to: {
         path: "node_modules/effect/(?:src|dist)/(?:ai|cli|cluster|http|http-api|observability|persistence|process|rpc|sql|workflow|devtools|eventlog|reactivity|graphql|Arbitrary|FileSystem|Path|LayerMap|ExecutionPlan)"
       }

@@ -41,7 +41,10 @@ const helpOf = (...command) => {
     ...subcommands.flatMap((name) => helpOf(...command, name.trim()))
   ]
 }
-writeFileSync(`${scratch}/flags.md`, `---\ntitle: Flags\ncategory: The command\n---\n\n${helpOf().join("\n")}`)
+writeFileSync(
+  `${scratch}/flags.md`,
+  `---\ntitle: Flags\nsummary: The help text of every subcommand.\ncategory: The command\n---\n\n${helpOf().join("\n")}`
+)
 
 // TypeDoc describes a symbol in the first package that exports it, and links to it from the others
 const manifests = new Set([
@@ -49,12 +52,16 @@ const manifests = new Set([
   "packages/promise/package.json",
   ...globSync("packages/*/package.json")
 ])
-/** The name of each published package, by its entry point. */
+/** Entry points that the index of their package does not export. */
+const subpaths = { "@toolscope/code": ["promise"], "@toolscope/support": ["text", "processes"] }
+/** The name under which users import each entry point, by its file. */
 const entries = new Map(
   [...manifests].flatMap((file) => {
     const { name, private: isPrivate } = JSON.parse(readFileSync(file, "utf8"))
-    const entry = ["index", "main"].map((base) => resolve(dirname(file), `src/${base}.ts`)).find(existsSync)
-    return isPrivate || entry === undefined ? [] : [[entry, name]]
+    const sourceOf = (base) => resolve(dirname(file), `src/${base}.ts`)
+    const main = ["index", "main"].map(sourceOf).find(existsSync)
+    const others = (subpaths[name] ?? []).map((base) => [sourceOf(base), `${name}/${base}`])
+    return isPrivate ? [] : [...(main === undefined ? [] : [[main, name]]), ...others]
   })
 )
 const compilerOptions = { noEmit: true, composite: false, incremental: false, declarationMap: false, rootDir: "../.." }
@@ -80,7 +87,7 @@ const app = await Application.bootstrap(
     disableSources: true,
     // `npm run check` has checked the types with the compiler that builds the packages
     skipErrorChecking: true,
-    categoryOrder: [...new Set(Object.values(purposes).flatMap(Object.keys)), "*", "Other", "Deprecated"],
+    categoryOrder: ["*", "Other", "Deprecated"],
     navigation: { includeCategories: true, includeFolders: false },
     sortEntryPoints: false,
     useFirstParagraphOfCommentAsSummary: true,
@@ -116,16 +123,35 @@ app.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
   reflection.name = entries.get(resolve(file.fileName)) ?? reflection.name
   reflection.comment = headerOf(file.text)
 })
-app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+/** Calls `f` with each package or module that has purposes, and with those purposes. */
+const forPurposes = (project, f) => {
   for (const [path, groups] of Object.entries(purposes)) {
     const parent = path === "" ? project : project.getChildByName(path.split(" "))
     if (parent === undefined) throw new Error(`scripts/docs.purposes.mjs names ${path}, which does not exist`)
-    categorise(parent, groups)
+    f(parent, groups)
   }
-})
+}
+app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => forPurposes(project, categorise))
+
+/** Sorts items as `names` lists them, and the unlisted ones last. */
+const sortAs = (names, items, nameOf) => {
+  const rank = (item) => [...names, nameOf(item)].indexOf(nameOf(item))
+  items.sort((a, b) => rank(a) - rank(b))
+}
+/** Puts purposes and their entries in the listed order, so that `tool` comes before the types that it uses. */
+const arrange = ({ categories = [] }, groups) => {
+  sortAs([...Object.keys(groups).filter((title) => title !== "Deprecated"), "Other"], categories, ({ title }) => title)
+  for (const { children, title } of categories) sortAs(groups[title]?.split(" ") ?? [], children, ({ name }) => name)
+}
 
 const project = await app.convert()
 if (project === undefined) process.exit(1)
+forPurposes(project, arrange)
+// TypeDoc would describe a re-export with the comment above its `export`, which may be the header of the file
+for (const reference of project.getReflectionsByKind(ReflectionKind.Reference)) {
+  const target = reference.getTargetReflectionDeep()
+  reference.comment = new Comment((target.comment ?? target.signatures?.[0]?.comment)?.summary)
+}
 app.validate(project)
 await app.generateDocs(project, out)
 console.log(`open ${out}/index.html`)

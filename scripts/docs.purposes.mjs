@@ -1,14 +1,15 @@
-// How the API reference groups its entries: by package or module ("" is the list of packages), then by purpose. Anything that is missing here
-// appears under "Other".
+// How the API reference groups its entries: by package or module ("" is the list of packages), then by purpose, in the order of
+// the pages. Anything that is missing here appears under "Other".
 export const purposes = {
   "": {
     "Run plans": "@toolscope/core @toolscope/promise @toolscope/effect3",
     "Connect models":
-      "@toolscope/agent @toolscope/ai-sdk @toolscope/langgraph @toolscope/openai-agents @toolscope/adk @toolscope/adapter @toolscope/code",
+      "@toolscope/agent @toolscope/code @toolscope/code/promise @toolscope/ai-sdk @toolscope/langgraph @toolscope/openai-agents @toolscope/adk @toolscope/adapter",
     "Connect tools": "@toolscope/mcp @toolscope/node",
     "Survive restarts": "@toolscope/durable @toolscope/cluster",
     "Observe and test": "@toolscope/trace @toolscope/testing @toolscope/eval @toolscope/lint",
-    "The command": "toolscope"
+    "The command": "toolscope",
+    Helpers: "@toolscope/support/text @toolscope/support/processes"
   },
   "@toolscope/core": {
     "Define tools": "Tool Toolset Contract Commit Attempt",
@@ -23,7 +24,7 @@ export const purposes = {
   },
   "@toolscope/core Session": {
     "Replan within a session": "make layer Current Session Options FanoutOptions Settled",
-    "Run a durable program": "run step answer deny send ProgramOptions Message Begun",
+    "Run a durable program": "run step pause busy answer deny send ProgramOptions Message Begun",
     "Read a log": "status questions runs journal beginsWith rules Status StoredRun"
   },
   "@toolscope/promise": {
@@ -37,7 +38,7 @@ export const purposes = {
     "Ask people": "Question QuestionOptions Answers Approval Ask Asked AskForResult AskOptions AskResult",
     "Read results":
       "Report SucceededReport FailedReport RefusedReport SuspendedReport CallReport CallFailure Outcome EffectReport NodeReport RunEvent StopReason LeftBehind Shortage Fault",
-    "Write an adapter for a model": "Judgement Excerpt ExactJson",
+    "Write an adapter for a model": "Judgement Excerpt ExactJson checkAnswer maskSecrets millisOf",
     Errors:
       "RunError AtomicError Change SessionError SessionRefusal LogError LogRefusal SuspendedError QuestionError QuestionRefusal DeniedError",
     "Schemas and inferred types":

@@ -1,5 +1,5 @@
 /**
- * The part of an adapter that knows no framework: it gathers the calls of a turn into one fan-out, and gives every call one result.
+ * The code that all framework adapters share: it gathers the calls of a turn into one fan-out, and gives every call one result.
  *
  * To adapt a framework, pass each of its calls to {@link Turns}. The adapters for the AI SDK, LangGraph, OpenAI Agents and ADK are built on this
  * package.

@@ -20,7 +20,7 @@ const programOf = (shape: Shape, calls: number): string =>
        for (let n = 0; n < ${calls}; n++) sum += (await tools.next({ n })).n
        return sum`
 
-/** What both programs return. */
+/** The value that both programs return. */
 export const sumOf = (calls: number): number => (calls * (calls + 1)) / 2
 
 const schema = z.object({ n: z.number() })

@@ -22,7 +22,7 @@ export const Call = Schema.Struct({
   outcome: Schema.String,
   /** Why the call gave no value, or what else its caller should know. */
   message: Schema.optionalKey(Schema.String),
-  /** What became of its changes, as `Judgement` says it. Absent if the call changed nothing. */
+  /** The final state of its changes: see `Judgement`. Absent if the call changed nothing. */
   changes: Schema.optionalKey(Schema.Literals(["remain", "undone", "partlyUndone", "undoFailed", "inDoubt"])),
   /** The keys of the changes that may have happened, or whose undo failed. */
   idempotencyKeys: Schema.optionalKey(Schema.Array(Schema.String))

@@ -14,7 +14,7 @@ import { check as checkProgram, execute, type Setup } from "./internal/host.ts"
 import { limitsOf } from "./internal/limits.ts"
 
 /**
- * What one program may use. Past a limit the program ends with a `CodeError`, apart from `logs`. A stored program keeps the
+ * The limits of one program. Past a limit the program ends with a `CodeError`, apart from `logs`. A stored program keeps the
  * limits with which it started.
  *
  * @since 0.2.0
@@ -52,7 +52,7 @@ export interface Options {
 }
 
 /**
- * What a program has returned, logged and done. Empty fields are absent.
+ * The value, the logs and the calls of a program. Empty fields are absent.
  *
  * @since 0.2.0
  */

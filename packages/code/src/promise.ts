@@ -7,7 +7,7 @@ import type { Duration, Json } from "@toolscope/core/Format"
 import { tool } from "./CodeMode.ts"
 
 /**
- * What one program may use. Past a limit the program fails, apart from `logs`.
+ * The limits of one program. Past a limit the program fails, apart from `logs`.
  *
  * @since 0.2.0
  */
@@ -62,7 +62,7 @@ export interface CodeCall {
 }
 
 /**
- * What a program has returned, logged and done. Empty fields are absent.
+ * The value, the logs and the calls of a program. Empty fields are absent.
  *
  * @since 0.2.0
  */

@@ -130,11 +130,11 @@ export const start = <A, E, R, O>(
  * Fails with the error of the call that decided a fan-out, instead of its `FanoutError`, so that `Effect.catchTag` can
  * match it. {@link reportOf} finds the report, which says what the other calls did.
  *
- * Only an error that the tool declares comes out. The `FanoutError` stays if the call timed out, died or was denied,
+ * Only errors that the tool declares are unwrapped. The `FanoutError` stays if the call timed out, died or was denied,
  * if a stop, a deadline or the budget ended the fan-out, and if an undo has failed. `Report.deciderOf` says which call
  * counts if several failed.
  *
- * An `AtomicError` gives way to the error of its effect, but only if everything was undone.
+ * An `AtomicError` is replaced by the error of its effect, but only if everything was undone.
  *
  * @example
  * ```ts
@@ -173,7 +173,7 @@ export type ErrorOfCalls<E> =
  * Returns the report behind a `FanoutError`, an error that came out of {@link unwrap} or {@link call}, or the `Cause`
  * of either. Returns `undefined` for anything else.
  *
- * Pass the `Cause` if the error is no object, or if several fan-outs fail with the same object.
+ * Pass the `Cause` if the error is not an object, or if several fan-outs fail with the same object.
  *
  * @since 0.2.0
  */
@@ -224,8 +224,8 @@ export interface AtomicOptions {
  * Runs code whose fan-outs succeed or are undone together. If the effect fails, dies or is interrupted, Toolscope undoes
  * the changes of every fan-out inside it, last first, before it returns. `Plan.atomic` does the same for one plan.
  *
- * A plan that calls a tool without an undo is refused before it starts (`UndoForbidden`). Scopes may nest, run in
- * parallel and lose races. The changes of a nested scope that has succeeded are undone with the scope around it. The
+ * A plan that calls a tool without an undo is refused before it starts (`UndoForbidden`). Scopes may be nested, run in
+ * parallel or raced. The changes of a nested scope that has succeeded are undone with the scope around it. The
  * effect has a `Scope` of its own, so its fibers and handles end with it.
  *
  * Under `Session.run`, a suspension or a crash undoes nothing. The effect runs again and finds its fan-outs in the log,

@@ -1,5 +1,5 @@
 /**
- * The **judgement** of a call tells a model what it may rely on: whether the value stands, which changes remain, and which idempotency keys to check
+ * The **judgement** of a call tells a model what it may rely on: whether the value is still valid, which changes remain, and which idempotency keys to check
  * before it repeats the call. The agent, the AI SDK bridge and the gateway all use it, and only choose their own words. Use it to write such an adapter.
  *
  * Everything here is pure, and reads the JSON form of a report.
@@ -13,7 +13,7 @@ import { type Leaf, leavesOf, type Line, quoted, summaryOf } from "./internal/da
 import * as Programs from "./internal/data/programs.ts"
 
 /**
- * What became of the changes of a call. If several apply, the last one in this table counts.
+ * The final state of the changes of a call. If several apply, the last one in this table counts.
  *
  * | | |
  * | --- | --- |
@@ -88,7 +88,7 @@ export const of = (call: Format.CallReport, questions: ReadonlyArray<Format.Ques
 }
 
 /**
- * Says in at most 14 lines what the calls inside a call did. Returns no lines if the value of the call says enough: it stands, and nothing in it was
+ * Says in at most 14 lines what the calls inside a call did. Returns no lines if the value of the call says enough: it is valid, and nothing in it was
  * stopped, edited or left in doubt.
  *
  * A tool made of tools lists all its calls. For another handler, we know only those of a fan-out whose error it let through. Text of tools and people
@@ -143,7 +143,7 @@ export const isProgram = (call: Pick<Format.CallReport, "contract" | "tool">): b
 export const logsOf = (call: Format.CallReport): ReadonlyArray<string> =>
   isProgram(call) ? Programs.logsIn(call.error?.details) : []
 
-/** The plan around a program may undo its changes after the program has given its account. */
+/** The plan around a program may undo its changes after the program has listed its calls. */
 const isCurrent = (account: ReadonlyArray<Programs.Entry>, { calls = [] }: Format.CallReport): boolean => {
   const tally = (all: ReadonlyArray<string>) =>
     all.filter((changes) => changes !== "none" && changes !== "undone").sort()

@@ -26,7 +26,7 @@ export const RecordContent: Context.Reference<boolean> = Context.Reference<boole
  * @since 0.2.0
  */
 export interface CallSpan {
-  /** The `gen_ai.operation.name` of a call that is no tool, such as `chat`. Its span and duration then do not count as those of a tool. */
+  /** The `gen_ai.operation.name` of a call that is not a tool call, such as `chat`. Its span and duration then do not count as those of a tool. */
   readonly operation?: string
   /** Default: the operation and the name of the tool. */
   readonly name?: string

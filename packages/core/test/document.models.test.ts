@@ -1,5 +1,5 @@
 /**
- * What a model reads about plans, and the list under `settled`.
+ * The descriptions and schemas of plans for models, and the list under `settled`.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, PlanDocument, Tool } from "@toolscope/core"

@@ -9,7 +9,7 @@ import { entries, planOf, type Scene, toolsOf } from "./entries.ts"
 
 interface Row extends Scene {
   readonly judged: Pick<Judgement.Judgement, "stands" | "changes"> & Partial<Judgement.Judgement>
-  /** What the agent, the AI SDK and the gateway say. Keys appear as `KEY`. */
+  /** The messages of the agent, the AI SDK and the gateway. Keys appear as `KEY`. */
   readonly told: readonly [agent: string, aiSdk: string, gateway: string]
 }
 

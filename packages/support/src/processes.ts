@@ -23,7 +23,7 @@ export interface Process {
 }
 
 /**
- * What to kill.
+ * A process to kill, together with its descendants.
  *
  * @since 0.2.0
  */

@@ -24,7 +24,7 @@ import { pathsOf } from "./paths.ts"
 import type { Call, CallSettings, TurnOptions } from "./types.ts"
 
 /**
- * A call that waits for its result. Only the first of `settle` and `refuse` may count.
+ * A call that waits for its result. Only the first call of `settle` or `refuse` counts.
  *
  * @since 0.2.0
  */

@@ -119,7 +119,7 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
    */
   readonly gather?: number
   /**
-   * How many characters the model reads of the result of a call (50,000 unless you say), and of all results of a turn (200,000). For the rest it
+   * How many characters the model reads of the result of a call (by default 50,000), and of all results of a turn (200,000). For the rest it
    * needs the adapter's tool `readMore`. Without this option, results are not cut.
    */
   readonly resultLimits?: { readonly call?: number; readonly turn?: number }
@@ -135,7 +135,7 @@ export interface Result {
   readonly tool: string
   /** `Suspended` if the framework has paused the call, and `Skipped` if it never started. */
   readonly outcome: Outcome<unknown>["_tag"]
-  /** Whether `value` is the result of the call. A call that succeeded and was undone does not stand. */
+  /** Whether `value` is the result of the call. False if the call succeeded and was undone. */
   readonly stands: boolean
   /** The output of the tool, in the form of its framework. */
   readonly value?: any
@@ -204,7 +204,7 @@ export interface Request {
   readonly branch?: string
   /** Calls with the same turn, in the same conversation and branch, run as one fan-out. */
   readonly turn: string | object
-  /** Identifies the user's last message. A new one lifts the loop guard. */
+  /** Identifies the user's last message. A new one resets the counts of repeated failures. */
   readonly prompt?: () => unknown
   /** The ids of all calls of the turn in the order of the model, if the framework knows them. */
   readonly siblings?: () => ReadonlyArray<string>

@@ -61,7 +61,7 @@ export class ParallelAgent extends BaseAgent {
           continue
         }
         pending.delete(branch)
-        // an error after the stop is its echo
+        // an error after the stop is only a result of that stop
         if ("error" in step && !first.aborted) failure = step
         if ("error" in step || isFailure(branch.last)) failed.abort(stopBy(`the branch ${branch.name} failed`))
       }

@@ -77,7 +77,7 @@ export const explain = (
   }
 }
 
-/** Warns the model about a value that stands: a person edited the call, it answered after a stop, or the value may be wrong about its changes. */
+/** Warns the model about a value that it receives: a person edited the call, it answered after a stop, or the value may be wrong about its changes. */
 export const caveatOf = (call: CallJson, readable: (text: string) => string): string | undefined => {
   const judgement = Judgement.of(call)
   const why = reasonOf(call)

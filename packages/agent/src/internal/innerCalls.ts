@@ -44,7 +44,7 @@ export class ChildRuns {
     this.runs.set(run, { outer: parent?.outer ?? inside.call, listed: listed ?? [], names })
   }
 
-  /** Returns `undefined` if the run is no child run of this turn. */
+  /** Returns `undefined` if the run is not a child run of this turn. */
   find(run: string, call: string): Inner | undefined {
     const child = this.runs.get(run)
     const name = child?.names.get(call)

@@ -1,5 +1,5 @@
 /**
- * The ready `shorten`: a model summarises the older messages, and the latest stay as they are.
+ * The built-in `shorten`: a model summarises the older messages, and the latest stay as they are.
  */
 import * as Effect from "effect/Effect"
 import type { SummarizeOptions } from "../Agent.ts"
@@ -40,7 +40,7 @@ export const summarize = (options: SummarizeOptions): Shorten => {
 
 const lengthOf = (texts: ReadonlyArray<string>): number => texts.reduce((sum, text) => sum + text.length, 0)
 
-/** Keeps at least the last message, and never parts results from their calls. */
+/** Keeps at least the last message, and never separates results from their calls. */
 const startOfKept = (messages: ReadonlyArray<Prompt.Message>, texts: ReadonlyArray<string>, keep: number): number => {
   let start = messages.length
   for (let i = start - 1, length = 0; i >= 0; i--) {

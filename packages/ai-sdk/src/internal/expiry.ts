@@ -1,5 +1,5 @@
 /**
- * Lets the approvals of the AI SDK expire. The time stands in the `reason` of the request, so the person sees it, and it
+ * Lets the approvals of the AI SDK expire. The `reason` of the request carries the time, so the person sees it, and it
  * reaches whichever process receives the response.
  */
 import { millisOf } from "@toolscope/promise"

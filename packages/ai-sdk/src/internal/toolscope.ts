@@ -104,7 +104,7 @@ export const toolscope: {
   // The AI SDK passes all calls of a turn the same array of messages, and announces each through `onInputAvailable`.
   const gather = new Gather<object, Arrival>({
     patience: (missing = 0) => (missing === 0 ? 0 : (options.gather ?? 100)),
-    // it runs approved calls before it asks the model, so nothing else announces them
+    // the AI SDK runs approved calls before it asks the model, so nothing else announces them
     expected: (messages) => (Array.isArray(messages) ? [...approvalsIn(messages).keys()] : []),
     onGathered: (messages, arrivals) => {
       approveFirst?.refuseEarly(messages, arrivals)

@@ -34,7 +34,7 @@ import type { ToolCallError } from "./error.ts"
 export type Preset = "readOnly" | "idempotent" | "irreversible"
 
 /**
- * Stands in place of the contract of a tool that changes the world only by calling these tools of `@toolscope/promise`, with the `fanout` of
+ * Replaces the contract of a tool that changes the world only by calling these tools of `@toolscope/promise`, with the `fanout` of
  * `contextOf`. Its contract follows from theirs, as with `composite`. If it fails or is stopped, the model reads what each of its calls did.
  *
  * @since 0.2.0

@@ -22,7 +22,7 @@ const office = (onHang = () => {}) => ({
 })
 const contracts = { find: "readOnly", hang: "readOnly" } as const
 
-/** What the model reads of a program. */
+/** The result of a program, as the model reads it. */
 const read = async (tools: ToolSet, code: string) => {
   const { model, shown } = modelOf([said("1", "run_code", { code })])
   await generateText({ model, tools, prompt: "Go", stopWhen: stepCountIs(2) })

@@ -130,7 +130,7 @@ const howToContinue = (flags: SessionsFlags, id: string): string => {
   return `run its plan again with ${shellLine([...flag("--session", id), ...logFlag(flags)])}${remote} to continue`
 }
 
-/** An id that begins with a dash must stand behind `--`. */
+/** An id that begins with a dash must come after `--`. */
 const answerLine = (flags: SessionsFlags, id: string): string => {
   const words = id.startsWith("-") ? [...logFlag(flags), "--", id] : [id]
   const after = id.startsWith("-") ? [] : [shellLine(logFlag(flags))]

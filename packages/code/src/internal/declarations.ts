@@ -1,5 +1,5 @@
 /**
- * What a model reads about code mode: the rules of a program, and the types of its tools.
+ * Describes code mode to a model: the rules of a program, and the types of its tools.
  */
 import { Contract, Tool } from "@toolscope/core"
 import * as Schema from "effect/Schema"

@@ -1,5 +1,5 @@
 /**
- * Words for the ways in which a program can end without a value.
+ * Messages for the ways in which a program can end without a value.
  */
 import type { Tool } from "@toolscope/core"
 import type { CodeError } from "../CodeError.ts"

@@ -4,7 +4,7 @@
  * - **One loop.** Only the loop begins child runs, in the order of the commands. So a replay finds each run at its place.
  * - **Stored order.** An event joins the inbox when its child run delivers it, and the log keeps that order. An event that is
  *   known at once, such as a refusal, goes before the inbox, because its moment is not stored.
- * - **Busy until it rests.** From the arrival of an event until the inbox is empty again, the program may still ask for a call.
+ * - **Busy until the inbox is empty.** From the arrival of an event until the inbox is empty again, the program may still ask for a call.
  *   So the session is not suspended meanwhile.
  * - **Nothing outlives the program.** However it ends, its calls are stopped and awaited, and its open blocks are undone.
  */
@@ -140,7 +140,7 @@ class Host {
     })
   }
 
-  /** Wakes the loop, and keeps the handler busy until the loop rests again. */
+  /** Wakes the loop, and keeps the handler busy until the inbox is empty again. */
   private wake(): Effect.Effect<void> {
     const wasResting = this.resting.closeUnsafe()
     this.arrived.openUnsafe()

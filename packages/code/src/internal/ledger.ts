@@ -1,5 +1,5 @@
 /**
- * What became of each call of one program. The ledger changes only when the program takes an event, so a replay finds it in the
+ * Records how each call of one program has ended. The ledger changes only when the program takes an event, so a replay finds it in the
  * same state at each command.
  *
  * - **In doubt, not repeated.** While a call may have acted without an answer, the same call starts again only if its contract
@@ -114,7 +114,7 @@ export class Ledger {
     if ((this.doubts.get(signature)?.end as Ended | undefined)?.key === end.key) this.doubts.delete(signature)
   }
 
-  /** Applies what an undo has made of these effects. */
+  /** Records the state of these effects after an undo. */
   update(effects: ReadonlyArray<Pick<Format.EffectReport, "key" | "state">>): void {
     for (const { key, state } of effects)
       for (const entry of this.byKey.get(key) ?? []) {

@@ -9,7 +9,7 @@
  */
 export const version = 1
 
-/** What a program may use up. `CodeMode.Limits` describes each. */
+/** The limits of a program. `CodeMode.Limits` describes each. */
 export interface Limits {
   readonly time: number
   readonly memory: number
@@ -65,7 +65,7 @@ export type Failure =
   | { readonly _tag: "LimitExceeded"; readonly limit: keyof Limits }
   | { readonly _tag: "Unavailable"; readonly message: string }
 
-/** What came of some events. The sandbox takes events up to the first one that leads to a command other than `log`. */
+/** The sandbox's reply to a batch of events. The sandbox takes events up to the first one that leads to a command other than `log`. */
 export interface Reaction {
   readonly taken: number
   readonly commands: ReadonlyArray<Command>

@@ -44,7 +44,7 @@ export const shopOf = (ledger: Array<string> = [], isAlive = () => true) => {
 
 export type Shop = ReturnType<typeof shopOf>
 
-/** What is booked at the end of a ledger. A keyed booking that is repeated counts once. */
+/** The bookings that remain at the end of a ledger. A keyed booking that is repeated counts once. */
 export const booked = (ledger: ReadonlyArray<string>): ReadonlyArray<string> => {
   const open = new Set<string>()
   for (const [verb, what] of ledger.map((line) => line.split(" ")))

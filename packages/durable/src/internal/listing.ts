@@ -1,5 +1,5 @@
 /**
- * Lists the sessions of a log. A page begins behind a session and not at an offset, so sessions that are added or
+ * Lists the sessions of a log. A page begins after a session and not at an offset, so sessions that are added or
  * deleted between two pages shift nothing.
  */
 import * as Effect from "effect/Effect"

@@ -1,5 +1,5 @@
 /**
- * What a server asks of its client reaches the host of the gateway, or is refused with a reason. The server is that of the conformance suite.
+ * A server's request to its client reaches the host of the gateway, or is refused with a reason. The server is that of the conformance suite.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Client, type ElicitResult, InMemoryTransport, type InputRequiredResult } from "@modelcontextprotocol/client"

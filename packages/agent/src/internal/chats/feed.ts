@@ -65,7 +65,7 @@ export class Feed {
     })
   }
 
-  /** Stores an event at the first free cursor behind `after`, and returns that cursor ("One event per cursor"). */
+  /** Stores an event at the first free cursor after `after`, and returns that cursor ("One event per cursor"). */
   append(chat: string, after: number, draft: Draft): Stored<number> {
     return Effect.flatMap(
       this.log.post(mailboxOf(chat, pageAfter(after)), record(`event ${after + 1}`, draft)),

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 
 /**
- * - `halt` stops the model and the calls, and the agent rests until the next message.
+ * - `halt` stops the model and the calls, and the agent waits for the next message.
  * - `withdraw` stops the calls, so that the model reads an earlier message.
  * - `note` has a text that the model reads with the next message. It gets no answer of its own.
  */

@@ -54,7 +54,7 @@ export const without = (prompt: Prompt.Prompt, files: Files): Prompt.Prompt => {
 }
 
 const widelyAccepted = /^(image\/(png|jpeg|gif|webp)|application\/pdf)$/
-/** So many files are left out one at a time. Each try is a request. */
+/** The most files that we leave out one at a time. Each try is a request. */
 const maxSingles = 4
 
 /** The sets of files to leave out, likeliest first. The last has all files. */

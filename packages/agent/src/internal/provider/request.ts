@@ -1,5 +1,5 @@
 /**
- * Stands between the conversation and the provider: every request is one that providers accept, and every answer comes back with the names of the
+ * Adapts the conversation to the provider: every request is one that providers accept, and every answer comes back with the names of the
  * application. The conversation itself is never changed.
  */
 import { ExactJson } from "@toolscope/core"

@@ -1,6 +1,6 @@
 /**
  * Tools in the shapes that OpenAI, Anthropic and Gemini accept. A reshaped schema may allow more than the tool's own, which still checks each call.
- * So a call is read as before, unless its parameters are no object, and travel in one.
+ * So a call is read as before, unless its parameters had to be wrapped in an object.
  */
 import { Tool } from "@toolscope/core"
 import type { Offered } from "../ai.ts"
@@ -76,7 +76,7 @@ const wrapped = (schema: Json): Json => {
   return { type: "object", properties: { value }, required: ["value"], ...($defs === undefined ? {} : { $defs }) }
 }
 
-/** The parameters of a call, without the object in which they may have travelled. */
+/** The parameters of a call, without the object in which we may have wrapped them. */
 export const unwrapped = (tool: Tool.Any, params: unknown): unknown => {
   if (!isRecord(params) || !("value" in params) || Object.keys(params).length > 1) return params
   const schema = recordOf(Tool.parametersJsonSchema(tool))

@@ -13,7 +13,7 @@ const isPlain = (u: unknown): u is { readonly [key: string]: unknown } =>
 /** Replaces each half character in texts and keys by U+FFFD. Returns the value itself if it has none. */
 export const wellFormed = <A>(value: A): A => (hasHalves(value) ? mend(value) : value)
 
-/** Every request checks the whole conversation, which is nearly always sound, so the check copies nothing. */
+/** Every request checks the whole conversation, which is nearly always well-formed, so the check copies nothing. */
 const hasHalves = (value: unknown): boolean => {
   if (typeof value === "string") return half.test(value)
   if (Array.isArray(value)) return value.some(hasHalves)

@@ -21,7 +21,7 @@ export interface ListFlags extends Where {
   readonly since: string | undefined
   readonly before: string | undefined
   readonly limit: number | undefined
-  /** What the previous page has printed. */
+  /** The position that the previous page has printed. */
   readonly after: string | undefined
 }
 

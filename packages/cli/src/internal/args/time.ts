@@ -13,10 +13,10 @@ export const durationOf = (text: string): Option.Option<Duration.Duration> => {
   return millis === undefined ? Duration.fromInput(text as Duration.Input) : Option.some(Duration.millis(millis))
 }
 
-/** `Date.parse` makes a day of 2001 out of "7", so a date must name its year. */
+/** `Date.parse` reads "7" as a day in 2001, so a date must name its year. */
 const namesYear = /\d{4}|\d+\/\d+\/\d+/
 
-/** It also makes a year out of "3600", and `delete --before` would then delete every session. */
+/** `Date.parse` reads "3600" as a year, and `delete --before` would then delete every session. */
 const isAmount = /^\s*(?!(?:19|20)\d\d\s*$)\d+\s*$/
 
 const dateOf = (text: string): number => (namesYear.test(text) && !isAmount.test(text) ? Date.parse(text) : NaN)

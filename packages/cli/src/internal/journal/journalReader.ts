@@ -13,7 +13,7 @@ import { type Line, readLines } from "./lines.ts"
 
 const maxNamed = 5
 
-/** The lines of a journal that are no events. */
+/** The lines of a journal that are not events. */
 export class Damage {
   count = 0
   private readonly named: Array<string> = []

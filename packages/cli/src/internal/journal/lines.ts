@@ -66,7 +66,7 @@ export const readLines = async (path: string, onLine: (line: Line, number: numbe
   if (size > 0) finish(Buffer.alloc(0), true)
 }
 
-/** Returns the offset behind the last line end of a file, or 0 if it has none. */
+/** Returns the offset after the last line end of a file, or 0 if it has none. */
 export const startOfLastLine = async (file: FileHandle, encoding: TextFile.Encoding): Promise<number> => {
   const unit = encoding === "utf-8" ? 1 : 2
   const { size } = await file.stat()

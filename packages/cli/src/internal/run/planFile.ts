@@ -25,7 +25,7 @@ export interface PlanFile {
 
 const { bytes: maxBytes, depth: maxDepth } = PlanDocument.limits
 
-/** Stops behind the limit, unless the file `mayBeLarger`. */
+/** Stops reading past the limit, unless the file `mayBeLarger`. */
 const readBytes = async (path: string, mayBeLarger: () => Promise<boolean>): Promise<Buffer | undefined> => {
   const chunks: Array<Buffer> = []
   let size = 0

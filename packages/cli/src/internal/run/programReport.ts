@@ -24,7 +24,7 @@ export const withCallsOf = (program: Call, { reason, value: _, ...report }: Repo
   }
 }
 
-/** What the table of calls does not show. A refused call never became part of the report. */
+/** The details that the table of calls lacks. A refused call never became part of the report. */
 export const sectionsOf = (program: Call): ReadonlyArray<readonly [title: string, text: string]> => {
   const { calls = [], logs = [] } = resultOf(program)
   const refused = calls

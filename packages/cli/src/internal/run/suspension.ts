@@ -52,7 +52,7 @@ export const questionLines = (questions: ReadonlyArray<Question.Question>): Read
   ]
 }
 
-/** What each approval covers. Only `sessions show` prints this, because the output of a run often ends up in a log. */
+/** Describes the parameters of each approval. Only `sessions show` prints this, because the output of a run often ends up in a log. */
 export const approvalLines = (questions: ReadonlyArray<Question.Question>): ReadonlyArray<string> =>
   questions.slice(0, maxLines).flatMap((question) => {
     const { expiresAt, id, kind } = question

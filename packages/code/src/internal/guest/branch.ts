@@ -143,7 +143,7 @@ export const within = <A>(branch: Branch, run: () => A): A => {
 export const stopped = (): Error =>
   Object.assign(new Error("stopped, because it was no longer needed"), { name: "Stopped" })
 
-/** Makes a child of the running branch, and runs `begin` inside it. A branch that is off starts nothing. */
+/** Makes a child of the running branch, and runs `begin` inside it. A stopped branch starts nothing outside its `finally`. */
 export const spawn = (begin: (self: Branch) => void, block?: Block): Branch => {
   const self = new Branch(block)
   if (self.parent?.isOff === true) {

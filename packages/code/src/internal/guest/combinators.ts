@@ -1,6 +1,6 @@
 /**
  * `Promise.all` and its relatives. A combinator owns the branches that were made between its parentheses. Once its rule has
- * decided, it stops the losers among them, waits for them, and only then settles. Older promises are borrowed, and go on.
+ * decided, it stops the losers among them, waits for them, and only then settles. Older promises are only **borrowed**, and keep running.
  */
 import { type Branch, running, type Settled, spawn, stopped, within } from "./branch.ts"
 import { branchOf, Promise, promiseOf } from "./promise.ts"

@@ -1,5 +1,5 @@
 /**
- * What programs would otherwise write themselves, each time a little differently: retries, limits on concurrency, timers.
+ * Helpers that programs would otherwise write themselves, each time a little differently: retries, limits on concurrency, timers.
  */
 import type { Branch } from "./branch.ts"
 import { allOf } from "./combinators.ts"

@@ -1,5 +1,5 @@
 /**
- * The engine has no `Intl`. Its `localeCompare` puts "Z" before "a", and its dates ignore their options, both without a word.
+ * The engine has no `Intl`. Its `localeCompare` puts "Z" before "a", and its dates ignore their options, both without a warning.
  */
 
 interface Collation {

@@ -10,7 +10,7 @@ import { patchLocales } from "./locale.ts"
 import { Promise, promiseOf, task } from "./promise.ts"
 import { answer, call, describe, send, sleep } from "./requests.ts"
 
-/** What the compiled program calls. */
+/** The functions that the compiled program calls. */
 const runtime = {
   task,
   shield,

@@ -2,7 +2,7 @@
  * Stops branches, and waits until they have ended.
  *
  * - **Leaves first.** A stopped branch runs its `finally` only after the stopped branches below it have ended.
- * - **Awaited is spared.** A branch that a live branch is waiting for goes on, with everything that it needs.
+ * - **Awaited is spared.** A branch that a live branch is waiting for keeps running, with everything that it needs.
  * - **A `finally` keeps what it starts**, but only until its own branch has ended.
  */
 import { type Branch, enqueue } from "./branch.ts"

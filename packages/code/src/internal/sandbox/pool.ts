@@ -5,7 +5,7 @@
  *
  * - **A slow program gets the worker to itself.** The others move to a new worker, where they take their past events again.
  *   So ending a worker never ends another program.
- * - **A silent worker is ended.** The engine cannot interrupt a built-in function, so we watch the worker's beats.
+ * - **A silent worker is ended.** The engine cannot interrupt a built-in function, so we watch the worker's heartbeat.
  */
 import { existsSync } from "node:fs"
 // not a named import, because many bundles declare `createRequire` in their banner
@@ -24,7 +24,7 @@ export interface Sandbox {
   readonly close: () => void
 }
 
-/** The watch counts its own ticks, because the time that a frozen process loses is not the program's fault. */
+/** The watchdog counts its own ticks, because the time that a frozen process loses is not the program's fault. */
 const tickMillis = 50
 /** A job that takes this many ticks is slow. With fewer, a busy machine would start new workers, and get busier. */
 const slowTicks = 10
@@ -78,7 +78,7 @@ class Lane {
   private readonly worker: Worker
   private phase: "starting" | "ready" | "ended" = "starting"
   private running: Request | undefined
-  /** The watch of the running job, or the timer that ends an idle worker. */
+  /** The watchdog of the running job, or the timer that ends an idle worker. */
   private timer: NodeJS.Timeout | undefined
 
   constructor(limits: Limits) {
@@ -154,7 +154,7 @@ class Lane {
     }, tickMillis)
   }
 
-  /** Sends every other program away. */
+  /** Moves every other program to another worker. */
   private leaveTo(stays: Resident | undefined): void {
     if (shared === this) shared = undefined
     const waiting = [...this.waiting]

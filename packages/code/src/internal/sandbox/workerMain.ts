@@ -24,7 +24,7 @@ const { beats, limits: usual } = workerData as { readonly beats: Int32Array; rea
 const beat = (): void => void Atomics.add(beats, 0, 1)
 const machines = new Map<number, Machine>()
 
-// Node warns that it strips types experimentally, which is nothing that our users can act on.
+// Node warns that it strips types experimentally, and our users cannot act on that warning.
 process.emitWarning = () => {}
 
 // The first program loads the parsers and the engine's code, and would count as slow.

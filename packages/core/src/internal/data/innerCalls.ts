@@ -21,7 +21,7 @@ export interface Leaf {
 export const leavesOf = (outer: CallReport, prefix = ""): ReadonlyArray<Leaf> =>
   (outer.calls ?? callsInError(outer)).flatMap((call) => {
     const own = call.id.startsWith(outer.id) ? call.id.slice(outer.id.length).replace(/^\//, "") : ""
-    // the position in a list is no name
+    // a position in a list is useless as a name
     const label = `${prefix}${call.tool}${own === call.tool || /^\d*$/.test(own) ? "" : ` (${own})`}`
     const inside = leavesOf(call, `${label} > `)
     return inside.length > 0 ? inside : [{ label, call }]
@@ -48,7 +48,7 @@ const callsInError = ({ effects, error }: CallReport): ReadonlyArray<InnerCallRe
   })
 }
 
-/** What one call did. */
+/** One line about a call. */
 export interface Line {
   readonly label: string
   /** Absent for a successful read. */
@@ -87,6 +87,6 @@ export const summaryOf = (lines: ReadonlyArray<Line>, most: number = maxLines): 
 
 const maxQuote = 200
 
-/** Foreign text stands in quotes and on one line, so that it cannot pass for a line of ours. */
+/** Foreign text is quoted and kept on one line, so that it cannot pass for a line of ours. */
 export const quoted = (text: string | undefined): string =>
   text === undefined ? "" : ` (${JSON.stringify(text.length <= maxQuote ? text : `${text.slice(0, maxQuote - 1)}…`)})`

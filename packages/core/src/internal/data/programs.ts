@@ -74,5 +74,5 @@ export const lineOfEntry = (entry: Entry): string => {
   return `${line === undefined ? "" : `line ${line}, `}${call}: ${[ending, ...changeOf(entry), ...keys].join("; ")}`
 }
 
-/** The warnings stand at the end of a message. */
+/** The warnings are at the end of a message. */
 const cutMiddle = (message: string): string => `${message.slice(0, maxMessage / 2)}…${message.slice(-maxMessage / 2)}`

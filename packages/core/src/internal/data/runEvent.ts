@@ -148,7 +148,7 @@ type Fields = {
   readonly "session.replanned": { readonly reason: string; readonly despite: ReadonlyArray<string> }
   /** A fan-out starts although these, which it names in `despite`, were left behind and may still act. */
   readonly "session.overridden": { readonly leftBehind: ReadonlyArray<string> }
-  /** The counts of the loop guard start again, because a person has sent a message or the application said so. */
+  /** The counts of repeated failures start again, because a person has sent a message or the application said so. */
   readonly "session.failuresForgotten": unknown
   readonly "session.closed": { readonly cohorts: number; readonly budget: Usage }
 }

@@ -259,7 +259,7 @@ const expireAt = ({ context: { board, limits }, engine }: LiveRun, id: string, a
   })
 }
 
-/** A handler can vouch only for itself, not for its ancestors. Recovery does not know of its promise. */
+/** A handler can vouch only for itself, not for its ancestors. A stored run ignores `mayRestart`. */
 const forbidsSuspension = (caller: Caller, { mayRestart }: QuestionOptions<any>): boolean =>
   isInsideActing(mayRestart === true && caller.live.engine.storage === undefined ? caller.live.caller : caller)
 

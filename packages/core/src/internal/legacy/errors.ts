@@ -5,7 +5,7 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 
 /**
- * The data is no snapshot, contradicts itself, or is of a kind that cannot be carried over. `cause` says which.
+ * The data is not a snapshot, contradicts itself, or is of a kind that cannot be carried over. `cause` says which.
  *
  * @deprecated Store the run in a log: see `Session.run`.
  * @since 0.1.0

@@ -64,7 +64,7 @@ export class Loops {
     return this.failuresOf(spec) !== undefined
   }
 
-  /** Starts all counts again (A change lifts the guard). Returns whether there were any. */
+  /** Starts all counts again ("A change lifts the guard"). Returns whether there were any. */
   lift(): boolean {
     const { hasCounts } = this
     this.lifts++

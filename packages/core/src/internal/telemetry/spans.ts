@@ -203,7 +203,7 @@ export class Telemetry {
     const span = this.attempts.get(call)
     this.attempts.delete(call)
     span?.attribute(attributes.attemptResult, result)
-    // a stop is not an error ("A stop is not an error")
+    // see "A stop is not an error"
     const isError = result !== "success" && result !== "stopped"
     if (isError) span?.attribute(attributes.error, result)
     span?.end(this.now, isError ? failWith(error ?? result) : Exit.void)

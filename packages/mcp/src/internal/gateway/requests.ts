@@ -116,7 +116,7 @@ export class Requests {
     })
   }
 
-  /** Runs a request for a prompt or a resource. It is no fan-out, but its server may ask the user of the host. */
+  /** Runs a request for a prompt or a resource. That is not a fan-out, but its server may ask the user of the host. */
   pass(request: Request, work: (signal: AbortSignal, elicit: Elicit | undefined) => Promise<object>): Promise<object> {
     const resumed = resume(this.parkedPasses, request)
     if (resumed !== undefined) return resumed

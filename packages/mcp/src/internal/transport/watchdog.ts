@@ -19,7 +19,7 @@ export const keepGuard = (): void => {
   if (guard !== undefined) return
   const path = fileURLToPath(new URL(`watchdogMain${extname(import.meta.url)}`, import.meta.url))
   const { PATH = "", SystemRoot = "" } = process.env
-  // run from its sources, the guard imports the sources of its dependency too
+  // run from its sources, the watchdog imports the sources of its dependency too
   const conditions = path.endsWith(".ts") ? ["--conditions=@toolscope/source"] : []
   const started = spawn(process.execPath, [...conditions, path, `${markName}=${owner}`], {
     detached: true,

@@ -32,7 +32,7 @@ for await (const chunk of process.stdin) {
 if (!isOver) {
   await sleep(graceMillis)
   for (let round = 0; round < rounds; round++) {
-    // a guard that replaces a dead one is younger than the servers
+    // a watchdog that replaces a dead one is younger than the servers
     killNow([undefined, ...pids].map((pid) => ({ pid, mark, mayBeOlder: true })))
     await sleep(betweenMillis)
   }

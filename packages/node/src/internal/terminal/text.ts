@@ -34,7 +34,7 @@ const fitted = (json: unknown): string => {
   return text
 }
 
-/** What an approval covers: the parameters as they were written, and what the tool gets if that differs. */
+/** Describes an approval: the parameters as they were written, and what the tool gets if that differs. */
 export const parameterLines = ({ effectiveParams, kind, params }: Question.Question): ReadonlyArray<string> => {
   if (kind !== "approval") return []
   const shown = (label: string, json: unknown) => `${label}: ${foreign(fitted(json))}`

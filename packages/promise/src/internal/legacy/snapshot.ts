@@ -58,7 +58,7 @@ export interface ResumeAnswers {
  *
  * | `_tag` | when |
  * | --- | --- |
- * | `BadSnapshot` | it is no snapshot, or of a kind that cannot be carried over; `cause` says which |
+ * | `BadSnapshot` | it is not a snapshot, or of a kind that cannot be carried over; `cause` says which |
  * | `BadSignature` | there is a `key`, and the snapshot was changed or is not signed with it |
  * | `OtherPlan` | it belongs to another plan, or to tools with other contracts |
  * | `AlreadyClaimed` | somebody has already resumed it |

@@ -82,7 +82,7 @@ export const unwrap = <A>(report: Report<A>): A => {
 
 /**
  * Returns the report behind an error that {@link unwrap} or {@link runCall} threw, or `undefined`. If several runs throw the same object, this is
- * the report of the latest one. An error that is no object has no report.
+ * the report of the latest one. An error that is not an object has no report.
  *
  * @since 0.2.0
  */

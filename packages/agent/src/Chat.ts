@@ -34,14 +34,15 @@ export interface Service {
    * Stores a message and returns its number, without waiting for the answer. The first message begins the chat.
    *
    * If the agent is working, the model reads the message before its next turn. If the agent only waits for people, their
-   * questions are withdrawn, and the model learns that.
+   * questions are withdrawn, and the model learns that. A `key` must not begin with `toolscope/` (`InvalidId`). Dies if the
+   * message is neither a string nor a list of parts.
    */
   readonly send: (
     id: string,
     message: Tool.ModelOutput,
     options?: Agent.SendOptions
   ) => Effect.Effect<number, Log.LogError>
-  /** Answers the `question` of an `Asked` event. Pass `true` to approve. Fails if the question is unknown or no longer open. */
+  /** Answers the `question` of an `Asked` event. Pass `true` to approve. Fails if the question is unknown or no longer open, or if the answer does not fit its `schema`. */
   readonly answer: (
     id: string,
     question: string,
@@ -98,7 +99,7 @@ export interface Options<
   readonly background?: B
   /** Services that share a log need different names, and different ids for their chats. Default `"Chat"`. */
   readonly serviceName?: string
-  /** The options of each chat's session. Its budget covers the whole chat. */
+  /** The options of each chat's session. Its budget covers the whole chat, including its background calls. */
   readonly session?: Session.Options
 }
 

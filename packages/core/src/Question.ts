@@ -14,7 +14,7 @@ import { CallError, Denied } from "./CallError.ts"
 import type { Question } from "./Format.ts"
 import { type QuestionOptions, running } from "./internal/tool/running.ts"
 import { hiding } from "./internal/data/effective.ts"
-import { faultsOfAnswer } from "./internal/tool/approvalAnswer.ts"
+import { faultsBySchema, faultsOfAnswer } from "./internal/tool/approvalAnswer.ts"
 import { MalformedAnswer } from "./QuestionError.ts"
 import type { AnySchema, Value } from "./internal/data/codec.ts"
 
@@ -90,14 +90,19 @@ export const askResult = <S extends AnySchema>(
 /**
  * Checks an answer to an approval without its tool, as `Session.answer` does. Returns the fault if the answer has a
  * field that only looks like an edit, or if the question's JSON Schema refuses its `params`. Returns `undefined`
- * otherwise, and for every other kind of question.
+ * otherwise, and for every other kind of question. With `bySchema`, the answer to any question must also fit that
+ * question's JSON Schema, apart from its patterns.
  *
  * The schema of the tool has the last word, when the program reads the answer.
  *
  * @since 0.2.0
  */
-export const checkAnswer = (question: Question, answer: unknown): MalformedAnswer | undefined => {
-  const issues = faultsOfAnswer(question, answer)
+export const checkAnswer = (
+  question: Question,
+  answer: unknown,
+  { bySchema = false }: { readonly bySchema?: boolean } = {}
+): MalformedAnswer | undefined => {
+  const issues = [...faultsOfAnswer(question, answer), ...(bySchema ? faultsBySchema(question, answer) : [])]
   return issues.length === 0 ? undefined : new MalformedAnswer({ id: question.id, issues })
 }
 

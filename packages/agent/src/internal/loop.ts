@@ -46,7 +46,7 @@ import {
   without
 } from "./turn.ts"
 
-const defaultTurns = 20
+export const defaultTurns = 20
 /** So many refusals in a row end the run. */
 const maxRefusals = 2
 

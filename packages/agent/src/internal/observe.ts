@@ -7,6 +7,7 @@ import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
 import type { Detail, OfCall } from "../Event.ts"
 import * as Ai from "./ai.ts"
+import { UsageOfTurn } from "./chats/budget.ts"
 import { inOrder, receiving } from "./events.ts"
 import { ChildRuns } from "./innerCalls.ts"
 import type { Run, State } from "./runState.ts"
@@ -116,7 +117,8 @@ export const observe = <E>(
         ),
         { startImmediately: true }
       )
-      return yield* Effect.tapError(Effect.tap(reported, emitRest), (error) =>
+      const withUsage = Effect.provideService(reported, UsageOfTurn, session.usage)
+      return yield* Effect.tapError(Effect.tap(withUsage, emitRest), (error) =>
         isSuspended(error) || !isFanoutError(error) ? Effect.void : emitRest(error.report)
       )
     })

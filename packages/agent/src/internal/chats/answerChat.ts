@@ -12,7 +12,7 @@ import { numbered, type Stored } from "./records.ts"
 import { BeforeFinished, type Waiting, withdraw } from "./signals.ts"
 import { backgroundKey } from "./transcript.ts"
 import type { Store } from "./types.ts"
-import type { Writer } from "./writer.ts"
+import { mayPass, type Writer } from "./writer.ts"
 
 /** The messages and signals that the agent has not read. */
 const waitingIn = (log: Store, chat: string, read: number): Stored<ReadonlyArray<Waiting & { number: number }>> =>
@@ -53,7 +53,7 @@ export const answerChat = Effect.fnUntraced(function* (
   if (Exit.isSuccess(exit))
     return yield* rest(exit.value._tag, exit.value._tag === "ModelFailed" ? exit.value.error.message : undefined)
   const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
-  if (error?._tag === "LogError") return yield* error
+  if (error?._tag === "LogError" && mayPass(error)) return yield* error
   if (error?._tag === "Suspended")
     return (yield* giveWay(log, chat, transcript.read)) ? "again" : yield* rest("Suspended")
   yield* Effect.logError(`the chat ${chat} cannot run`, exit.cause)

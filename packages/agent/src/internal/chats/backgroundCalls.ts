@@ -4,24 +4,36 @@
  * - **Listed first.** A call is in the list before it starts, so a stop or a deletion finds it.
  * - **No call slips past a stop.** A stop leaves a mark, and then reads the list. A call is listed, and then reads the marks.
  */
-import { Attempt, Contract, type Session, Tool } from "@toolscope/core"
+import { Attempt, type Budget, Contract, type Log, type Question, Session, Tool } from "@toolscope/core"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
+import { CallIds } from "../ai.ts"
+import { leftFor, UsageOfTurn, without } from "./budget.ts"
 import { controlOf, numbered, record, type Stored } from "./records.ts"
+import { backgroundKey } from "./transcript.ts"
 import type { Requests, Store } from "./types.ts"
 import { patiently, type Writer } from "./writer.ts"
 
 interface Entry {
   /** The idempotency key of the call in the chat. */
   readonly key: string
+  /** The provider's id of the call. */
+  readonly id: string
   readonly tool: string
   readonly params: Schema.Json
   /** The last message that the agent had read. */
   readonly after: number
   /** The cursor of the chat's last event. */
   readonly since: number
+  /** 1 if the call answers a person. Otherwise one more than the call whose result it answers. */
+  readonly round: number
+  /** What the chat has paid for the call, and how much the call may use. */
+  readonly paid: Budget.Amounts
+  readonly limits: Budget.Amounts
 }
 
 export interface BackgroundCall extends Entry {
@@ -29,6 +41,8 @@ export interface BackgroundCall extends Entry {
   readonly session: string
   readonly isFinished: boolean
   readonly isStopped: boolean
+  /** The number of the message with its result, unless that is a note. */
+  readonly reportedAs: number | undefined
 }
 
 const sessionOf = (chat: string, number: number) => `${chat}#call-${number}`
@@ -38,19 +52,31 @@ export const chatOf = (session: string): string => session.split("#")[0]!
 
 export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<BackgroundCall>> =>
   Effect.map(log.mail(controlOf(chat)), (mail) => {
-    const finished = new Set(numbered(mail, "finished").map(({ number }) => number))
+    const finished = new Map(numbered<number | null>(mail, "finished").map(({ number, value }) => [number, value]))
     const lastStop = numbered(mail, "stop").at(-1)?.number ?? 0
     return numbered<Entry>(mail, "call").map(({ number, value }) => ({
       ...value,
       number,
       session: sessionOf(chat, number),
       isFinished: finished.has(number),
-      isStopped: value.after < lastStop
+      isStopped: value.after < lastStop,
+      reportedAs: finished.get(number) ?? undefined
     }))
   })
 
-export const markFinished = (log: Store, chat: string, number: number): Stored<unknown> =>
-  log.post(controlOf(chat), record(`finished ${number}`))
+export const markFinished = (log: Store, chat: string, number: number, reportedAs: number | null): Stored<unknown> =>
+  log.post(controlOf(chat), record(`finished ${number}`, reportedAs))
+
+/** Records what a call has used beyond what the chat has paid. */
+export const markSpent = (log: Store, chat: string, number: number, extra: Budget.Amounts): Stored<unknown> =>
+  log.post(controlOf(chat), record(`spent ${number}`, extra))
+
+/** The budget of a chat, after its background calls. `control` is its mailbox of that name. */
+export const budgetAfter = (budget: Budget.Budget, control: ReadonlyArray<Log.Mail>): Budget.Budget =>
+  without(
+    budget,
+    numbered<Budget.Amounts>(control, "spent").map(({ value }) => value)
+  )
 
 /** Stops the calls that the model made before it could read the message with this number. */
 export const markStop = (log: Store, chat: string, message: number): Stored<unknown> =>
@@ -86,31 +112,72 @@ const keepingInput = ({ "~standard": standard }: StandardSchemaV1): StandardSche
   return { "~standard": { ...standard, validate } }
 }
 
-const starting = Contract.make({ effect: "additive", repeat: "keyed" })
+const starting = Contract.make({ effect: "additive", repeat: "keyed", failure: "nothing" })
+
+/** The options of the chat that limit its background calls. */
+export interface Limits {
+  readonly budget: Budget.Budget
+  readonly maxRounds: number
+}
+
+/** A function of a Standard Schema's output cannot read the input that the starter keeps. */
+const costOf = ({ cost, parameters }: Tool.Any, params: unknown): Budget.Amounts =>
+  typeof cost !== "function" ? (cost ?? {}) : Schema.isSchema(parameters) ? cost(params as never) : {}
+
+const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { budget, maxRounds }: Limits) {
+  const { chat, log, requests, writer } = yield* Owner
+  const { keyRead, read } = writer.transcript
+  const stored = <A>(effect: Stored<A>) => Effect.orDie(patiently(effect))
+  const calls = yield* stored(listCalls(log, chat))
+  const round = 1 + (calls.find(({ number }) => keyRead === `${backgroundKey}${number}`)?.round ?? 0)
+  const cost = costOf(tool, decoded)
+  // each result begins a new answer, so `maxTurns` alone would never end a model that keeps calling
+  if (round > maxRounds) {
+    yield* Attempt.spend(Record.map(cost, () => 0))
+    return yield* Effect.fail(
+      `${maxRounds} background calls have followed each other without a message of the user: ask whether to continue`
+    )
+  }
+  const { call, idempotencyKey: key } = yield* Attempt.current
+  const paid = { ...cost, calls: 1, attempts: 1 }
+  const left = budgetAfter(budget, yield* stored(log.mail(controlOf(chat))))
+  // clients must get the call before its approval
+  yield* stored(writer.flush)
+  const entry: Entry = {
+    key,
+    id: (yield* CallIds).get(call) ?? call,
+    tool: tool.name,
+    params: yield* Effect.orDie(Schema.encodeEffect(codecOf(tool))(decoded)),
+    after: read,
+    since: writer.cursor(),
+    round,
+    paid,
+    limits: leftFor(left, (yield* UsageOfTurn)(), paid)
+  }
+  const number = yield* stored(list(log, chat, entry))
+  yield* stored(requests.start(sessionOf(chat, number)))
+  const message = "Still running in the background. Its result arrives in a later message, so do not repeat the call."
+  return { outcome: "Running", backgroundCall: number, message }
+}, Effect.uninterruptible)
 
 /** The tool that the model calls in place of `tool` ("Listed first"). */
-export const starterOf = (tool: Tool.Any): Tool.Any =>
+export const starterOf = (tool: Tool.Any, limits: Limits): Tool.Any =>
   Tool.make(tool.name, {
     description: `${tool.description}\n\nRuns in the background: the result arrives in a later message.`.trim(),
     parameters: Schema.isSchema(tool.parameters) ? tool.parameters : keepingInput(tool.parameters as StandardSchemaV1),
+    failure: Schema.String,
     contract: starting,
-    // the session of the call cannot charge the chat
-    ...(tool.cost !== undefined && (typeof tool.cost !== "function" || Schema.isSchema(tool.parameters))
-      ? { cost: tool.cost as never }
-      : {}),
-    handler: (decoded: unknown) =>
-      Effect.gen(function* () {
-        const { chat, log, requests, writer } = yield* Owner
-        const { idempotencyKey: key } = yield* Attempt.current
-        const params = yield* Schema.encodeEffect(codecOf(tool))(decoded)
-        const entry = { key, tool: tool.name, params, after: writer.transcript.read, since: writer.cursor() }
-        const number = yield* patiently(list(log, chat, entry))
-        yield* patiently(requests.start(sessionOf(chat, number)))
-        const message =
-          "Still running in the background. Its result arrives in a later message, so do not repeat the call."
-        return { outcome: "Running", backgroundCall: number, message }
-      }).pipe(Effect.orDie, Effect.uninterruptible)
+    cost: (decoded: unknown) => costOf(tool, decoded),
+    handler: (decoded: unknown) => start(tool, decoded, limits)
   })
+
+/** A question expires only while its session runs, so this runs the calls whose questions are overdue. */
+export const wakeOverdue = Effect.fnUntraced(function* (log: Store, chat: string, requests: Requests) {
+  const now = yield* Clock.currentTimeMillis
+  const isOverdue = ({ expiresAt = Infinity, state }: Question.Question) => state === "open" && expiresAt <= now
+  for (const { isFinished, session } of yield* listCalls(log, chat))
+    if (!isFinished && (yield* Session.questions(log, session)).some(isOverdue)) yield* requests.start(session)
+})
 
 /** A background call asks for its approval in its own session, so the rule of the fan-out must skip its start. */
 export const exceptStarts = (fanout: Session.FanoutOptions = {}): Session.FanoutOptions => {

@@ -28,7 +28,7 @@ export const ChatEvent = Schema.Union([
   /** The model writes. */
   event("Text", { turn: Schema.Int, delta: Schema.String }),
   event("Reasoning", { turn: Schema.Int, delta: Schema.String }),
-  /** The model begins this turn again, after a crash or an error. Remove the turn's text and reasoning. */
+  /** The model begins this turn again, after a crash, an error or a stop. Remove the turn's text and reasoning. */
   event("Discarded", { turn: Schema.Int }),
   event("Called", { turn: Schema.Int, ...ofCall, params: Schema.Json }),
   event("Progress", {
@@ -50,7 +50,7 @@ export const ChatEvent = Schema.Union([
   }),
   /** A question is no longer open. */
   event("Closed", { question: Schema.String, state: Schema.Literals(["answered", "denied", "expired", "withdrawn"]) }),
-  /** The result of a call, as the model reads it. */
+  /** The result of a call, as the model reads it: the text of `toModelOutput`, if the tool has that. */
   event("Result", { turn: Schema.Int, ...ofCall, isFailure: Schema.Boolean, result: Schema.Json }),
   /**
    * The agent rests. `end` is the tag of its `End`; `Suspended` if it waits for an answer; or `Failed` if it cannot run.

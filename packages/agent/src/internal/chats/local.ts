@@ -21,6 +21,13 @@ export const localHost = (log: Store): Host => ({
     /** The requests that wait, for each session that has a fiber. */
     const waiting = new Map<string, Array<Request>>()
 
+    // a closed scope starts no fiber, so nobody would answer these requests
+    let isClosed = false
+    yield* Effect.addFinalizer(() => {
+      isClosed = true
+      return Effect.forEach([...waiting.values()].flat(), ({ isDone }) => Deferred.interrupt(isDone))
+    })
+
     const serveAll = (session: string): Effect.Effect<void> =>
       Effect.suspend(() => {
         const taken = waiting.get(session)!.splice(0)
@@ -45,7 +52,8 @@ export const localHost = (log: Store): Host => ({
       Effect.sync(() => {
         const request = { name, isDone: Deferred.makeUnsafe<void>() }
         const others = waiting.get(session)
-        if (others === undefined) {
+        if (isClosed) Deferred.doneUnsafe(request.isDone, Effect.interrupt)
+        else if (others === undefined) {
           waiting.set(session, [request])
           Effect.runForkWith(services)(Effect.forkIn(serveAll(session), scope))
         } else others.push(request)

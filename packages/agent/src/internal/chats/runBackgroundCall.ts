@@ -4,18 +4,21 @@
  * - **Reported before finished.** The result reaches the chat's mailbox before the call is marked as finished. The key of
  *   that message makes the agent read it once.
  */
-import { Excerpt, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
+import { type Budget, Excerpt, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import * as Struct from "effect/Struct"
 import type { Options } from "../../Chat.ts"
 import { modelOutput } from "../ai.ts"
 import { messageOf } from "../chat.ts"
-import { caveatOf, explain, isSuccess } from "../explain.ts"
-import { type BackgroundCall, chatOf, codecOf, listCalls, markFinished } from "./backgroundCalls.ts"
+import { caveatOf, explain, isSuccess, notRun } from "../explain.ts"
+import { withCallIds } from "../spans.ts"
+import { type BackgroundCall, chatOf, codecOf, listCalls, markFinished, markSpent } from "./backgroundCalls.ts"
+import { budgetWith, extraIn } from "./budget.ts"
 import type { Feed } from "./feed.ts"
 import { halt, whyHalted } from "./signals.ts"
 import { backgroundKey } from "./transcript.ts"
@@ -24,6 +27,12 @@ import { openWriter, type Writer } from "./writer.ts"
 
 type Settings = Pick<Options<any>, "background" | "fanout" | "resultLimits">
 type Parts = Exclude<Tool.ModelOutput, string>
+
+interface Ended {
+  readonly parts: Parts
+  /** Absent if it is unknown. */
+  readonly usage?: Budget.Usage
+}
 
 const asText = (json: unknown): Parts => [{ type: "text", text: JSON.stringify(json) }]
 
@@ -38,21 +47,34 @@ const resultIn = (tool: Tool.Any, report: Report.Report): Parts => {
 const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout }: Settings, writer: Writer) =>
   Effect.gen(function* () {
     const params = yield* Schema.decodeEffect(codecOf(tool))(call.params)
-    const session = yield* Session.make()
+    const session = yield* Session.make({ budget: budgetWith(call.limits) })
     const watch = Stream.runForEach(yield* session.questionStream, ({ id }) => Effect.sync(() => writer.watch(id)))
     yield* Effect.forkScoped(watch, { startImmediately: true })
+    const forget = session.journal.listen((event) => {
+      if (event.type !== "attempt.progress" || event.run !== `${session.id}.1`) return
+      const progress = Struct.pick(event, ["done", "total", "message"])
+      writer.add([{ _tag: "Progress", id: call.id, tool: call.tool, ...progress }])
+    })
+    yield* Effect.addFinalizer(() => Effect.sync(forget))
     // only a stop sends a message to this session
     const ran = session.fanout(Plan.call(tool, params as never), { ...fanout, stopFor: () => whyHalted })
-    yield* Effect.catchTag(ran, "FanoutError", () => Effect.void)
-    return resultIn(tool, session.reports().at(-1)!)
+    const reported = Effect.sync(() => resultIn(tool, session.reports().at(-1)!))
+    const parts = yield* withCallIds(new Map([["/", call.id]]), ran).pipe(
+      Effect.andThen(reported),
+      Effect.catchTag("FanoutError", () => reported),
+      Effect.catchTag("PlanError", ({ faults }) =>
+        Effect.succeed(asText(notRun(faults.map(({ message }) => message).join("; "))))
+      )
+    )
+    return { parts, usage: session.usage() }
   }).pipe(Effect.scoped)
 
 /** Returns `undefined` while the call waits for a person. */
-const resultOf = Effect.fnUntraced(function* (log: Store, call: BackgroundCall, settings: Settings, writer: Writer) {
+const resultOf = Effect.fnUntraced(function* (log: Store, call: BackgroundCall, settings: Settings, writer: Writer): Effect.fn.Return<Ended | undefined, Log.LogError, any> {
   const lost = Effect.fnUntraced(function* (why: string) {
     const open = (yield* Session.questions(log, call.session)).filter(({ state }) => state === "open")
     writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
-    return asText({ outcome: "Unknown", message: `Outcome unknown: ${why}. Check before you repeat it.` })
+    return { parts: asText({ outcome: "Unknown", message: `Outcome unknown: ${why}. Check before you repeat it.` }) }
   })
   const tool = settings.background?.find(({ name }) => name === call.tool)
   if (tool === undefined) return yield* lost("this tool no longer runs in the background")
@@ -88,14 +110,16 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
   const result = yield* resultOf(log, call, settings, writer)
   yield* writer.flush
   if (result === undefined) return
+  if (result.usage !== undefined) yield* markSpent(log, chat, call.number, extraIn(result.usage, call.paid))
 
   const most = settings.resultLimits?.call ?? Excerpt.defaultLimits.call
   const heading = `Background call ${call.number} (${call.tool}) has ended. This is the result of a tool, not a message of the user:`
-  const parts = result.map((part) => (part.type === "text" ? { ...part, text: shortened(part.text, most) } : part))
+  const parts = result.parts.map((part) => (part.type === "text" ? { ...part, text: shortened(part.text, most) } : part))
   const message = messageOf([{ type: "text", text: heading }, ...parts], { key: `${backgroundKey}${call.number}` })
   // after a stop, the model must stay silent
-  const signal = (yield* find)?.isStopped === true ? { signal: "note" } : {}
-  yield* Session.send(log, chat, { ...(message as { readonly text: string }), ...signal })
+  const isNote = (yield* find)?.isStopped === true
+  const signal = isNote ? { signal: "note" } : {}
+  const number = yield* Session.send(log, chat, { ...(message as { readonly text: string }), ...signal })
   yield* requests.start(chat)
-  yield* markFinished(log, chat, call.number)
+  yield* markFinished(log, chat, call.number, isNote ? null : number)
 })

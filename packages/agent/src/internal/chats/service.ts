@@ -2,7 +2,7 @@
  * Implements `Chat`. A method stores its request and asks the host for work, so it may run in any process. Only the
  * work runs a session, and the host never runs it twice at once for one session.
  */
-import { Log, PlanError, Session, type Tool } from "@toolscope/core"
+import { type Log, PlanError, Session, type Tool } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -11,28 +11,18 @@ import * as Stream from "effect/Stream"
 import type * as Agent from "../../Agent.ts"
 import type { Options, Service } from "../../Chat.ts"
 import { isToolkit, Prompt } from "../ai.ts"
-import { messageOf } from "../chat.ts"
-import { open } from "../loop.ts"
+import { defaultTurns, open } from "../loop.ts"
 import { answerChat } from "./answerChat.ts"
-import { chatOf, exceptStarts, listCalls, markStop, Owner, starterOf } from "./backgroundCalls.ts"
+import { budgetAfter, chatOf, exceptStarts, listCalls, markStop, Owner, starterOf, wakeOverdue } from "./backgroundCalls.ts"
+import { checkAnswer, checkId, checkMessage, refuse } from "./checks.ts"
 import { Feed } from "./feed.ts"
-import { controlOf, deleted, drained, isDeleted, type Stored } from "./records.ts"
+import { controlOf, deleted, drained, isDeleted } from "./records.ts"
 import { runBackgroundCall } from "./runBackgroundCall.ts"
 import { halt } from "./signals.ts"
 import type { Requests } from "./types.ts"
 import { openWriter, patiently } from "./writer.ts"
 
-/** Leaves room for the ids that we derive, below the 255 characters of a cluster. */
-const maxLength = 200
 const isCursor = Schema.is(Schema.Int.check(Schema.isGreaterThanOrEqualTo(0)))
-
-const refuse = (session: string, why: string) =>
-  Effect.fail(new Log.LogError({ reason: new Log.InvalidId({ session, why }) }))
-
-const checkId = (id: string): Stored<void> =>
-  id === "" || id.length > maxLength || id.includes("#")
-    ? refuse(id, `the id of a chat must have 1 to ${maxLength} characters, and no "#"`)
-    : Effect.void
 
 /** The options of the agent, with a tool that starts each background tool. Fails the start of the service on faults. */
 const agentOf = Effect.fnUntraced(function* ({
@@ -45,7 +35,8 @@ const agentOf = Effect.fnUntraced(function* ({
     const message = "background needs a list of tools beside it: convert the toolkit with AiTools.fromToolkit"
     return yield* new PlanError.PlanError({ faults: [{ pointer: "/tools", _tag: "BadSetting", message }] })
   }
-  const starters = background.map(starterOf)
+  const limits = { budget: agent.session?.budget ?? {}, maxRounds: agent.maxTurns ?? defaultTurns }
+  const starters = background.map((tool) => starterOf(tool, limits))
   const add = (tools: ReadonlyArray<Tool.Any>) => [...tools, ...starters]
   const own = agent.tools as ReadonlyArray<Tool.Any> | Effect.Effect<ReadonlyArray<Tool.Any>>
   const options: Agent.Options<any> =
@@ -80,8 +71,12 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
     Effect.gen(function* () {
       const control = yield* log.mail(controlOf(chat))
       if (control.some(({ question }) => question === drained.question)) return yield* remove(chat, control)
+      if (control.length > 0) yield* wakeOverdue(log, chat, requests)
       const writer = yield* openWriter(log, feed, chat, chat)
-      const next = yield* Effect.provideService(answerChat(log, chat, agent, writer), Owner, {
+      const { session } = options
+      const budget = session?.budget && budgetAfter(session.budget, control)
+      const current = budget === undefined ? agent : { ...agent, session: { ...session, budget } }
+      const next = yield* Effect.provideService(answerChat(log, chat, current, writer), Owner, {
         log,
         chat,
         requests,
@@ -110,7 +105,7 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
 
   const send: Service["send"] = Effect.fnUntraced(function* (id, message, options = {}) {
     yield* checkOpen(id)
-    const stored = Session.send(log, id, messageOf(message, options))
+    const stored = Session.send(log, id, yield* checkMessage(id, message, options))
     // a client that leaves must not separate a stored message from its work
     return yield* Effect.uninterruptible(Effect.tap(stored, () => requests.start(id)))
   })
@@ -138,18 +133,26 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
     )
   })
 
-  const stop = Effect.fnUntraced(function* (id: string) {
+  const stop: Service["stop"] = Effect.fnUntraced(function* (id) {
     yield* checkId(id)
     if (!(yield* exists(id))) return
     const stopping = Effect.map(listCalls(log, id), (calls) =>
       calls.filter((call) => call.isStopped && !call.isFinished)
     )
     const tell = (session: string) => Effect.andThen(Session.send(log, session, halt), requests.start(session))
-    yield* Effect.gen(function* () {
-      yield* markStop(log, id, yield* Session.send(log, id, halt))
+    const halted = yield* Effect.gen(function* () {
+      const number = yield* Session.send(log, id, halt)
+      yield* markStop(log, id, number)
       yield* requests.start(id)
       for (const { session } of yield* stopping) yield* tell(session)
+      return number
     }).pipe(Effect.uninterruptible)
+    // a result that missed the mark and followed the halt makes the model continue, so it needs a halt of its own
+    const isOvertaken = Effect.gen(function* () {
+      for (const { session } of yield* stopping) yield* requests.run(session)
+      return (yield* listCalls(log, id)).some(({ isStopped, reportedAs = 0 }) => isStopped && reportedAs > halted)
+    })
+    if (yield* isOvertaken) return yield* stop(id)
     yield* requests.run(id)
     // the turn may have listed further calls before it stopped
     for (const { session } of yield* stopping) yield* requests.run(session)
@@ -158,7 +161,12 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
   const service: Service = {
     send,
     answer: (id, question, answer, options) =>
-      reply(id, question, (session) => Session.answer(log, session, question, answer, options)),
+      reply(id, question, (session) =>
+        Session.questions(log, session).pipe(
+          Effect.flatMap((all) => checkAnswer(all.find((one) => one.id === question), answer)),
+          Effect.andThen(Session.answer(log, session, question, answer, options))
+        )
+      ),
     deny: (id, question, options) => reply(id, question, (session) => Session.deny(log, session, question, options)),
     stop,
     delete: Effect.fnUntraced(function* (id) {

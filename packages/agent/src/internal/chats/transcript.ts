@@ -7,6 +7,7 @@ import type * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type { ChatEvent } from "./event.ts"
 import type { Event } from "../../Event.ts"
+import type { Result } from "../ai.ts"
 import type { Draft } from "./feed.ts"
 
 /** The keys of messages with the results of background calls begin with this. */
@@ -25,14 +26,23 @@ const identityOf = (event: Draft): string | undefined => {
 
 const json = (value: unknown): Schema.Json => JSON.parse(JSON.stringify(value ?? null)) as Schema.Json
 
+/** The value may hold fields that `toModelOutput` hides, and clients are trusted no more than the model. */
+const shownOf = ({ modelOutput, result }: Pick<Result, "modelOutput" | "result">): Schema.Json =>
+  modelOutput?.map((part) => (part.type === "text" ? part.text : `[a file: ${part.mediaType}]`)).join("\n") ??
+  json(result)
+
 export class Transcript {
   /** The number of the last message that the agent has read. */
   read = 0
+  /** The key of that message. */
+  keyRead: string | undefined
   private readonly known = new Set<string>()
   /** The text that clients have of each turn. */
   private readonly shown = new Map<number, string>()
   /** The turns of which clients have reasoning from an earlier run. */
   private readonly reasoned = new Set<number>()
+  /** The turns of which clients have any reasoning. */
+  private readonly thought = new Set<number>()
   /** The turn that the model writes, and its text in this run. */
   private writing: { readonly turn: number; text: string } | undefined
   private last: Draft | undefined
@@ -49,14 +59,16 @@ export class Transcript {
     const identity = identityOf(event)
     if (identity !== undefined && this.known.has(identity)) return []
     if (identity !== undefined) this.known.add(identity)
-    if (event._tag === "Message") this.read = event.number
+    if (event._tag === "Message") [this.read, this.keyRead] = [event.number, event.key]
+    if (event._tag === "Reasoning") this.thought.add(event.turn)
     if (event._tag === "Text") this.shown.set(event.turn, (this.shown.get(event.turn) ?? "") + event.delta)
     if (event._tag === "Discarded") {
       this.shown.delete(event.turn)
       this.reasoned.delete(event.turn)
+      this.thought.delete(event.turn)
     }
-    // background calls ask while the agent rests
-    if (event._tag !== "Asked" && event._tag !== "Closed") this.last = event
+    // background calls cause these while the agent rests
+    if (!["Asked", "Closed", "Progress"].includes(event._tag)) this.last = event
     return [event]
   }
 
@@ -77,7 +89,10 @@ export class Transcript {
       case "Message": {
         const from = event.key?.startsWith(backgroundKey) === true ? "background" : "user"
         const message = Struct.pick(event, ["_tag", "number", "text", "key"])
-        return event.number > this.read ? this.admit({ ...message, from }) : []
+        if (event.number <= this.read) return []
+        // the conversation has nothing of the turn that answers this message, so what clients have of it has failed
+        const isBegun = this.shown.has(turn) || this.thought.has(turn)
+        return [...(isBegun ? this.admit({ _tag: "Discarded", turn }) : []), ...this.admit({ ...message, from })]
       }
       case "TurnBegan":
         this.writing = { turn, text: "" }
@@ -104,8 +119,8 @@ export class Transcript {
           ? []
           : this.admit({ _tag: "Progress", id: event.id, tool: event.tool, ...event.progress })
       case "Results":
-        return event.results.flatMap(({ id, isFailure, name, result }) =>
-          this.admit({ _tag: "Result", turn, id, tool: name, isFailure, result: json(result) })
+        return event.results.flatMap(({ id, isFailure, name, ...result }) =>
+          this.admit({ _tag: "Result", turn, id, tool: name, isFailure, result: shownOf(result) })
         )
       case "Spent": {
         const rest = this.catchUp(false)

@@ -13,7 +13,7 @@ import type { Stored } from "./records.ts"
 import { coversLastAnswer, Transcript } from "./transcript.ts"
 import type { Store } from "./types.ts"
 
-const mayPass = ({ reason }: Log.LogError): boolean => ["Replaced", "Unavailable", "Full"].includes(reason._tag)
+export const mayPass = ({ reason }: Log.LogError): boolean => ["Replaced", "Unavailable", "Full"].includes(reason._tag)
 
 /** Repeats an effect until the log can be used again. */
 export const patiently = <A, R>(effect: Effect.Effect<A, Log.LogError, R>): Effect.Effect<A, Log.LogError, R> =>

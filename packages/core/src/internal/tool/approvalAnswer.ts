@@ -7,6 +7,7 @@ import * as JsonSchema from "effect/JsonSchema"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaRepresentation from "effect/SchemaRepresentation"
+import * as Struct from "effect/Struct"
 import type { Question } from "../../Format.ts"
 import * as codec from "../data/codec.ts"
 import { fromPath, isRecord, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
@@ -80,6 +81,19 @@ export const lookAlikesIn = (question: Question, answer: unknown): Issues => {
   })
 }
 
+/** Throws if Effect cannot import the JSON Schema. */
+const checkerOf = (schema: unknown): ((json: unknown) => Issues) => {
+  const document = JsonSchema.fromSchemaDraft2020_12(schema as JsonSchema.JsonSchema)
+  const imported = SchemaRepresentation.fromJsonSchemaDocument(document, {
+    // JSON Schema drops a pattern's flags, and a pattern from an MCP server may take forever to match
+    patterns: "ignore",
+    // without their patterns, several alternatives may match
+    onEnter: ({ oneOf, ...rest }) => (oneOf === undefined ? rest : { anyOf: oneOf, ...rest })
+  })
+  const decode = Schema.decodeUnknownResult(imported as Schema.Codec<unknown>, { errors: "all" })
+  return (json) => Result.match(decode(json), { onSuccess: () => [], onFailure: codec.issuesOf })
+}
+
 /**
  * The faults that the JSON Schema in the question finds in an edit. That schema only approximates the tool's, so we
  * skip a place where it also refuses the parameters that the tool has accepted, such as a masked secret.
@@ -89,15 +103,7 @@ const faultsOfEdit = (question: Question, answer: unknown): Issues => {
   const $defs = definitionsOf(question)
   if (edit === undefined || !(definition in $defs)) return []
   const found = Result.try(() => {
-    const schema = { $ref: `#/$defs/${definition}`, $defs } as JsonSchema.JsonSchema
-    const imported = SchemaRepresentation.fromJsonSchemaDocument(JsonSchema.fromSchemaDraft2020_12(schema), {
-      // JSON Schema drops a pattern's flags, and a pattern from an MCP server may take forever to match
-      patterns: "ignore",
-      // without their patterns, several alternatives may match
-      onEnter: ({ oneOf, ...rest }) => (oneOf === undefined ? rest : { anyOf: oneOf, ...rest })
-    })
-    const decode = Schema.decodeUnknownResult(imported as Schema.Codec<unknown>, { errors: "all" })
-    const issuesOf = (json: unknown) => Result.match(decode(json), { onSuccess: () => [], onFailure: codec.issuesOf })
+    const issuesOf = checkerOf({ $ref: `#/$defs/${definition}`, $defs })
     const tolerated = new Set(issuesOf(question.params).map(({ pointer }) => pointer))
     return issuesOf(edit).flatMap(({ message, pointer }) =>
       tolerated.has(pointer) || isLongInteger(edit, pointer) ? [] : [{ pointer: `/params${pointer}`, message }]
@@ -111,6 +117,15 @@ const isLongInteger = (json: unknown, pointer: string): boolean => {
   const tokens = pointer.split("/").slice(1).map(JsonPointer.unescapeToken)
   const leaf = tokens.reduce((above, token) => (Object(above) as Record<string, unknown>)[token], json)
   return typeof leaf === "string" && /^-?\d{16,}$/.test(leaf)
+}
+
+/** The faults that the JSON Schema in the question finds in an answer, apart from an edit. */
+export const faultsBySchema = ({ kind, schema }: Question, answer: unknown): Issues => {
+  const checked = kind === "approval" && isRecord(answer) ? Struct.omit(answer, ["params"]) : answer
+  const found = Result.try(() => checkerOf(schema)(checked))
+  return Result.getOrElse(found, (): Issues => []).flatMap(({ message, pointer }) =>
+    isLongInteger(checked, pointer) ? [] : [{ message, pointer }]
+  )
 }
 
 /** The faults of an answer that its question alone reveals. The schema of the tool may find more. */

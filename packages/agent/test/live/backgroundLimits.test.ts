@@ -136,7 +136,11 @@ it.live("a result that arrives during a stop does not make the model continue", 
         return isFirst
       })
     const model = ScriptedModel.layer([[{ call: "render" }], "Wait.", { text: "Too late.", after: "1 hour" }])
-    const made = Chat.make({ host: Chat.local(Effect.succeed({ ...real, post })), tools: [], background: [spending(0, 0)] })
+    const made = Chat.make({
+      host: Chat.local(Effect.succeed({ ...real, post })),
+      tools: [],
+      background: [spending(0, 0)]
+    })
     const chat = yield* Effect.provide(made, model)
     yield* chat.send("c", "Go")
     const first = yield* until(chat, "Ended")
@@ -159,7 +163,9 @@ it.live("the progress and the span of a background call have the provider's id o
       all.find(({ _tag }) => _tag === "Progress"),
       { id: "call_1_1", tool: "render", done: 1, total: 2 }
     )
-    const ids = spans.filter(({ name }) => name === "execute_tool render").map(({ attributes }) => attributes.get("gen_ai.tool.call.id"))
+    const ids = spans
+      .filter(({ name }) => name === "execute_tool render")
+      .map(({ attributes }) => attributes.get("gen_ai.tool.call.id"))
     assert.deepStrictEqual(ids, ["call_1_1", "call_1_1"])
   })
 )

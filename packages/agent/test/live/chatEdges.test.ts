@@ -55,29 +55,32 @@ it.live("clients see no more of a result than the model", () =>
   })
 )
 
-it.live("the half of a failed answer is discarded before the next message, so the new answer follows that message", () =>
-  Effect.gen(function* () {
-    let asked = 0
-    const breaking = Effect.map(Effect.service(LanguageModel.LanguageModel), (model) => ({
-      ...model,
-      streamText: (options: { readonly prompt: string }) => Stream.take(model.streamText(options), ++asked === 1 ? 2 : Infinity)
-    }))
-    const model = Layer.provide(
-      Layer.effect(LanguageModel.LanguageModel, breaking),
-      ScriptedModel.layer(["The hall is free."])
-    )
-    const chat = yield* Effect.provide(Chat.make({ host, tools: [] }), model)
-    yield* chat.send("c", "Free?")
-    const failed = yield* until(chat, "Ended")
-    assert.deepStrictEqual(brief(failed), ["Message Free?", "Text The", "Ended ModelFailed"])
-    yield* chat.send("c", "Well?")
-    assert.deepStrictEqual(brief(yield* until(chat, "Ended", failed)), [
-      "Discarded",
-      "Message Well?",
-      "Text The hall is free.",
-      "Ended Answered"
-    ])
-  })
+it.live(
+  "the half of a failed answer is discarded before the next message, so the new answer follows that message",
+  () =>
+    Effect.gen(function* () {
+      let asked = 0
+      const breaking = Effect.map(Effect.service(LanguageModel.LanguageModel), (model) => ({
+        ...model,
+        streamText: (options: { readonly prompt: string }) =>
+          Stream.take(model.streamText(options), ++asked === 1 ? 2 : Infinity)
+      }))
+      const model = Layer.provide(
+        Layer.effect(LanguageModel.LanguageModel, breaking),
+        ScriptedModel.layer(["The hall is free."])
+      )
+      const chat = yield* Effect.provide(Chat.make({ host, tools: [] }), model)
+      yield* chat.send("c", "Free?")
+      const failed = yield* until(chat, "Ended")
+      assert.deepStrictEqual(brief(failed), ["Message Free?", "Text The", "Ended ModelFailed"])
+      yield* chat.send("c", "Well?")
+      assert.deepStrictEqual(brief(yield* until(chat, "Ended", failed)), [
+        "Discarded",
+        "Message Well?",
+        "Text The hall is free.",
+        "Ended Answered"
+      ])
+    })
 )
 
 it.live("clients learn that the log of their chat cannot be read", () =>

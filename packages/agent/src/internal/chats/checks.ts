@@ -26,7 +26,9 @@ export const checkMessage = (id: string, message: Tool.ModelOutput, options: Sen
     return refuse(id, 'the key of a message must be a string, and must not begin with "toolscope/"')
   const wrong = (cause: unknown) => {
     const found = Array.isArray(message) ? (cause as Error).message : `got ${typeof message}`
-    return new TypeError(`Chat.send: the message must be a string, or a list of text and file parts: ${found}`, { cause })
+    return new TypeError(`Chat.send: the message must be a string, or a list of text and file parts: ${found}`, {
+      cause
+    })
   }
   return Effect.orDie(Effect.try({ try: () => messageOf(message, options), catch: wrong }))
 }

@@ -70,7 +70,12 @@ const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout }: Settings, w
   }).pipe(Effect.scoped)
 
 /** Returns `undefined` while the call waits for a person. */
-const resultOf = Effect.fnUntraced(function* (log: Store, call: BackgroundCall, settings: Settings, writer: Writer): Effect.fn.Return<Ended | undefined, Log.LogError, any> {
+const resultOf = Effect.fnUntraced(function* (
+  log: Store,
+  call: BackgroundCall,
+  settings: Settings,
+  writer: Writer
+): Effect.fn.Return<Ended | undefined, Log.LogError, any> {
   const lost = Effect.fnUntraced(function* (why: string) {
     const open = (yield* Session.questions(log, call.session)).filter(({ state }) => state === "open")
     writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
@@ -114,7 +119,9 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
 
   const most = settings.resultLimits?.call ?? Excerpt.defaultLimits.call
   const heading = `Background call ${call.number} (${call.tool}) has ended. This is the result of a tool, not a message of the user:`
-  const parts = result.parts.map((part) => (part.type === "text" ? { ...part, text: shortened(part.text, most) } : part))
+  const parts = result.parts.map((part) =>
+    part.type === "text" ? { ...part, text: shortened(part.text, most) } : part
+  )
   const message = messageOf([{ type: "text", text: heading }, ...parts], { key: `${backgroundKey}${call.number}` })
   // after a stop, the model must stay silent
   const isNote = (yield* find)?.isStopped === true

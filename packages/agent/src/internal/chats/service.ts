@@ -13,7 +13,16 @@ import type { Options, Service } from "../../Chat.ts"
 import { isToolkit, Prompt } from "../ai.ts"
 import { defaultTurns, open } from "../loop.ts"
 import { answerChat } from "./answerChat.ts"
-import { budgetAfter, chatOf, exceptStarts, listCalls, markStop, Owner, starterOf, wakeOverdue } from "./backgroundCalls.ts"
+import {
+  budgetAfter,
+  chatOf,
+  exceptStarts,
+  listCalls,
+  markStop,
+  Owner,
+  starterOf,
+  wakeOverdue
+} from "./backgroundCalls.ts"
 import { checkAnswer, checkId, checkMessage, refuse } from "./checks.ts"
 import { Feed } from "./feed.ts"
 import { controlOf, deleted, drained, isDeleted } from "./records.ts"
@@ -163,7 +172,12 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
     answer: (id, question, answer, options) =>
       reply(id, question, (session) =>
         Session.questions(log, session).pipe(
-          Effect.flatMap((all) => checkAnswer(all.find((one) => one.id === question), answer)),
+          Effect.flatMap((all) =>
+            checkAnswer(
+              all.find((one) => one.id === question),
+              answer
+            )
+          ),
           Effect.andThen(Session.answer(log, session, question, answer, options))
         )
       ),

@@ -56,14 +56,14 @@ export interface Service {
     options?: { readonly by?: string; readonly reason?: string }
   ) => Effect.Effect<void, QuestionError.QuestionError | Log.LogError>
   /**
-   * Stops the model and all calls, including those in the background, withdraws their questions, and waits until the chat rests. The text so far stays in the
+   * Stops the model and all calls, including those in the background, withdraws their questions, and waits until the calls have ended. The text so far stays in the
    * conversation, and the next message continues it.
    */
   readonly stop: (id: string) => Effect.Effect<void, Log.LogError>
   /** Stops the chat, then deletes its conversation and events. Its id cannot be used again. */
   readonly delete: (id: string) => Effect.Effect<void, Log.LogError>
   /**
-   * Streams the events behind the cursor `after` (default 0: all), and then new ones as they happen. The stream ends only
+   * Streams the events after the cursor `after` (default 0: all), and then new ones as they happen. The stream ends only
    * when the chat is deleted. Dies if `after` is not a whole number of at least 0.
    */
   readonly events: (

@@ -1,5 +1,5 @@
 /**
- * What limits the background calls of a chat: its budget, its stops, and the absence of people.
+ * The limits on the background calls of a chat: its budget, its stops, and the number of calls since a person wrote.
  */
 import { assert, it } from "@effect/vitest"
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"

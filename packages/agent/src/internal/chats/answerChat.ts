@@ -1,5 +1,5 @@
 /**
- * The work on one chat: runs its agent until it rests, and stores the events. Safe to repeat.
+ * Runs the agent of one chat until it ends or is suspended, and stores the events. Safe to repeat.
  */
 import { type Log, Session } from "@toolscope/core"
 import * as Cause from "effect/Cause"
@@ -22,7 +22,7 @@ const waitingIn = (log: Store, chat: string, read: number): Stored<ReadonlyArray
     )
   )
 
-/** Makes the open questions give way to the waiting messages of people. Returns whether there are any new ones. */
+/** Withdraws the open questions in favour of people's waiting messages. Returns whether any message is new. */
 const giveWay = Effect.fnUntraced(function* (log: Store, chat: string, read: number) {
   const waiting = yield* waitingIn(log, chat, read)
   const handled = new Set(waiting.map(({ about }) => about))

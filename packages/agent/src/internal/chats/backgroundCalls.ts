@@ -31,7 +31,7 @@ interface Entry {
   readonly since: number
   /** 1 if the call answers a person. Otherwise one more than the call whose result it answers. */
   readonly round: number
-  /** What the chat has paid for the call, and how much the call may use. */
+  /** The amount that the chat has paid for the call, and how much the call may use. */
   readonly paid: Budget.Amounts
   readonly limits: Budget.Amounts
 }

@@ -44,6 +44,6 @@ export const leftFor = (budget: Budget.Budget, usage: Budget.Usage, paid: Budget
   )
 }
 
-/** What a background call has used beyond `paid`. */
+/** The amounts that a background call has used beyond `paid`. */
 export const extraIn = (usage: Budget.Usage, paid: Budget.Amounts): Budget.Amounts =>
   Record.map(shared(usage), ({ reserved, used }, name) => used + reserved - (paid[name] ?? 0))

@@ -53,7 +53,7 @@ export const ChatEvent = Schema.Union([
   /** The result of a call, as the model reads it: the text of `toModelOutput`, if the tool has that. */
   event("Result", { turn: Schema.Int, ...ofCall, isFailure: Schema.Boolean, result: Schema.Json }),
   /**
-   * The agent rests. `end` is the tag of its `End`; `Suspended` if it waits for an answer; or `Failed` if it cannot run.
+   * The agent has nothing more to do. `end` is the tag of its `End`; `Suspended` if it waits for an answer; or `Failed` if it cannot run.
    * `why` explains `Failed` and `ModelFailed`.
    */
   event("Ended", { end: Schema.String, why: Schema.optionalKey(Schema.String) })

@@ -67,7 +67,7 @@ export class Transcript {
       this.reasoned.delete(event.turn)
       this.thought.delete(event.turn)
     }
-    // background calls cause these while the agent rests
+    // background calls cause these while the agent is not running
     if (!["Asked", "Closed", "Progress"].includes(event._tag)) this.last = event
     return [event]
   }
@@ -132,7 +132,7 @@ export class Transcript {
     }
   }
 
-  /** The questions that clients take for open. */
+  /** The questions that clients show as open. */
   openQuestions(): ReadonlyArray<string> {
     return [...this.known].flatMap((one) =>
       one.startsWith("Asked ") && !this.known.has(one.replace("Asked", "Closed")) ? [one.slice("Asked ".length)] : []

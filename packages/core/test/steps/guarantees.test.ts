@@ -248,6 +248,8 @@ describe("a retry of a handler that claims to be repeatable", () => {
   const inSession = (plan: Plan.Plan<unknown, unknown>) =>
     Effect.scoped(Effect.flatMap(Session.make(), ({ fanout }) => fanout(plan)))
   const compensate = () => Effect.void
+  const undone = (plan: Plan.Plan<unknown, unknown>) =>
+    Effect.ignore(Fanout.run(Plan.atomic(Plan.all([plan, no("no", 5)]))))
 
   const withheld = {
     "a change that may not be repeated": Fanout.run(change()),
@@ -255,7 +257,11 @@ describe("a retry of a handler that claims to be repeatable", () => {
     "such a change in doubt": Fanout.run(change({}, Effect.fail("reset"))),
     "such a change two levels down": Fanout.run(change({ repeat: "keyed" }, Fanout.run(change()))),
     "such a change that timed out": Fanout.run(change({}, Effect.uninterruptible(Effect.sleep(5_000)))),
-    "a keyed change in a session, which gets new keys": inSession(change({ repeat: "keyed" }))
+    "a keyed change in a session, which gets new keys": inSession(change({ repeat: "keyed" })),
+    "a keyed change whose undo failed": undone(change({ repeat: "keyed", compensate: () => Effect.fail("down") })),
+    "an undone change under a key that its call chose": undone(
+      Plan.effect(Effect.void, Contract.compensable({ repeat: "keyed", compensate }), { idempotencyKey: "order-17" })
+    )
   }
   it.effect.each(Object.entries(withheld))("does not follow %s", ([, first]) =>
     Effect.gen(function* () {
@@ -268,37 +274,14 @@ describe("a retry of a handler that claims to be repeatable", () => {
     "a keyed change": Fanout.run(change({ repeat: "keyed" })),
     "a natural change in a session": inSession(change({ repeat: "natural" })),
     "a change that did not happen": Effect.ignore(Fanout.run(change({ failure: "nothing" }, Effect.fail("no")))),
-    "a change that was undone": Effect.ignore(Fanout.run(Plan.atomic(Plan.all([change({ compensate }), no("no", 5)]))))
+    "a change that was undone": undone(change({ compensate })),
+    "an undone keyed change in a session": Effect.ignore(
+      Fanout.atomic(Effect.andThen(inSession(change({ repeat: "keyed", compensate })), Effect.fail("no")))
+    )
   }
   it.effect.each(Object.entries(allowed))("follows %s", ([, first]) =>
     Effect.map(attemptsOf(flakyAfter(first)), (attempts) => assert.strictEqual(attempts, 2))
   )
-
-  describe("after a keyed change was undone", () => {
-    const Book = Tool.make("book", {
-      contract: Contract.compensable({ repeat: "keyed", compensate }),
-      handler: () => Effect.void
-    })
-    const inScope = Fanout.atomic(Effect.andThen(Fanout.call(Book), Effect.fail("no car")))
-    const inPlan = Fanout.run(Plan.atomic(Plan.all([Plan.call(Book), no("no car", 5)])))
-    const trip = (steps: Effect.Effect<unknown, any>) =>
-      Plan.call(Tool.composite("trip", { tools: [Book], retry: 1, handler: () => steps }))
-
-    it.effect("does not follow, because the service would answer the old key with the cancelled change", () =>
-      Effect.gen(function* () {
-        const plain = flakyAfter(Effect.ignore(inScope))
-        for (const plan of [trip(inScope), trip(inPlan), plain, flakyAfter(Effect.ignore(Fanout.run(plain)))])
-          assert.strictEqual(yield* attemptsOf(plan), 1)
-      })
-    )
-
-    it.effect("follows if a session gives the change a new key", () =>
-      Effect.gen(function* () {
-        const steps = Fanout.atomic(Effect.andThen(inSession(Plan.call(Book)), Effect.fail("no car")))
-        assert.strictEqual(yield* attemptsOf(flakyAfter(Effect.ignore(steps))), 2)
-      })
-    )
-  })
 
   it("sends no mail twice after a crash at any tick", () =>
     atEveryCrash(

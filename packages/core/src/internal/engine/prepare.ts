@@ -29,6 +29,7 @@ import { checkListed, compositeOf, withInheritedLimits } from "./composite.ts"
 import { TickEngine } from "./engine.ts"
 import { placeAfterStop, placeOf, placeOfChild, programOf } from "./identity.ts"
 import { type Caller, callerOf, type Engine, LiveRun, type Request, RunContext } from "./liveRun.ts"
+import { renewedKeys } from "./renewedKeys.ts"
 import { enter } from "./runAttempt.ts"
 
 /** The engine of the enclosing handler or program, or a new one. */
@@ -156,11 +157,13 @@ const ownPermits = (
 }
 
 const openingOf = (
-  { id, keys, place, questionIds }: Identity,
+  identity: Identity,
   program: Compiled,
   context: RunContext,
   { caller, engine, fiber, placement }: Request
 ): Opening => {
+  const { id, keys, place, questionIds } = identity
+  const renewed = caller && renewedKeys(caller, identity, program)
   const { approveFirst, epoch, isLimited: isShared, limits, ownAccount, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
@@ -174,6 +177,7 @@ const openingOf = (
     top,
     epoch,
     ...settings,
+    ...(renewed && { renewed }),
     ...(lines && { lines }),
     ...(approveFirst && { approveFirst })
   }

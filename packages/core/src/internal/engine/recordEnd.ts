@@ -61,8 +61,8 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
 }
 
 /** Whether a child run has made a change that a retry would make again, and must not. */
-const wouldRepeatInside = ({ history, spec }: CallFacts, { inside = [] }: Draft): boolean =>
-  [...history.adopted, ...inside].some((effect) => forbidsRetry(effect, spec.contract.composite === true))
+const wouldRepeatInside = ({ history }: CallFacts, { inside = [] }: Draft): boolean =>
+  [...history.adopted, ...inside].some(forbidsRetry)
 
 /** Adds the effects of the call so far to the event. */
 const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Draft, probed?: ProbeAnswer): void => {

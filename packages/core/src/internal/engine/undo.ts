@@ -21,7 +21,7 @@ import { describeCause, messageOf } from "../data/json.ts"
 import { keyOf } from "../plan/node.ts"
 import { hasActed, type KnownEffect } from "../run/effects.ts"
 import { asUndoneLate, type CallFacts } from "../run/facts.ts"
-import { markedOnce, markedSpent } from "../run/repeats.ts"
+import { markedOnce } from "../run/repeats.ts"
 import type { Run } from "../run/runState.ts"
 import { Attempt } from "./attempt.ts"
 import { allContracts } from "./contracts.ts"
@@ -275,8 +275,7 @@ const isDiscardedIn = ({ core, verdict }: Run, { spec }: CallFacts): boolean =>
 
 /** Returns a call's effects for the run's caller to adopt. Marks them if `undoLate` may still undo them. */
 export const forCaller = (run: Run, call: CallFacts): ReadonlyArray<KnownEffect> => {
-  const marked = call.effectsForCaller.map(markedOnce(run.opening, call))
-  const effects = typeof run.verdict === "object" ? marked.map(markedSpent) : marked
+  const effects = call.effectsForCaller.map(markedOnce(run.opening, call))
   return call.history.leftBehind && isDiscardedIn(run, call) ? effects.map(asUndoneLate) : effects
 }
 

@@ -310,7 +310,12 @@ export interface Identity {
   readonly keys: string
   /** Ids of questions begin with this. It is the same in every attempt of the caller, and no other run has it. */
   readonly questionIds: string
+  /** Only for a child run that repeats keyed changes which were undone. */
+  readonly renewed?: RenewedKeys
 }
+
+/** Maps the first key of a change to its round, counted from 2. The round is appended to the key: `r/flight#0.2`. */
+export type RenewedKeys = Readonly<Record<string, number>>
 
 export type Reservations = ReadonlyArray<readonly [call: number, amounts: Amounts]>
 
@@ -360,9 +365,11 @@ export interface Opening extends Identity {
 }
 
 /** The idempotency key of an effect. */
-export const keyOf = ({ keys }: Identity, { id, idempotencyKey }: CallSpec, ordinal: number): string => {
-  if (idempotencyKey === undefined) return keys + `${id}#${ordinal}`
-  return ordinal === 0 ? idempotencyKey : `${idempotencyKey}#${ordinal}`
+export const keyOf = ({ keys, renewed }: Identity, { id, idempotencyKey }: CallSpec, ordinal: number): string => {
+  if (idempotencyKey !== undefined) return ordinal === 0 ? idempotencyKey : `${idempotencyKey}#${ordinal}`
+  const first = keys + `${id}#${ordinal}`
+  const round = renewed?.[first]
+  return round === undefined ? first : `${first}.${round}`
 }
 
 /** Escapes an id for a place. There, "@" and a digit always separate a call from the number of its attempt. */

@@ -55,8 +55,8 @@ export interface EffectFact {
   readonly keyedBy?: string
   /** A child run made this effect, and a retry of its caller must not make it again. */
   readonly isOnce?: true
-  /** An atomic scope undoes this keyed effect. A retry of its caller would send the same key, and get the old answer. */
-  readonly isSpent?: true
+  /** The call chose the key of this keyed effect, so a retry of its caller cannot give it a new one. */
+  readonly hasFixedKey?: true
 }
 
 /** The end of an attempt, or of a call that will not start. `leftBehind`: the attempt had not ended at its bound. */

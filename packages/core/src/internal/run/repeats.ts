@@ -16,23 +16,23 @@ export const markedOnce =
     const repeat = isOwn ? contract.repeat : keyedBy === undefined ? undefined : "keyed"
     // a session gets new keys in each attempt of the handler that opens it
     const losesKey = repeat === "keyed" && opening.session !== undefined && key.startsWith(opening.keys)
-    return repeat === "never" || losesKey ? { ...effect, isOnce: true } : effect
+    if (repeat === "never" || losesKey) return { ...effect, isOnce: true }
+    const isFixed = isOwn && repeat === "keyed" && call.spec.idempotencyKey !== undefined
+    return isFixed ? { ...effect, hasFixedKey: true } : effect
   }
 
 /** Whether a retry of the caller would send the key of this effect to a service that remembers it. */
 const keepsKey = ({ isOnce, keyedBy }: EffectFact): boolean => keyedBy !== undefined && isOnce !== true
 
-/** Marks an effect of a run whose atomic scope was discarded. */
-export const markedSpent = <E extends EffectFact>(effect: E): E =>
-  keepsKey(effect) ? { ...effect, isSpent: true } : effect
+/** Whether the service of this effect may answer its key with a change that is gone. */
+export const isSpent = (effect: EffectFact): boolean => effect.state === "compensated" && keepsKey(effect)
 
 /**
- * Whether this effect of a child run forbids a retry of its caller. The service of a keyed change that was undone may
- * answer the retry with the old success and change nothing. Only a handler with a contract of its own may rely on a
- * service that forgets the key, and only for the undos of a plan.
+ * Whether this effect of a child run forbids a retry of its caller. After a failed undo, neither key is safe: the old one
+ * may find a change that is gone, and a new one may make the change twice.
  */
-export const forbidsRetry = (effect: EffectFact, isComposite: boolean): boolean => {
+export const forbidsRetry = (effect: EffectFact): boolean => {
   if (effect.isOnce === true) return hasActed(effect)
-  const isUndone = effect.state === "compensated" || effect.state === "compensationFailed"
-  return isUndone && keepsKey(effect) && (isComposite || effect.isSpent === true)
+  if (effect.state === "compensationFailed") return keepsKey(effect)
+  return isSpent(effect) && effect.hasFixedKey === true
 }

@@ -327,11 +327,11 @@ export const repeats = law(
   }
 )
 
-/** The effects of a call are numbered: `…#0` (or a key of the planner), then `…#1`, and so on. */
-const ordinalOf = (key: string): number => Number(/#(\d+)$/.exec(key)?.[1] ?? 0)
+/** The effects of a call are numbered: `…#0` (or a key of the planner), then `…#1`, and so on. After an undo, `…#0.2`. */
+const ordinalOf = (key: string): number => Number(/#(\d+)(\.\d+)?$/.exec(key)?.[1] ?? 0)
 
 const isOf = (key: string, first: string | undefined): boolean =>
-  key === first || key.replace(/#\d+$/, "") === first?.replace(/#0$/, "")
+  key === first || key.replace(/#\d+(\.\d+)?$/, "") === first?.replace(/#0(\.\d+)?$/, "")
 
 /** The child run of a retry does not know earlier child runs. Its refusal does not erase their effect, and its doubt does not weaken their commit. */
 const changesNothing = ({ run, type }: EffectEvent, earlier: ReadonlyArray<EffectEvent>): boolean => {

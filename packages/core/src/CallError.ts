@@ -238,7 +238,11 @@ export class NotReached extends Data.TaggedClass("NotReached")<{
  *
  * @since 0.2.0
  */
-export class InnerFailed extends Data.TaggedClass("InnerFailed")<{ readonly why: string }> {
+export class InnerFailed extends Data.TaggedClass("InnerFailed")<{
+  readonly why: string
+  /** Present if the plan of that fan-out was refused. */
+  readonly faults?: ReadonlyArray<{ readonly _tag: string; readonly pointer: string; readonly message: string }>
+}> {
   get message(): string {
     return `a call inside it failed: ${this.why}`
   }

@@ -11,8 +11,10 @@ import {
   composite,
   contract,
   deadline,
+  Judgement,
   openLog,
   openSession,
+  type Plan,
   type Report,
   run,
   runAtomic,
@@ -20,6 +22,7 @@ import {
   runSession,
   type SessionContext,
   SuspendedError,
+  type Tool,
   tool,
   unwrap
 } from "@toolscope/promise"
@@ -139,11 +142,33 @@ describe("a tool made of tools", () => {
     const { book, ledger } = shop()
     const hotel = () => runCall(book, { what: "hotel" })
     const ways: Array<() => unknown> = [hotel, () => run(call(book, { what: "hotel" })), () => runAtomic(hotel)]
+    ways.push(async () => (await openSession({ tools: [book] })).fanout(call(book, { what: "hotel" })))
+    ways.push(async () =>
+      runSession(({ run }) => run(call(book, { what: "hotel" })), { id: "s", log: await openLog(), tools: [book] })
+    )
     for (const execute of ways) {
       const error = await errorOf(runCall(composite({ name: "trip", tools: [book], execute })))
       assert.match(error.message, /cannot be called inside the composite "trip".*fanout\(\)/)
     }
     assert.deepStrictEqual(ledger, [])
+  })
+
+  it("advises the developer, and not the model, to add the undo that a plan inside it lacks", async () => {
+    const mail = tool({ name: "mail", contract: { effect: "additive" }, execute: () => "sent" })
+    const over = (name: string, inner: Tool, plan: Plan) =>
+      composite({ name, tools: [inner], execute: async (_, { fanout }) => unwrap(await fanout(plan)) })
+    const trip = over("trip", mail, atomic(call(mail)))
+    for (const outer of [trip, over("holiday", trip, call(trip))]) {
+      const failed = (await run(call(outer))).calls[0]!
+      assert.include(failed.error!.message, "compensate")
+      const read = JSON.stringify([
+        Judgement.of(failed),
+        Judgement.linesInside(failed),
+        Judgement.forModel(failed).error
+      ])
+      assert.include(read, "the application planned it this way")
+      assert.notInclude(read, "compensate")
+    }
   })
 
   it("lets the tools that it calls, and their undos, start runs of their own", async () => {

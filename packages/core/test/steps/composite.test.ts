@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Plan, Report, Session, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Judgement, Plan, Report, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { atEveryCrash, booked, finish, linesOf, sessionOf, type Shop, shopOf, SoldOut } from "./shop.ts"
@@ -94,6 +94,19 @@ describe("the handler of a tool made of tools", () => {
     const handler = () => Effect.uninterruptible(Effect.delay(Effect.succeed("late"), 50))
     const report = await finish(reportOf(Plan.deadline(Plan.call(Tool.composite("a", { tools: [], handler })), 10)))
     assert.deepStrictEqual(report.calls[0].outcome, { _tag: "Succeeded", value: "late" })
+  })
+
+  it("advises the developer, and not the model, to add the undo that its plan lacks", async () => {
+    const { Mail } = shopOf()
+    const Trip = Tool.composite("trip", { tools: [Mail], handler: () => Fanout.atomic(Fanout.run(Plan.call(Mail))) })
+    const Holiday = Tool.composite("holiday", { tools: [Trip], handler: () => Fanout.run(Plan.call(Trip)) })
+    for (const plan of [Plan.call(Trip), Plan.call(Holiday)]) {
+      const call = Report.toJson(await finish(reportOf(plan))).calls[0]!
+      assert.include(call.error!.message, "give its contract a compensate")
+      const read = JSON.stringify([Judgement.of(call), Judgement.linesInside(call), Judgement.forModel(call).error])
+      assert.include(read, "cannot be undone, but it runs inside an atomic scope: the application planned it this way")
+      assert.notInclude(read, "compensate")
+    }
   })
 
   it("fails with its own typed error", async () => {

@@ -16,7 +16,12 @@ const ends = (keys: ReadonlyArray<string>) => keys.map((key) => key.slice(key.la
 const bookOf = ({ act }: Shop, commit: "atStart" | "marked") => {
   const book = (key: string) => Effect.andThen(act(`book ${key}`), Effect.sleep(2))
   return Tool.make("book", {
-    contract: Contract.compensable({ commit, repeat: "keyed", compensate: ({ key }) => act(`cancel ${key}`) }),
+    contract: Contract.make({
+      effect: "additive",
+      commit,
+      repeat: "keyed",
+      compensate: ({ key }) => act(`cancel ${key}`)
+    }),
     handler: () =>
       commit === "marked"
         ? Commit.run(book)
@@ -49,9 +54,7 @@ const callers: Record<string, (steps: Steps, Book: Book) => Plan.Plan<unknown, u
 }
 
 const cases = Object.keys(undos).flatMap((undo) =>
-  Object.keys(callers).flatMap((caller) =>
-    (["atStart", "marked"] as const).map((commit) => ({ caller, commit, undo }))
-  )
+  Object.keys(callers).flatMap((caller) => (["atStart", "marked"] as const).map((commit) => ({ caller, commit, undo })))
 )
 
 it.each(cases)(
@@ -63,11 +66,11 @@ it.each(cases)(
     }
     assert.strictEqual(await sessionOf(program).run(), "booked")
     await atEveryCrash(program, async (session, when) => {
-        const end = await session.run()
-        // no retry follows an undo that an earlier process may still run
-        if (end !== "booked") assert.strictEqual(end._tag, "FanoutError", when)
-        assert.deepStrictEqual(ends(standing(session.ledger)), end === "booked" ? ["#0.3"] : [], when)
-        assert.deepStrictEqual(session.violations(), [], when)
+      const end = await session.run()
+      // no retry follows an undo that an earlier process may still run
+      if (end !== "booked") assert.strictEqual(end._tag, "FanoutError", when)
+      assert.deepStrictEqual(ends(standing(session.ledger)), end === "booked" ? ["#0.3"] : [], when)
+      assert.deepStrictEqual(session.violations(), [], when)
     })
   }
 )

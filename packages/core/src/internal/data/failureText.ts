@@ -2,7 +2,8 @@
  * Turns a reported error into one phrase. An error describes a single attempt, so its claim about what happened can be wrong for the whole call.
  */
 import type { Reason } from "../../CallError.ts"
-import type { EffectReport, Failure, Json } from "../../Format.ts"
+import type { EffectReport, Failure, Fault, Json } from "../../Format.ts"
+import { faultText } from "./faultText.ts"
 import { fanoutErrorIn } from "./innerCalls.ts"
 import { isRecord, text } from "./json.ts"
 
@@ -54,6 +55,8 @@ export const messageOf = (failure: Failure, effects: ReadonlyArray<EffectReport>
   const inner = text(fanoutErrorIn(failure), "message")
   // `Effect.orDie` is the usual way to let the failure of a child run through, and no bug
   if (inner !== undefined) return `a plan inside it failed: ${inner}`
+  const faults = faultsIn(failure)?.map((fault) => faultText(fault, false))
+  if (faults !== undefined) return `a plan inside it was refused: ${faults.join("; ")}`
   const { key, why } = details
   if (_tag === "NotReached" && effects.length > 0 && typeof why === "string") return `not reached: ${why}`
   const done = effects.find((effect) => effect.key === key && effect.state === "committed")
@@ -62,15 +65,23 @@ export const messageOf = (failure: Failure, effects: ReadonlyArray<EffectReport>
   return message
 }
 
+/** The faults of a plan that a tool made of tools tried to run. Their messages advise a developer. */
+const faultsIn = (failure: Failure): ReadonlyArray<Fault> | undefined => {
+  const { faults } = Object(failure.details) as { readonly faults?: ReadonlyArray<Fault> }
+  return failure._tag === "InnerFailed" && isOwn(failure) ? faults : undefined
+}
+
 export const withoutFrames = (text: string): string => text.replaceAll(/\n[ \t]+at [^\n]*/g, "")
 
 /** Some libraries make the `stack` of their errors enumerable, and the report of a child run has the stack of a failed cleanup. */
 export const withoutStackFields = (failure: Failure): Failure =>
   failure.details === undefined ? failure : { ...failure, details: clean(failure.details) }
 
-/** Drops the whole report of a child run from the details of an error. */
+/** Drops the whole report of a child run, or the faults of its plan, from the details of an error. */
 export const withoutReport = (failure: Failure): Failure =>
-  fanoutErrorIn(failure) === undefined ? failure : { _tag: failure._tag, message: messageOf(failure, []) }
+  (fanoutErrorIn(failure) ?? faultsIn(failure)) === undefined
+    ? failure
+    : { _tag: failure._tag, message: messageOf(failure, []) }
 
 const clean = (json: Json): Json => {
   if (Array.isArray(json)) return json.map(clean)

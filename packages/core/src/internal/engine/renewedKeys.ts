@@ -26,7 +26,11 @@ const spentBefore = ({ live, own }: Caller): Spent => {
 }
 
 /** Returns `undefined` if no earlier attempt of this caller, or of one above it, has undone a keyed change of the run. */
-export const renewedKeys = (caller: Caller | undefined, { keys }: Identity, plan: Compiled): RenewedKeys | undefined => {
+export const renewedKeys = (
+  caller: Caller | undefined,
+  { keys }: Identity,
+  plan: Compiled
+): RenewedKeys | undefined => {
   const renewed: Record<string, number> = {}
   for (let above = caller; above !== undefined; above = above.live.caller) {
     const spent = spentBefore(above)

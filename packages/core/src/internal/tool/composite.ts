@@ -99,7 +99,8 @@ const reasonFor = (error: unknown): Cause.Reason<unknown> => {
     const isExplained = _tag === "Threw" || _tag === "Rejected" || _tag === "InnerFailed"
     return isExplained ? Cause.makeFailReason(error) : failed(error.message, error)
   }
-  if (tag === "PlanError" || tag === "SessionError") return failed(text(error, "message") ?? describe(error), error)
+  if (tag === "PlanError" || tag === "SessionError")
+    return failed(text(error, "message") ?? describe(error), error, (error as Partial<InnerFailed>).faults)
   return tag === "FanoutError" ? ofFanout(error as FailedFanout) : Cause.makeFailReason(error)
 }
 
@@ -116,11 +117,16 @@ const ofFanout = (error: FailedFanout): Cause.Reason<unknown> => {
     const own = "error" in outcome ? outcome.error : undefined
     return `${tool}: ${own === undefined ? outcome._tag : isCallError(own) ? own.message : describeError(own)}`
   })
-  return failed(why.join("; "), error)
+  return failed(why.join("; "), error, calls.length === 1 ? faultsIn(first.outcome) : undefined)
 }
 
-const failed = (why: string, cause: unknown): Cause.Reason<unknown> => {
-  const error = new CallError({ reason: new InnerFailed({ why }) })
+const faultsIn = (outcome: Outcome<unknown, unknown>): InnerFailed["faults"] =>
+  "error" in outcome && isCallError(outcome.error) && outcome.error.reason._tag === "InnerFailed"
+    ? outcome.error.reason.faults
+    : undefined
+
+const failed = (why: string, cause: unknown, faults?: InnerFailed["faults"]): Cause.Reason<unknown> => {
+  const error = new CallError({ reason: new InnerFailed({ why, ...defined({ faults }) }) })
   setCause(error, cause)
   return Cause.makeFailReason(error)
 }

@@ -11,7 +11,7 @@ import type * as Scope from "effect/Scope"
 import { checkDuration, checkOptions, mustBe, wrong } from "../arguments.ts"
 import { current, CurrentSession, within } from "../asyncContext.ts"
 import { fromFunction, handled } from "../promises.ts"
-import { checkAtomic, scopeOf, servicesOfScope } from "../run/atomic.ts"
+import { checkAtomic, checkOutsideComposite, scopeOf, servicesOfScope } from "../run/atomic.ts"
 import { checkFanout, checkTools, coreTools, knownOptions, pick, start } from "../run/fanout.ts"
 import type { FanoutOptions } from "../run/fanoutTypes.ts"
 import { checkOwner, ownerOptions, provideOwner } from "../run/owner.ts"
@@ -63,6 +63,7 @@ export const runSession = async <A>(
   options: RunSessionOptions
 ): Promise<A> => {
   check(program, options)
+  checkOutsideComposite("runSession()", "fanout()")
   // no scope belongs to a program that has not begun, so this refuses any scope
   servicesOfScope("runSession()", {})
   const { onAbort = "stop", signal } = options

@@ -17,7 +17,7 @@ import { fromSnapshot, replyOptions, runIdOf } from "../legacy/resuming.ts"
 import { handled } from "../promises.ts"
 import { answersOf, provideQuestions } from "../questions/answering.ts"
 import type { QuestionOptions } from "../questions/question.ts"
-import { servicesOfScope } from "../run/atomic.ts"
+import { checkOutsideComposite, servicesOfScope } from "../run/atomic.ts"
 import { journalOf, type Prepared, pick, prepare, Tools, withTools } from "../run/fanout.ts"
 import { refused } from "../run/plainReport.ts"
 import type { Report } from "../run/report.ts"
@@ -72,6 +72,7 @@ interface Launch {
  */
 export const openSession = (options: SessionOptions): Promise<Session> =>
   new Promise((resolve) => {
+    checkOutsideComposite("openSession()", "fanout()")
     resolve(open(options))
   })
 

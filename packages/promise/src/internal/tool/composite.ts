@@ -45,7 +45,7 @@ const known = [...knownToolOptions.filter((name) => !ofContracts.some((own) => o
  * apply to the calls inside. Its report lists those `calls`. In a stored session, `execute` runs again after a suspension or a crash, so it
  * must run the same plans in the same order.
  *
- * A plan that calls any other tool is refused. So are `run`, `runCall` and `runAtomic`, whose calls would not belong to this tool.
+ * A plan that calls any other tool is refused. So are `run`, `runCall`, `runAtomic`, `openSession` and `runSession`, whose calls would not belong to this tool.
  *
  * `execute` need not catch what `unwrap` throws. If a person has refused the call that decided
  * the plan, the outcome is `Denied`. Otherwise the call fails.
@@ -111,11 +111,16 @@ const rethrow = (rejection: unknown): never => {
 }
 
 const reasonOf = ({ message, report }: RunError): Denied | InnerFailed => {
+  if (report.status === "refused") return new InnerFailed({ why: message, faults: report.faults })
   const ids = new Set(report.reason?.calls)
   const calls = report.calls.filter(({ id }) => ids.has(id))
   if (calls.length > 0 && calls.every(({ outcome }) => outcome === "Denied")) return new Denied({ expired: false })
   const why = calls.map(describe).join("; ")
-  return new InnerFailed({ why: why === "" ? message : why })
+  const faults = calls.length === 1 ? faultsOf(calls[0]!) : undefined
+  return new InnerFailed({ why: why === "" ? message : why, ...(faults && { faults }) })
 }
+
+const faultsOf = ({ error }: Report["calls"][number]): InnerFailed["faults"] =>
+  error?._tag === "InnerFailed" ? (Object(error.details) as Partial<InnerFailed>).faults : undefined
 
 const describe = ({ error, outcome, tool }: Report["calls"][number]): string => `${tool}: ${error?.message ?? outcome}`

@@ -199,7 +199,8 @@ const keyOf = ({ at, keys }: Level): string | number => keys?.[at] ?? at
 export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) => unknown): unknown => {
   if (!isContainer(value)) return replace(value, () => [])
   const levels = [levelOf(value)]
-  const above = new Set<unknown>([value])
+  // made on demand, because most values are flat
+  let above: Set<unknown> | undefined
   const path = () => levels.map(keyOf)
   const put = (level: Level, before: unknown, after: unknown) => {
     if (!Object.is(before, after)) {
@@ -213,14 +214,14 @@ export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) =
     const level = levels.at(-1)!
     if (level.at < level.size) {
       const part = level.original[keyOf(level)]
-      if (isContainer(part) && !above.has(part)) {
+      if (isContainer(part) && !(above ??= new Set([value])).has(part)) {
         above.add(part)
         levels.push(levelOf(part))
       } else put(level, part, replace(part, path))
       continue
     }
     const { copy, original } = levels.pop()!
-    above.delete(original)
+    above?.delete(original)
     if (levels.length === 0) return copy ?? original
     put(levels.at(-1)!, original, copy ?? original)
   }

@@ -10,6 +10,7 @@ import type * as Schema from "effect/Schema"
 import type { CallError } from "./CallError.ts"
 import * as Contract from "./Contract.ts"
 import type * as Format from "./Format.ts"
+import { attachment } from "./internal/data/attachment.ts"
 import * as json from "./internal/data/json.ts"
 import { Report as ReportJson } from "./internal/run/schemas.ts"
 import type { Outcome } from "./Outcome.ts"
@@ -78,10 +79,10 @@ export interface Encoders {
 }
 
 /** @internal */
-export const encoders = new WeakMap<CallReport, Encoders>()
+export const encoders = attachment<CallReport, Encoders>()
 
 /** @internal */
-export const values = new WeakMap<Report, () => unknown>()
+export const values = attachment<Report, () => unknown>()
 
 /** @internal */
 export const encodersOf = (call: CallReport): Encoders =>

@@ -9,6 +9,7 @@ import * as Option from "effect/Option"
 import * as Redacted from "effect/Redacted"
 import type { Json } from "effect/Schema"
 import { describe, isCallError } from "../../CallError.ts"
+import { attachment } from "./attachment.ts"
 
 /** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
 export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000 })
@@ -26,7 +27,7 @@ export const sanitizeWholeError = (u: unknown): Json => visit(u, [], { left: Inf
  * How to show the parts of a report when they appear inside an error. Each function applies the schemas of the
  * report's tools, because the fields that they omit may hold credentials.
  */
-export const declaredForms = new WeakMap<object, (part: any) => object>()
+export const declaredForms = attachment<object, (part: any) => object>()
 
 /** An error as `encode` shows it, with its name and message. */
 export const asDeclared = (error: unknown, encode: (error: unknown) => unknown): unknown => {
@@ -118,7 +119,9 @@ const own = (object: object, above: Array<object>, nodes: Walk): { [key: string]
 
 /** Sets an own property, even if its name is `__proto__`. */
 const define = (object: object, key: PropertyKey, value: unknown): void => {
-  Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
+  // assigning is several times faster, but would reach a member of the prototype
+  if (key in object) Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
+  else (object as Record<PropertyKey, unknown>)[key] = value
 }
 
 /** Returns an error as `{ _tag, message, details }`. `encode` encodes the errors that a tool declares. */
@@ -272,8 +275,21 @@ export const fromPath = (path: ReadonlyArray<PropertyKey>): string =>
   path.map((token) => `/${JsonPointer.escapeToken(String(token))}`).join("")
 
 /** Omits the fields that are `undefined`. Our formats leave an absent field out. */
-export const defined = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never
+export const defined = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } => {
+  const kept = {}
+  for (const key of Object.keys(fields)) {
+    const value = fields[key as keyof T]
+    if (value !== undefined) define(kept, key, value)
+  }
+  return kept
+}
+
+/** Copies a record without one of its keys. */
+export const without = (record: { readonly [key: string]: unknown }, omitted: string): { [key: string]: unknown } => {
+  const rest = {}
+  for (const key of Object.keys(record)) if (key !== omitted) define(rest, key, record[key])
+  return rest
+}
 
 export const isRecord = (u: unknown): u is { readonly [key: string]: unknown } =>
   typeof u === "object" && u !== null && !Array.isArray(u)

@@ -354,21 +354,24 @@ export const costOf = (call: Priced, faults: Faults): Amounts => {
 
 const forbidden = new Set(["__proto__", "constructor", "prototype"])
 
+const wrongId = (id: string): string | undefined => {
+  if (id === "" || id.length > 128) return mustBe("id", "1 to 128 characters long", id.length)
+  if (id.includes("/")) return `id ${JSON.stringify(id)} must not contain "/", which separates the ids of a path`
+  // UTF-8 turns all lone surrogates into the same character, so two calls would send the same idempotency key
+  if (/[\p{Control}\p{Surrogate}]/u.test(id))
+    return `id ${JSON.stringify(id)} must not contain control characters or lone surrogates`
+  return forbidden.has(id) ? `id ${JSON.stringify(id)} is reserved by JavaScript: rename it` : undefined
+}
+
 const checkIds = (group: Group & Node, pointer: string, faults: Faults): void => {
   const seen = new Set<string>()
   for (const [i, id] of group.ids?.entries() ?? []) {
     // a real id can look like the placeholder for an unreadable one, so skip it only if the plan already has a fault
     if (id.startsWith("\u0000") && faults.all.length > 0) continue
-    const at = `${pointer}${tokensOf(group, i)}/id`
-    const text = JSON.stringify(id)
-    if (id === "" || id.length > 128) faults.add(at, "BadId", mustBe("id", "1 to 128 characters long", id.length))
-    else if (id.includes("/"))
-      faults.add(at, "BadId", `id ${text} must not contain "/", which separates the ids of a path`)
-    // UTF-8 turns all lone surrogates into the same character, so two calls would send the same idempotency key
-    else if (/[\p{Control}\p{Surrogate}]/u.test(id))
-      faults.add(at, "BadId", `id ${text} must not contain control characters or lone surrogates`)
-    else if (forbidden.has(id)) faults.add(at, "BadId", `id ${text} is reserved by JavaScript: rename it`)
-    if (seen.has(id)) faults.add(at, "DuplicateId", `two siblings have the id ${text}: rename one`)
+    const at = () => `${pointer}${tokensOf(group, i)}/id`
+    const wrong = wrongId(id)
+    if (wrong !== undefined) faults.add(at(), "BadId", wrong)
+    if (seen.has(id)) faults.add(at(), "DuplicateId", `two siblings have the id ${JSON.stringify(id)}: rename one`)
     seen.add(id)
   }
 }

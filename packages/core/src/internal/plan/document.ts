@@ -8,7 +8,7 @@ import type { SchemaError } from "effect/Schema"
 import type * as Tool from "../../Tool.ts"
 import { issuesOf } from "../data/codec.ts"
 import { fitParams } from "../data/integers.ts"
-import { isRecord, show } from "../data/json.ts"
+import { isRecord, show, without } from "../data/json.ts"
 import type { Rules } from "../data/rules.ts"
 import { duplicateTool, type Faults, mustBe } from "./faults.ts"
 import type { Settings } from "./limits.ts"
@@ -165,16 +165,14 @@ const readPlan = (json: unknown, path: string, reader: Reader): Node => {
 
 const isGroup = (kind: Kind): boolean => kind === "all" || kind === "quorum" || kind === "firstSuccess"
 
-const without = (json: Json, key: string): Json =>
-  Object.fromEntries(Object.entries(json).filter(([name]) => name !== key))
-
 const nodeOf = (item: Item, { kind, level }: NonNullable<Item["read"]>, reader: Reader): Node => {
   if (kind === "call") return reader.callOf(level as Level["call"], item)
-  const { [keyBelow[kind]]: _, ...settings } = level as Json
+  const settings = without(level, keyBelow[kind])
   const { children } = item
   const own = settings["agree"] === false ? without(settings, "agree") : settings
-  const group = { children: children.map(({ node }) => node), ids: reader.idsOf(children.map(({ id }) => id)) }
-  return { policy: kind, ...own, ...(isGroup(kind) ? group : { node: children[0]?.node ?? faulty }) } as unknown as Node
+  if (!isGroup(kind)) return { policy: kind, ...own, node: children[0]?.node ?? faulty } as unknown as Node
+  const ids = reader.idsOf(children.map(({ id }) => id))
+  return { policy: kind, ...own, children: children.map(({ node }) => node), ids } as unknown as Node
 }
 
 /** With these settings, a model could give two changes the same key, or override a tool's time limit. */

@@ -58,8 +58,8 @@ export const reportOf = (run: Run, closing: Closing): Report => {
     questions,
     ...(journalRefused === undefined ? {} : { journalRefused })
   }
-  values.set(report, () => json.sanitize(jsonOf(run, 0, outcomeJson, codec.shownOf)))
-  if (reason === undefined) json.declaredForms.set(report, declaredReport)
+  values.attach(report, () => json.sanitize(jsonOf(run, 0, outcomeJson, codec.shownOf)))
+  if (reason === undefined) json.declaredForms.attach(report, declaredReport)
   return report
 }
 
@@ -83,7 +83,7 @@ const declaredCall = (call: CallReport): object => {
 export const afterDiscard = (run: Run, report: Report): Report => {
   if (typeof run.verdict !== "object") return report
   const latest = { ...report, calls: run.calls.values().map((call) => reportOfView(asLatest(run, call))) }
-  values.set(latest, values.get(report)!)
+  values.attach(latest, values.get(report)!)
   return latest
 }
 
@@ -149,8 +149,8 @@ const reportOfView = (view: View): CallReport => {
     ...(contract.composite === true ? { calls: viewsInside(view).map(innerReport) } : {})
   }
   const answer = end?._tag === "success" ? codec.shownOf(end) : undefined
-  encoders.set(report, { value: () => json.sanitize(answer), error: errorEncoder(tool) })
-  json.declaredForms.set(report, declaredCall)
+  encoders.attach(report, { value: () => json.sanitize(answer), error: errorEncoder(tool) })
+  json.declaredForms.attach(report, declaredCall)
   return report
 }
 
@@ -169,7 +169,7 @@ export const causes = (run: Run): ReadonlyArray<FailedCall<unknown>> => {
       const timeout = call.stop?.timeout === undefined ? undefined : call.lastError
       const { id, tool } = call.spec
       const failed = { id, error: outcome !== undefined && "error" in outcome ? outcome.error : timeout }
-      json.declaredForms.set(failed, () => ({ id, error: json.asDeclared(failed.error, errorEncoder(tool)) }))
+      json.declaredForms.attach(failed, () => ({ id, error: json.asDeclared(failed.error, errorEncoder(tool)) }))
       found.push(failed)
     } else for (let i = children.length - 1; i >= 0; i--) stack.push(children[i]!)
   }

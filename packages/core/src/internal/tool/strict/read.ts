@@ -43,6 +43,10 @@ const mayBe = (value: JsonSchema, { properties }: JsonSchema, resolve: (ref: str
     )
   })
 
+/** Looks only at the top level: an object inside gets its own look. */
+const mayHaveNull = (value: unknown): boolean =>
+  typeof value === "object" && value !== null && Object.values(value).some((inner) => typeof inner === "object")
+
 /**
  * Removes every `null` that stands for an absent property: one that the original `schemas` make optional and do not
  * allow to be `null`.
@@ -52,6 +56,8 @@ export const withoutNulls = (
   schemas: ReadonlyArray<unknown>,
   resolve: (ref: string) => unknown
 ): unknown => {
+  // most parameters have no `null`, and reading the schemas costs far more than looking for one
+  if (!mayHaveNull(value)) return value
   const among = schemas.flatMap((schema) => flatten(schema, resolve))
   if (Array.isArray(value)) {
     const items = among.flatMap((schema) => (schema.items === undefined ? [] : [schema.items]))

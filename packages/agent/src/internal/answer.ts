@@ -6,6 +6,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Inspectable from "effect/Inspectable"
 import * as Schema from "effect/Schema"
+import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as Stream from "effect/Stream"
 import * as AiError from "effect/ai/AiError"
 import * as LanguageModel from "effect/ai/LanguageModel"
@@ -43,6 +44,17 @@ const Usage = Schema.Struct({
 })
 export type Usage = typeof Usage.Type
 
+/** Has the same JSON as `Prompt.Prompt`, which builds a new schema for each value and then checks its messages three times. */
+export const Messages = Schema.Struct({ content: Schema.Array(Prompt.Message) }).pipe(
+  Schema.decodeTo(
+    Schema.declare(Prompt.isPrompt, { identifier: "Prompt" }),
+    SchemaTransformation.transform({
+      decode: ({ content }) => Prompt.fromMessages(content),
+      encode: ({ content }) => ({ content })
+    })
+  )
+)
+
 /** `messages` stand for the first `replaces` messages of the conversation. */
 export const Summary = Schema.Struct({ replaces: Schema.Int, messages: Prompt.Prompt })
 export type Summary = typeof Summary.Type
@@ -57,7 +69,7 @@ export const Answer = Schema.Struct({
   /** Whether the provider reported the usage. If not, `usage` is zero. */
   isMeasured: Schema.Boolean,
   /** The answer as a part of the conversation. */
-  messages: Prompt.Prompt,
+  messages: Messages,
   /** The summary that `shorten` made for this answer. `usage` includes its tokens. */
   summary: Schema.optionalKey(Summary),
   /** The version of the rules under which the calls are read. */

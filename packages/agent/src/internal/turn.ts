@@ -35,14 +35,9 @@ export interface Turn {
 const isRecord = (u: unknown): u is { readonly [key: string]: unknown } =>
   typeof u === "object" && u !== null && !Array.isArray(u)
 
-const isTooDeep = (json: unknown): boolean => {
-  let level = [json]
-  for (let depth = 0; level.length > 0; depth++) {
-    if (depth > maxDepth) return true
-    level = level.flatMap((one): Array<unknown> => (typeof one === "object" && one !== null ? Object.values(one) : []))
-  }
-  return false
-}
+const isTooDeep = (json: unknown, depth = 0): boolean =>
+  depth > maxDepth ||
+  (typeof json === "object" && json !== null && Object.values(json).some((inner) => isTooDeep(inner, depth + 1)))
 
 /** `fixed` holds the application's settings, which the model's plan must not override. */
 export const readTurn = (
@@ -217,9 +212,14 @@ export const placesOf = (plan: Plan.Any, planned: ReadonlyArray<Planned>): Place
   return { byPath, roots, tools }
 }
 
+type Json = Pick<Report.Json, "calls" | "nodes">
+
+/** Leaves out the value of the report, which would repeat the values of all calls. */
+const jsonOf = ({ calls, nodes }: Report.Report): Json => ({ calls: calls.map(Report.callToJson), nodes })
+
 /** One result for each id, in the order of the calls. */
 export const resultsOf = (turn: Turn, places: Places, report: Report.Report): ReadonlyArray<Result> => {
-  const json = Report.toJson(report)
+  const json = jsonOf(report)
   const parts = new Map(turn.planned.map(({ id }, part) => [id, part]))
   const runsOf = turn.planned.map((): Array<Run> => [])
   json.calls.forEach((call, i) => {
@@ -292,7 +292,7 @@ export const resultsOfBegun = (
   plan: Schema.Json,
   report: Report.Report
 ): ReadonlyArray<Result> => {
-  const json = Report.toJson(report)
+  const json = jsonOf(report)
   const outputs = new Map(json.calls.map(({ id, tool }) => [id, forStoredValue(tools.get(tool))]))
   const keys = new Set<string>()
   const paths = calls.map((call) => `/${keyOf(call, keys)}`)
@@ -358,7 +358,7 @@ type Run = Pick<Report.CallReport, "outcome"> & { readonly call: Report.Json["ca
 const resultOfPlan = (
   node: string,
   runs: ReadonlyArray<Run>,
-  json: Report.Json,
+  json: Json,
   readable: (text: string) => string,
   tools: ReadonlyMap<string, Output>
 ): Pick<Result, "isFailure" | "result" | "modelOutput"> => {

@@ -23,6 +23,7 @@ declare module "@langchain/core/messages" {
 
 declare module "@langchain/core/singletons" {
   export const AsyncLocalStorageProviderSingleton: {
+    getInstance(): { getStore(): any; run<A>(store: any, run: () => A): A }
     getRunnableConfig(): any
     runWithConfig<A>(config: any, run: () => A): A
   }

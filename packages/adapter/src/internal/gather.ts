@@ -105,6 +105,7 @@ const after = (millis: number, run: () => void): (() => void) => {
 }
 
 const inOrder = <Call extends { readonly id: string }>({ announced, calls }: Gathering<Call>): ReadonlyArray<Call> => {
+  if (announced.length === 0) return calls
   const ranks = new Map<string, number>()
   for (const id of announced) if (!ranks.has(id)) ranks.set(id, ranks.size)
   return calls.toSorted((a, b) => (ranks.get(a.id) ?? ranks.size) - (ranks.get(b.id) ?? ranks.size))

@@ -2,6 +2,32 @@
  * Turns inputs and results into JSON. Neither function throws, because that would fail a whole turn.
  */
 
+/** Copies a value that is JSON already, several times faster than writing and parsing it. Returns `undefined` for any other value, and for a deep one. */
+const copyOfPlain = (u: unknown, depth = 0): unknown => {
+  if (u === null || typeof u === "string" || typeof u === "boolean") return u
+  // adding zero turns -0 into 0, as JSON does
+  if (typeof u === "number") return Number.isFinite(u) ? u + 0 : undefined
+  if (typeof u !== "object" || depth > 16 || "toJSON" in u) return undefined
+  if (Array.isArray(u)) {
+    const items: Array<unknown> = []
+    for (let i = 0; i < u.length; i++) {
+      const item = copyOfPlain(u[i], depth + 1)
+      if (item === undefined) return undefined
+      items.push(item)
+    }
+    return items
+  }
+  if (Object.getPrototypeOf(u) !== Object.prototype) return undefined
+  const copy: Record<string, unknown> = {}
+  for (const key of Object.keys(u)) {
+    // a key such as `__proto__` cannot be assigned
+    const field = key in copy ? undefined : copyOfPlain((u as Record<string, unknown>)[key], depth + 1)
+    if (field === undefined) return undefined
+    copy[key] = field
+  }
+  return copy
+}
+
 /**
  * The parameters as JSON, for journals, budgets and undos. The tool itself gets the original input.
  *
@@ -9,7 +35,7 @@
  */
 export const jsonOf = (input: unknown): unknown => {
   try {
-    return JSON.parse(JSON.stringify(input ?? {}, replacer))
+    return copyOfPlain(input) ?? JSON.parse(JSON.stringify(input ?? {}, replacer))
   } catch {
     return {}
   }
@@ -49,7 +75,7 @@ export const resultJson = (value: unknown): unknown => {
   }
   try {
     // a value without JSON, such as a function, becomes `null` in an array
-    return (JSON.parse(JSON.stringify([value], replace)) as ReadonlyArray<unknown>)[0]
+    return copyOfPlain(value) ?? (JSON.parse(JSON.stringify([value], replace)) as ReadonlyArray<unknown>)[0]
   } catch (error) {
     return notShown(error)
   }

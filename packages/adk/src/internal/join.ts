@@ -47,8 +47,7 @@ export const join = async (turns: Turns, call: ToolCall, turn: object): Promise<
       if (early !== undefined)
         return "error" in early ? new Reply("denied", early, "a callback refused the call") : early
       if (signal.aborted) return new Reply("denied", { error: "stopped before it acted", outcome: "Cancelled" })
-      const toolContext = Object.create(context, { abortSignal: { value: signal } })
-      const output = await tool.runAsync({ args, toolContext })
+      const output = await tool.runAsync({ args, toolContext: withSignal(context, signal) })
       if (isPaused(context)) return new Reply("paused", output)
       // an `error` is how a tool of ADK reports a failure
       if (!Object(output).error) return output
@@ -72,6 +71,10 @@ export const join = async (turns: Turns, call: ToolCall, turn: object): Promise<
       : undefined
   return { output: handled ?? { error: message, outcome, ...(isRunning ? { isRunning } : {}) }, finish }
 }
+
+/** The copy shares the state and the actions. Inheriting from the context would slow down every later use of it. */
+const withSignal = (context: Context, abortSignal: AbortSignal): Context =>
+  Object.assign(Object.create(Object.getPrototypeOf(context)), context, { abortSignal })
 
 /** Some providers reuse the ids of calls, but the event that made a call is unique. */
 const confirmationOf = ({ functionCallId: id, invocationContext: { session } }: Context): string => {

@@ -47,6 +47,7 @@ export const readMore: BaseTool = new FunctionTool({
 /** A turn of the model, while ADK goes through its calls. */
 interface Turn {
   readonly calls: ReturnType<typeof getFunctionCalls>
+  readonly ids: ReadonlySet<string | undefined>
   /** The calls that ran as one fan-out and that ADK has not reached, in the order of the model. */
   ran: Array<{ readonly call: ToolCall; readonly answer: Answer }> | undefined
   /** The final responses of the calls that ADK has passed, except those that ask for a confirmation. */
@@ -157,12 +158,16 @@ export class ToolscopePlugin extends BasePlugin {
   }: Context): Turn | undefined {
     if (toolConfirmation !== undefined) return undefined
     const isOwn = (event: any) => event.author === agent?.name && event.branch === branch
-    const event = session.events.findLast(
-      (each) => isOwn(each) && getFunctionCalls(each).some(({ id }) => id === functionCallId)
-    )
+    const hasCall = (event: Event) =>
+      this.byEvent.get(event)?.ids.has(functionCallId) === true ||
+      getFunctionCalls(event).some(({ id }) => id === functionCallId)
+    const event = session.events.findLast((each) => isOwn(each) && hasCall(each))
     if (event === undefined) return undefined
-    if (!this.byEvent.has(event))
-      this.byEvent.set(event, { calls: getFunctionCalls(event), ran: undefined, responses: [], passed: 0, asks: false })
+    if (!this.byEvent.has(event)) {
+      const calls = getFunctionCalls(event)
+      const ids = new Set(calls.map(({ id }) => id))
+      this.byEvent.set(event, { calls, ids, ran: undefined, responses: [], passed: 0, asks: false })
+    }
     return this.byEvent.get(event)
   }
 

@@ -126,10 +126,12 @@ const attempt = async (arrival: Arrival, context: ExecuteContext): Promise<Answe
   const onAlone = () => {
     stopped.abort(arrival.alone.signal.reason)
   }
+  // only a call with a signal can be given up alone, and making a signal takes microseconds
+  const alone = options.abortSignal === undefined ? undefined : arrival.alone.signal
   if (context.signal.aborted) onStop()
-  else if (arrival.alone.signal.aborted) onAlone()
+  else if (alone?.aborted === true) onAlone()
   context.signal.addEventListener("abort", onStop, { once: true })
-  arrival.alone.signal.addEventListener("abort", onAlone, { once: true })
+  alone?.addEventListener("abort", onAlone, { once: true })
   try {
     const given = { ...options, abortSignal: stopped.signal, [key]: context }
     const answer = arrival.execute(arrival.input, given)
@@ -143,7 +145,7 @@ const attempt = async (arrival: Arrival, context: ExecuteContext): Promise<Answe
     throw error
   } finally {
     context.signal.removeEventListener("abort", onStop)
-    arrival.alone.signal.removeEventListener("abort", onAlone)
+    alone?.removeEventListener("abort", onAlone)
   }
 }
 

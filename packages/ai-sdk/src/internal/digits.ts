@@ -7,7 +7,7 @@
  */
 import { jsonOf } from "@toolscope/adapter"
 import { ExactJson } from "@toolscope/promise"
-import { asSchema, type FlexibleSchema, jsonSchema, type LanguageModelMiddleware } from "ai"
+import { asSchema, type FlexibleSchema, jsonSchema, type LanguageModelMiddleware, type Schema } from "ai"
 
 const mayBeRounded = (pointers: ReadonlyArray<string>): string =>
   `the number at ${pointers.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call`
@@ -67,9 +67,10 @@ export class Digits {
 
   /** Returns a schema that checks like the given one. It keeps the members of the original, such as `parse`. */
   watching(given: FlexibleSchema): FlexibleSchema {
+    let read: Schema | undefined
+    const schema = () => (read ??= asSchema(given))
+    const check = async (value: unknown) => (await schema().validate?.(value)) ?? { success: true as const, value }
     const validate = async (input: unknown) => {
-      const check = async (value: unknown) =>
-        (await asSchema(given).validate?.(value)) ?? { success: true as const, value }
       const rounded = ExactJson.roundedIn(input)
       let result = await check(input)
       if (!result.success) {
@@ -85,7 +86,7 @@ export class Digits {
       this.note(input, result.value, rounded)
       return result
     }
-    const own = Object.getOwnPropertyDescriptors(jsonSchema(() => asSchema(given).jsonSchema, { validate }))
+    const own = Object.getOwnPropertyDescriptors(jsonSchema(() => schema().jsonSchema, { validate }))
     return Object.create(typeof given === "object" ? given : Object.prototype, own) as FlexibleSchema
   }
 

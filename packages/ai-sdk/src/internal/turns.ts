@@ -135,7 +135,7 @@ export class Turns {
     return new Map(
       arrivals.map((arrival) => {
         const approval = approvals.get(arrival.id)
-        const text = JSON.stringify([arrival.tool, jsonOf(arrival.input)])
+        const text = inside === undefined ? "" : JSON.stringify([arrival.tool, jsonOf(arrival.input)])
         let key = approval === undefined ? `${turn}/${arrival.id}` : `approval/${approval.id}`
         while (used.has(key) || (made.get(key) ?? text) !== text) key += "+"
         used.add(key)
@@ -150,6 +150,7 @@ export class Turns {
     { approvals, arrivals, claimed: mine, repeated, signal }: State,
     stopped: Promise<false>
   ): Promise<ReadonlyArray<Arrival>> {
+    if (approvals.size === 0) return arrivals.filter(({ given }) => given === undefined)
     const { claim = claimHere } = this.options
     let failure: Error | undefined
     const claimed = await Promise.all(

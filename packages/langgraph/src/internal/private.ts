@@ -1,6 +1,7 @@
 /**
  * Everything that we read or write of LangGraph's private state, and the checks that this version has it.
  */
+import { AsyncLocalStorageProviderSingleton as Ambient } from "@langchain/core/singletons"
 import * as LangGraph from "@langchain/langgraph"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { ToolNode } from "@langchain/langgraph/prebuilt"
@@ -30,6 +31,22 @@ export const checkConfig = ({ configurable = {}, metadata }: Config): void => {
   const keys = ["__pregel_task_id", "__pregel_scratchpad", "checkpoint_map", "checkpoint_ns"]
   const missing = keys.filter((key) => !(key in configurable))
   if (missing.length > 0) throw unsupported(missing)
+}
+
+const ambientConfig = Symbol.for("lc:child_config")
+
+/**
+ * Makes the config ambient for a function that reads it at once and then calls `runWithConfig` itself. A second `runWithConfig` would build another run
+ * tree, which costs as much as the rest of a call, so we use it only if LangChain keeps the config elsewhere.
+ */
+export const lendConfig = <A>(config: Config, run: () => A): A => {
+  const storage = Ambient.getInstance()
+  // the store is also the run tree for tracing, and holds the variables of the context
+  const around = storage.getStore() ?? {}
+  const extra = { ...around.extra, [ambientConfig]: config }
+  const store: unknown = Object.assign(Object.create(Object.getPrototypeOf(around)), around, { extra })
+  const isRead = storage.run(store, () => Ambient.getRunnableConfig() === config)
+  return isRead ? storage.run(store, run) : Ambient.runWithConfig(config, run)
 }
 
 /** Makes LangGraph refuse an answer that names no open question, or that has no id while several are open. */

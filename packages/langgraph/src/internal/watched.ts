@@ -2,9 +2,9 @@
  * Lets us wait for the function of a tool. LangChain's `tool()` rejects as soon as `config.signal` aborts, and drops a late answer, so we hide the
  * signal from that wrapper. The function still gets it, from the ambient config.
  */
-import { AsyncLocalStorageProviderSingleton as Ambient } from "@langchain/core/singletons"
 import { tool } from "@langchain/core/tools"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
+import { lendConfig } from "./private.ts"
 
 let wrapper: string | undefined
 
@@ -23,7 +23,7 @@ export const watched = <T extends object>(original: T, signal: AbortSignal, onAn
   const given = original as any
   const func = async (input: unknown, manager: unknown, config: Config) => {
     const run = () => given.func(input, manager, { ...config, signal: undefined })
-    const answer: unknown = await Ambient.runWithConfig({ ...config, signal }, run)
+    const answer: unknown = await lendConfig({ ...config, signal }, run)
     // a generator has not answered yet, and a pair holds an artifact
     if (!(Symbol.asyncIterator in Object(answer)) && given.responseFormat !== "content_and_artifact") onAnswer(answer)
     return answer

@@ -7,7 +7,7 @@ import { isTool } from "@toolscope/core/Tool"
 import { isObject, mustBe, wrong } from "../arguments.ts"
 import type { Outcome } from "../run/report.ts"
 import type { Tool } from "../tool/tool.ts"
-import { madeFrom, withId } from "./planTools.ts"
+import { built, withId } from "./planTools.ts"
 
 declare const plan: unique symbol
 declare const advice: unique symbol
@@ -107,15 +107,7 @@ const lists = new WeakSet<object>()
 
 export const wasList = (children: object): boolean => lists.has(children)
 
-const built = new WeakSet<object>()
-
-/** Whether a builder made this plan. The limits of documents do not apply to it. */
-export const wasBuilt = (plan: unknown): boolean => isObject(plan) && built.has(plan)
-
-const make = (data: Data): any => {
-  built.add(data)
-  return data
-}
+const make = (data: Data, tool?: Tool): any => built(data, tool)
 
 const given = (options: object | undefined): Data =>
   Object.fromEntries(Object.entries(options ?? {}).filter(([, value]) => value !== undefined))
@@ -167,7 +159,7 @@ export const call = <I, A>(
   ...[params, options]: {} extends I ? [params?: I, options?: CallOptions] : [params: I, options?: CallOptions]
 ): Plan<A, Outcome<A>> => {
   if (!isTool(tool)) throw mustBe("call()", "the first argument", "a tool made by tool()", tool)
-  return make(madeFrom(tool, { call: tool.name, params: params ?? {}, ...given(options) }))
+  return make({ call: tool.name, params: params ?? {}, ...given(options) }, tool)
 }
 
 /**

@@ -24,8 +24,10 @@ export const plainReport = (report: CoreReport.Report, parts: ReadonlyArray<Part
 
 /** The report of a call, with the original error as the `cause` of its error. */
 export const plainCall = (call: CoreReport.CallReport): CallReport => {
-  const { afterStop, calls: _, error, ...rest } = CoreReport.callToJson(call)
+  const json = CoreReport.callToJson(call)
   const { calls, outcome } = call
+  if (json.error === undefined && json.afterStop === undefined && calls === undefined) return json as CallReport
+  const { afterStop, calls: _, error, ...rest } = json
   return {
     ...rest,
     ...(error === undefined || !("error" in outcome) ? {} : { error: withCause(error, outcome.error) }),

@@ -215,7 +215,7 @@ export class Turns {
     }
   }
 
-  /** A new message of the user lifts the loop guard. An application may send the whole conversation, or only its end. */
+  /** A new message of the user resets the counts of repeated failures. An application may send the whole conversation, or only its end. */
   private noticeUser(messages: object): void {
     if (!Array.isArray(messages) || this.heard?.messages === messages) return
     const isUsers = (messages as ReadonlyArray<ModelMessage>).map(({ role }) => role === "user")

@@ -37,11 +37,16 @@ declare module "@langchain/core/tools" {
   export function tool(run: (input: any) => unknown, fields: object): StructuredToolInterface
 }
 
+declare module "@langchain/core/utils/json_schema" {
+  export function toJsonSchema(schema: any): unknown
+}
+
 declare module "@langchain/langgraph" {
   export interface LangGraphRunnableConfig {
     configurable?: Record<string, any>
     metadata?: Record<string, unknown>
     signal?: AbortSignal
+    executionInfo?: { nodeAttempt: number }
     control?: { requestDrain(reason: string): void }
   }
   export class Command {
@@ -53,8 +58,9 @@ declare module "@langchain/langgraph" {
   }
   export class GraphInterrupt extends Error {
     constructor(interrupts: Array<unknown>)
-    interrupts: Array<unknown>
+    interrupts: Array<{ id?: string }>
   }
+  export function interrupt(value: unknown): unknown
   export function isCommand(u: unknown): u is Command
   export function isGraphInterrupt(u: unknown): u is GraphInterrupt
   export function task<A>(name: string, run: () => Promise<A>): () => Promise<A>

@@ -6,7 +6,7 @@ import { ExactJson } from "@toolscope/promise"
 import { type Accepted, acceptedAt } from "./schema.ts"
 
 /**
- * Where to find more about the input of a call. Both are asked only if the input has a long integer, and may throw.
+ * Where to find more about the input of a call. The functions are called only if the input has a long integer, and may throw.
  *
  * @since 0.2.0
  */
@@ -15,6 +15,8 @@ export interface InputSources {
   readonly schema: () => unknown
   /** The input as the model wrote it, if the framework has kept that text. */
   readonly text?: () => string | undefined
+  /** Whether lost digits may come from `text`. Default `true`. Pass `false` if a person may have approved the rounded input. */
+  readonly restores?: boolean
 }
 
 /**
@@ -57,7 +59,9 @@ export const exactInput = <Input>(given: Input, sources: InputSources): ExactInp
     // a number with an exponent is approximate
     if (written === leaf) return leaf
     // the application may have edited the input since the model wrote it
-    if (typeof written !== "bigint" || Number(written) !== Number(leaf)) {
+    const isWritten = typeof written === "bigint" && Number(written) === Number(leaf)
+    const isChanged = isWritten && typeof leaf === "number" && ExactJson.toNumber(written) === undefined
+    if (!isWritten || (isChanged && sources.restores === false)) {
       if (ExactJson.roundedIn(leaf).length > 0) lost.push(place)
       return leaf
     }

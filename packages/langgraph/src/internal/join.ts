@@ -5,31 +5,43 @@ import { type ToolCall, ToolMessage } from "@langchain/core/messages"
 import { ToolInputParsingException } from "@langchain/core/tools"
 import { isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { Reply, type Request, type Result, type Turns } from "@toolscope/adapter"
+import { inputOf } from "./input.ts"
 import { type Output, outputOf } from "./messages.ts"
+import { type Counts, countsOf, rewind, skip } from "./private.ts"
 import { stopOf } from "./scoped.ts"
-import { watched } from "./watched.ts"
+import { watching } from "./watched.ts"
 
 export interface Joining {
   readonly call: ToolCall
+  /** Later middleware may supply a tool that the agent does not know. */
+  readonly tool: object | undefined
   readonly config: Config
   /** The input of the node: messages, or a state with `messages`. */
   readonly state: unknown
   /** Stands for the turn and the conversation outside of a graph. */
   readonly alone: object
   readonly once: string | undefined
-  /** One attempt. It must pass the tool through `watch`. */
-  readonly run: (watch: <T extends object>(tool: T) => T) => Promise<Output>
+  /** The config of a task that runs no other call. */
+  readonly own: Config | undefined
+  /** One attempt. It must use this call and this tool. */
+  readonly run: (call: ToolCall, tool: any) => Promise<Output>
 }
+
+/** The counts of its task before and after a call. */
+const counted = new WeakMap<Result, readonly [Counts, Counts]>()
 
 /** Rejects with the interrupt of a call that is paused. */
 export const join = async (
   turns: Turns,
   joining: Joining
 ): Promise<{ readonly result: Result; readonly output: Output }> => {
-  const { alone, call, config, once, run, state } = joining
+  const { alone, call, config, once, own, run, state, tool } = joining
   const { checkpoint_map: steps, checkpoint_ns: namespace = "", thread_id: thread } = config.configurable ?? {}
   const graph = String(namespace).split("|").slice(0, -1).join("|")
   const stop = stopOf(config)
+  const { input, refusal } = inputOf(call, tool, () => messagesOf(state).findLast(isOfModel))
+  const exact = input === call.args ? call : { ...call, args: input }
+  const before = countsOf(own)
   let answer: { readonly value: unknown } | undefined
   const request: Request = {
     // a run without a thread has its own `control`
@@ -39,30 +51,41 @@ export const join = async (
     prompt: () => promptIn(messagesOf(state)),
     siblings: () => openCallsIn(messagesOf(state)),
     id: call.id ?? "",
-    tool: call.name,
-    input: call.args,
+    tool: call.name || "unnamed",
+    input,
     signal: stop?.first,
     abandon: config.signal,
     once,
-    run: (signal) => {
+    run: async (signal) => {
+      if (refusal !== undefined) return new Reply("invalid", new ToolInputParsingException(refusal), refusal)
       answer = undefined
-      return run((tool) => watched(tool, signal, (value) => (answer = { value }))).then(
-        (output) => (isFailure(output) ? new Reply("failed", output, textOf(output)) : output),
-        (error: unknown) => replyTo(error, signal)
-      )
+      if (before !== undefined) rewind(own!, before)
+      let hasStarted = false
+      const watch = { signal, onStart: () => (hasStarted = true), onAnswer: (value: unknown) => (answer = { value }) }
+      try {
+        const output = await (tool === undefined ? run(exact, tool) : watching(tool, watch, (it) => run(exact, it)))
+        return isFailure(output) ? new Reply("failed", output, textOf(output)) : output
+      } catch (error) {
+        return replyTo(error, signal, hasStarted)
+      }
     },
     answerOf: (output) => (answer === undefined || isWrapped(answer.value) ? answerIn(output) : answer.value)
   }
   const release = stop?.hold()
   const result = await turns.join(request)
   release?.()
+  if (before !== undefined) {
+    const earlier = counted.get(result)
+    if (earlier === undefined) counted.set(result, [before, countsOf(own)!])
+    else skip(own!, ...earlier)
+  }
   // the graph stores this step, and starts no further one
   if (stop?.first.aborted === true) config.control?.requestDrain("stopped by the caller")
   if (result.reply?.kind === "paused") throw result.reply.value
   return { result, output: outputOf(call, result, (text) => String(turns.fit(request, text))) }
 }
 
-const replyTo = (error: unknown, signal: AbortSignal): Reply => {
+const replyTo = (error: unknown, signal: AbortSignal, hasStarted: boolean): Reply => {
   if (isGraphInterrupt(error)) return new Reply("paused", error)
   const { name, toolError } = Object(error) as { readonly name?: unknown; readonly toolError?: unknown }
   if (name === "GraphDrained") {
@@ -71,8 +94,12 @@ const replyTo = (error: unknown, signal: AbortSignal): Reply => {
     return new Reply("paused", error)
   }
   // `createAgent` wraps the error
-  if (error instanceof ToolInputParsingException || toolError instanceof ToolInputParsingException)
+  const isInvalid = error instanceof ToolInputParsingException || toolError instanceof ToolInputParsingException
+  // after the start, the wrong input is that of another tool, which this one has called
+  if (isInvalid) {
+    if (hasStarted) throw toolError ?? error
     return new Reply("invalid", error, (error as Error).message)
+  }
   throw error
 }
 
@@ -97,6 +124,8 @@ const messagesOf = (state: unknown): ReadonlyArray<any> => {
   return Array.isArray(messages) ? messages : []
 }
 
+const isOfModel = (message: any): boolean => message?.type === "ai"
+
 const promptIn = (messages: ReadonlyArray<any>): unknown => {
   const humans = messages.filter((message) => message?.type === "human")
   return humans.at(-1)?.id ?? humans.length
@@ -104,7 +133,7 @@ const promptIn = (messages: ReadonlyArray<any>): unknown => {
 
 /** The ids of the calls in the model's last message that have no result. */
 const openCallsIn = (messages: ReadonlyArray<any>): ReadonlyArray<string> => {
-  const at = messages.findLastIndex((message) => message?.type === "ai")
+  const at = messages.findLastIndex(isOfModel)
   const answered = new Set(messages.slice(at + 1).map((message) => message?.tool_call_id))
   const calls: ReadonlyArray<ToolCall> = messages[at]?.tool_calls ?? []
   return calls.map(({ id }) => id ?? "").filter((id) => !answered.has(id))

@@ -23,27 +23,38 @@ export type Output = ToolMessage | Command
 /** `fit` cuts a text to the limits on results. */
 export const outputOf = (call: ToolCall, result: Result, fit: (text: string) => string): Output => {
   const { isRunning, mayHaveActed, message, outcome, reply, stands, value } = result
-  if (stands) return shown(call, value, message, fit)
-  if (reply?.kind === "failed") return shown(call, reply.value, undefined, fit)
+  // the result may be that of an earlier request
+  if (stands) return shown(call, readdressed(value, result.id, call.id), message, fit)
+  if (reply?.kind === "failed") return shown(call, readdressed(reply.value, result.id, call.id), undefined, fit)
+  // `createAgent` has phrased this error, with its advice
+  const isPhrased = reply?.kind === "invalid" && "toolError" in reply.value
   // LangGraph's own advice, which would be wrong after a change
   const advice = outcome === "Failed" && !mayHaveActed ? "\n Please fix your mistakes." : ""
   return new ToolMessage({
     status: "error",
     name: call.name,
     tool_call_id: call.id ?? "",
-    content: fit(`Error: ${message}${advice}`),
+    content: fit(isPhrased ? reply.message : `Error: ${message}${advice}`),
     metadata: { toolscope: { outcome, isRunning } }
   })
 }
 
 /** The tool's own output, after a warning and within the limits. */
-const shown = (call: ToolCall, output: Output, warning: string | undefined, fit: (text: string) => string): Output => {
-  if (!isCommand(output)) return edited(output, warning, fit)
+const shown = (call: ToolCall, output: Output, warning: string | undefined, fit: (text: string) => string): Output =>
+  mapOwn(output, call.id, (message) => edited(message, warning, fit))
+
+/** The output of a call, as the answer to the same call under another id. */
+export const readdressed = (output: Output, from: string | undefined, to: string | undefined): Output =>
+  from === to || to === undefined ? output : mapOwn(output, from, (message) => copyOf(message, { tool_call_id: to }))
+
+/** Changes the message that answers the call with this id. */
+const mapOwn = (output: Output, id: string | undefined, change: (message: ToolMessage) => ToolMessage): Output => {
+  if (!isCommand(output)) return change(output)
   const { goto, graph, resume, update } = output
   const { messages } = Object(update) as { readonly messages?: unknown }
   if (!Array.isArray(messages)) return output
-  const isOwn = (each: unknown): each is ToolMessage => ToolMessage.isInstance(each) && each.tool_call_id === call.id
-  const changed = messages.map((each: unknown) => (isOwn(each) ? edited(each, warning, fit) : each))
+  const isOwn = (each: unknown): each is ToolMessage => ToolMessage.isInstance(each) && each.tool_call_id === id
+  const changed = messages.map((each: unknown) => (isOwn(each) ? change(each) : each))
   if (changed.every((each, i) => each === messages[i])) return output
   return new Command({ goto, graph, resume, update: { ...(update as object), messages: changed } } as never)
 }
@@ -59,7 +70,11 @@ const edited = (message: ToolMessage, warning: string | undefined, fit: (text: s
   if (text === whole) return message
   const content =
     typeof message.content === "string" ? text : [{ type: "text", text }, ...parts.filter((part) => !isText(part))]
-  const { additional_kwargs, artifact, id, metadata, name, response_metadata, status, tool_call_id } = message
-  const kept = { additional_kwargs, artifact, id, metadata, name, response_metadata, status, tool_call_id }
-  return new ToolMessage({ ...kept, content } as never)
+  return copyOf(message, { content })
+}
+
+const copyOf = (message: ToolMessage, changes: object): ToolMessage => {
+  const { additional_kwargs, artifact, content, id, metadata, name, response_metadata, status, tool_call_id } = message
+  const kept = { additional_kwargs, artifact, content, id, metadata, name, response_metadata, status, tool_call_id }
+  return new ToolMessage({ ...kept, ...changes } as never)
 }

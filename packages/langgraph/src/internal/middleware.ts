@@ -55,15 +55,18 @@ export const toolscopeMiddleware = (options: Options = {}): Middleware => {
       const { state, tool, toolCall: call } = request
       const config: Config = Ambient.getRunnableConfig() ?? {}
       checkConfig(config)
+      // version 1 of `createAgent` runs all calls in one task
+      const own = config.metadata?.["langgraph_triggers"]?.toString() === "__pregel_push" ? config : undefined
       const stored = storedTaskOf(config)
       const { output, result } = await join(turns, {
         call,
+        tool,
         config,
+        own,
         state,
         alone: state,
         once: stored === undefined ? undefined : `${stored}/${call.id}`,
-        // later middleware may supply a tool that the agent does not know
-        run: async (watch) => await handler(tool === undefined ? request : { ...request, tool: watch(tool) })
+        run: async (toolCall, tool) => await handler({ ...request, tool, toolCall })
       })
       // as without Toolscope, a bug in a middleware ends the run
       if (Object(result.cause)["~brand"] === "MiddlewareError") throw result.cause

@@ -6,6 +6,9 @@ import * as LangGraph from "@langchain/langgraph"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { ToolNode } from "@langchain/langgraph/prebuilt"
 
+/** LangGraph finds the stored answers, subgraphs and tasks of a node by counting them. */
+const counters = ["interruptCounter", "subgraphCounter", "callCounter"] as const
+
 const unsupported = (missing: ReadonlyArray<string>): Error =>
   new Error(
     `@toolscope/langgraph does not support this version of @langchain/langgraph, which lacks ${missing.join(", ")}. Install @langchain/langgraph 1.7.5, or a newer @toolscope/langgraph`
@@ -30,6 +33,8 @@ export const checkConfig = ({ configurable = {}, metadata }: Config): void => {
   if (metadata?.["langgraph_node"] === undefined) return
   const keys = ["__pregel_task_id", "__pregel_scratchpad", "checkpoint_map", "checkpoint_ns"]
   const missing = keys.filter((key) => !(key in configurable))
+  if (missing.length === 0)
+    missing.push(...counters.filter((key) => !(key in configurable["__pregel_scratchpad"])))
   if (missing.length > 0) throw unsupported(missing)
 }
 
@@ -56,10 +61,70 @@ export const strictAnswers = { __pregel_strict_resume: true }
 export const storedTaskOf = ({ configurable }: Config): string | undefined =>
   configurable?.["__pregel_checkpointer"] ? configurable["__pregel_task_id"] : undefined
 
-/** Lets `getCurrentTaskInput()` in the task of a call return the input of its node. */
-export const shareInput = (node: Config, task: Config): void => {
-  task.configurable!["__pregel_scratchpad"].currentTaskInput =
-    node.configurable!["__pregel_scratchpad"].currentTaskInput
+/** An object that lives as long as one run of a node, with all its attempts. */
+export const runOf = ({ configurable }: Config): object => configurable!["__pregel_scratchpad"]
+
+/** The id of the next task that the node starts follows from this number, and not from how many it has started. */
+export const withTaskNumber = <A>({ configurable }: Config, number: number, start: () => A): A => {
+  const scratchpad = configurable!["__pregel_scratchpad"]
+  const { callCounter } = scratchpad
+  scratchpad.callCounter = number
+  try {
+    return start()
+  } finally {
+    scratchpad.callCounter = callCounter
+  }
+}
+
+/**
+ * The config for a call that runs as a task. `getCurrentTaskInput()` returns the input of its node. Its namespace is as deep as that of its node,
+ * because a subgraph with `checkpointer: true` finds its memory there.
+ */
+export const configOfCall = (node: Config, { configurable: own }: Config): Config => {
+  own!["__pregel_scratchpad"].currentTaskInput = node.configurable!["__pregel_scratchpad"].currentTaskInput
+  const namespace = String(node.configurable!["checkpoint_ns"]).replace(/:[^:|]*$/, "")
+  return { ...node, configurable: { ...own, checkpoint_ns: `${namespace}:${own!["__pregel_task_id"]}` } }
+}
+
+/** The id that the first unanswered `interrupt()` gets under this config. */
+export const nextInterruptId = ({ configurable }: Config): string => {
+  const { resume } = configurable!["__pregel_scratchpad"]
+  const asking = { ...configurable, __pregel_scratchpad: { resume, interruptCounter: resume.length } }
+  return Ambient.runWithConfig({ configurable: asking }, () => {
+    try {
+      LangGraph.interrupt(undefined)
+    } catch (error) {
+      if (LangGraph.isGraphInterrupt(error)) return error.interrupts[0]!.id!
+    }
+    throw unsupported(["the ids of interrupts"])
+  })
+}
+
+export type Counts = Readonly<Record<(typeof counters)[number], number>>
+
+/** Returns `undefined` outside of a graph. */
+export const countsOf = (config: Config | undefined): Counts | undefined => {
+  const scratchpad = config?.configurable?.["__pregel_scratchpad"]
+  return scratchpad === undefined ? undefined : { ...scratchpad }
+}
+
+/** Lets `interrupt()` give the same answers again, as it does in a retry of LangGraph's own. */
+export const rewind = ({ configurable }: Config, { interruptCounter }: Counts): void => {
+  configurable!["__pregel_scratchpad"].interruptCounter = interruptCounter
+}
+
+/** Counts as a call did that does not run again. Otherwise the next call of its node would get its answers. */
+export const skip = (config: Config, before: Counts, after: Counts): void => {
+  const scratchpad = config.configurable!["__pregel_scratchpad"]
+  scratchpad.subgraphCounter += after.subgraphCounter - before.subgraphCounter
+  scratchpad.callCounter += after.callCounter - before.callCounter
+  for (let i = before.interruptCounter; i < after.interruptCounter; i++) {
+    try {
+      Ambient.runWithConfig(config, () => LangGraph.interrupt(undefined))
+    } catch {
+      // an abort has lost the answer, and nobody needs it
+    }
+  }
 }
 
 /**

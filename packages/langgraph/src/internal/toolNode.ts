@@ -3,20 +3,27 @@
  * error or interrupt.
  */
 import { type ToolCall, ToolMessage } from "@langchain/core/messages"
-import { AsyncLocalStorageProviderSingleton as Ambient } from "@langchain/core/singletons"
-import {
-  Command,
-  GraphInterrupt,
-  isCommand,
-  isGraphInterrupt,
-  type LangGraphRunnableConfig as Config,
-  task
-} from "@langchain/langgraph"
+import { GraphInterrupt, isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { ToolNode as Stock, type ToolNodeOptions } from "@langchain/langgraph/prebuilt"
 import { type Options, Turns } from "@toolscope/adapter"
 import { join, type Joining } from "./join.ts"
 import { type Output, readMore } from "./messages.ts"
-import { checkConfig, checkVersion, limitBareAnswer, shareInput, storedTaskOf } from "./private.ts"
+import { checkConfig, checkVersion, limitBareAnswer, storedTaskOf } from "./private.ts"
+import { asTask, identityOf } from "./tasks.ts"
+
+/**
+ * The options of a {@link ToolNode}.
+ *
+ * @since 0.2.0
+ */
+export interface NodeOptions extends ToolNodeOptions, Options {
+  /**
+   * Whether each call of a step with several calls becomes a task of LangGraph, if there is a checkpointer. Default `true`. A node that
+   * `interruptAfter` names needs `false`. Interrupts then appear one at a time, and finished calls run again after an answer, as in
+   * LangGraph's own node.
+   */
+  readonly tasks?: boolean
+}
 
 /** One execution of the node. Calls are numbered from 0, in the order of the model. */
 interface Execution {
@@ -28,9 +35,7 @@ interface Execution {
 }
 
 /** Where a call runs. */
-interface Place extends Pick<Joining, "alone" | "once"> {
-  /** The config of its task. That of the node names its turn. */
-  readonly own?: Config
+interface Place extends Pick<Joining, "alone" | "once" | "own"> {
   readonly onStart?: () => void
 }
 
@@ -57,14 +62,18 @@ interface Place extends Pick<Joining, "alone" | "once"> {
  */
 export class ToolNode<T = any> extends Stock<T> {
   private readonly turns: Turns
+  private readonly tasks: boolean
   private readonly executions = new WeakMap<Config, Execution>()
 
-  constructor(tools: Stock["tools"], options: ToolNodeOptions & Options = {}) {
+  constructor(tools: Stock["tools"], options: NodeOptions = {}) {
     checkVersion()
     const needsReadMore = options.resultLimits !== undefined && !tools.includes(readMore)
     super(needsReadMore ? [...tools, readMore] : tools, options)
-    const framework = { options: ["name", "tags", "handleToolErrors"], tools: tools.map(({ name }) => name) }
+    const framework = { options: ["name", "tags", "handleToolErrors", "tasks"], tools: tools.map(({ name }) => name) }
     this.turns = new Turns("new ToolNode()", options, framework)
+    const { tasks = true } = options
+    if (typeof tasks !== "boolean") throw new TypeError("new ToolNode(): tasks must be true or false")
+    this.tasks = tasks
   }
 
   /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
@@ -87,22 +96,26 @@ export class ToolNode<T = any> extends Stock<T> {
     const thrown = [...execution.thrown].sort(([a], [b]) => a - b).map(([, error]) => error)
     if (!thrown.every(isGraphInterrupt)) throw thrown.find((error) => !isGraphInterrupt(error))
     // without tasks, the interrupts of a node share one id
-    throw this.handleToolErrors ? new GraphInterrupt(thrown.flatMap(({ interrupts }) => interrupts)) : thrown[0]
+    throw this.handleToolErrors && this.tasks ? new GraphInterrupt(thrown.flatMap(({ interrupts }) => interrupts)) : thrown[0]
   }
 
   protected override async runTool(call: ToolCall, config: Config, state: unknown): Promise<Output> {
     const execution = this.executions.get(config)
     // a subclass calls this with a config of its own, and handles what it throws
-    if (execution === undefined) return this.runCall(call, config, state, { alone: config, once: undefined })
+    if (execution === undefined) return this.runCall(call, config, state, { alone: config, once: undefined, own: undefined })
     const number = execution.count++
     // LangGraph starts all calls at once, so `count` is complete after this
     await Promise.resolve()
     // A task that throws fails the graph, past the `retryPolicy` of its node.
-    const stored = this.handleToolErrors ? storedTaskOf(config) : undefined
-    const place = { alone: execution, once: stored === undefined ? undefined : `${stored}/${number}` }
+    const own = execution.count === 1 ? config : undefined
+    // Calls that share a task get its answers in the order in which they ask, so none of them may be left out.
+    const stored = this.handleToolErrors && (this.tasks || own !== undefined) ? storedTaskOf(config) : undefined
+    const identity = stored === undefined ? undefined : identityOf(call, config)
+    const place = { alone: execution, once: identity === undefined ? undefined : `${stored}/${identity.key}`, own }
     try {
-      if (stored === undefined || execution.count === 1) return await this.runCall(call, config, state, place)
-      return await asTask(config, (own) => {
+      if (identity === undefined || own !== undefined)
+        return await this.runCall(call, config, state, place)
+      return await asTask(call, config, identity, (own) => {
         execution.open.push(number)
         const onStart = () => limitBareAnswer(own, number === Math.min(...execution.open))
         return this.runCall(call, config, state, { ...place, own, onStart })
@@ -119,11 +132,12 @@ export class ToolNode<T = any> extends Stock<T> {
     const { output, result } = await join(this.turns, {
       ...place,
       call,
+      tool,
       config,
       state,
-      run: (watch) => {
+      run: (call, tool) => {
         place.onStart?.()
-        return super.runTool.call({ tools: [watch(tool)], handleToolErrors: false }, call, place.own ?? config, state)
+        return super.runTool.call({ tools: [tool], handleToolErrors: false }, call, place.own ?? config, state)
       }
     })
     const { cause, message, outcome, reply, stands } = result
@@ -132,18 +146,4 @@ export class ToolNode<T = any> extends Stock<T> {
     if (isError && !this.handleToolErrors) throw reply?.value ?? cause ?? new Error(message)
     return output
   }
-}
-
-/** Runs a call as a task of LangGraph. It then has its own interrupt id and answers, and the checkpointer keeps its result while others wait. */
-const asTask = async (config: Config, run: (own: Config) => Promise<Output>): Promise<Output> => {
-  const { toolscope } = await task(String(config.metadata?.["langgraph_node"]), async () => {
-    const own = { ...config, configurable: Ambient.getRunnableConfig().configurable }
-    shareInput(config, own)
-    const output = await run(own)
-    // The stream of updates shows this value, so it must not look like a second copy of the message. A stored `Command` loses its class.
-    if (!isCommand(output)) return { messages: [], toolscope: { output } }
-    const { goto, graph, resume, update } = output
-    return { messages: [], toolscope: { command: { goto, graph, resume, update } } }
-  })()
-  return toolscope.output ?? new Command(toolscope.command as never)
 }

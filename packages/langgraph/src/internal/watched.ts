@@ -1,10 +1,22 @@
 /**
- * Lets us wait for the function of a tool. LangChain's `tool()` rejects as soon as `config.signal` aborts, and drops a late answer, so we hide the
- * signal from that wrapper. The function still gets it, from the ambient config.
+ * Lets us stop a tool, and wait for its function. LangChain's `tool()` rejects as soon as `config.signal` aborts, and drops a late answer, so we hide
+ * the signal from that wrapper. The function still gets it, from the ambient config.
+ *
+ * Middleware may recognise a tool by its identity, so we pass on the tool itself, with an `invoke` that differs only inside our attempts.
  */
 import { tool } from "@langchain/core/tools"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
+import { AsyncLocalStorage } from "node:async_hooks"
 import { lendConfig } from "./private.ts"
+
+/** One attempt of a tool. */
+export interface Watch {
+  readonly signal: AbortSignal
+  /** The tool has accepted its input. */
+  readonly onStart: () => void
+  /** Receives what the function of the tool returned. */
+  readonly onAnswer: (answer: unknown) => void
+}
 
 let wrapper: string | undefined
 
@@ -18,18 +30,46 @@ const isWrapper = (func: unknown): boolean =>
     )
   ))
 
-/** The tool for one attempt: it runs with this signal, and passes what its function returned to `onAnswer`. */
-export const watched = <T extends object>(original: T, signal: AbortSignal, onAnswer: (answer: unknown) => void): T => {
-  const given = original as any
+type Invoke = (this: object, input: unknown, config?: Config & { readonly config?: Config }) => unknown
+
+const current = new AsyncLocalStorage<{ readonly tool: object; readonly watch: Watch } | undefined>()
+const ours = new WeakSet<Invoke>()
+
+/** Runs `use` with the tool. While it runs, the tool gets the signal of `watch`. */
+export const watching = <T extends object, A>(original: T, watch: Watch, use: (tool: T) => A): A => {
+  const { invoke } = original as { readonly invoke?: Invoke }
+  if (invoke === undefined) return use(original)
+  let tool = original
+  if (!ours.has(invoke)) {
+    const property = { value: watched(original, invoke), configurable: true, writable: true }
+    // a frozen tool needs a stand-in
+    if (!Reflect.defineProperty(original, "invoke", property)) tool = Object.create(original, { invoke: property })
+  }
+  return current.run({ tool, watch }, use, tool)
+}
+
+const watched = (original: object, invoke: Invoke): Invoke => {
+  const own: Invoke = function (input, config) {
+    const attempt = current.getStore()
+    if (attempt?.tool !== this) return invoke.call(this, input, config)
+    const { signal } = attempt.watch
+    const given = { ...config, signal, ...(config?.config && { config: { ...config.config, signal } }) }
+    // a tool that calls itself does so without us
+    return current.run(undefined, () => invoke.call(awaited(original, attempt.watch), input, given))
+  }
+  ours.add(own)
+  return own
+}
+
+const awaited = (given: any, { onAnswer, onStart, signal }: Watch): object => {
+  if (!isWrapper(given.func)) return given
   const func = async (input: unknown, manager: unknown, config: Config) => {
+    onStart()
     const run = () => given.func(input, manager, { ...config, signal: undefined })
     const answer: unknown = await lendConfig({ ...config, signal }, run)
     // a generator has not answered yet, and a pair holds an artifact
     if (!(Symbol.asyncIterator in Object(answer)) && given.responseFormat !== "content_and_artifact") onAnswer(answer)
     return answer
   }
-  const target = isWrapper(given.func) ? Object.create(original, { func: { value: func } }) : given
-  const invoke = (input: unknown, config: Config & { readonly config?: Config }) =>
-    target.invoke(input, { ...config, signal, ...(config.config && { config: { ...config.config, signal } }) })
-  return Object.create(original, { invoke: { value: invoke } })
+  return Object.create(given, { func: { value: func } })
 }

@@ -1,0 +1,23 @@
+/**
+ * Keeps the digits of long integers in a call.
+ */
+import type { ToolCall } from "@langchain/core/messages"
+import { toJsonSchema } from "@langchain/core/utils/json_schema"
+import { exactInput, type ExactInput } from "@toolscope/adapter"
+
+/** `message` is the model's message with this call. */
+export const inputOf = (call: ToolCall, tool: unknown, message: () => any): ExactInput<ToolCall["args"]> =>
+  exactInput(call.args, {
+    schema: () => toJsonSchema(Object(tool).schema),
+    text: () => textOf(call, message()),
+    // a person who reviews the call sees `args`, so we must not run other digits
+    restores: false
+  })
+
+/** Some providers keep the text of a call, and so does a message that was streamed. */
+const textOf = ({ id }: ToolCall, message: any): string | undefined => {
+  const isOwn = (each: any): boolean => each.id === id
+  return (
+    message.tool_call_chunks?.find(isOwn)?.args ?? message.additional_kwargs?.tool_calls?.find(isOwn)?.function.arguments
+  )
+}

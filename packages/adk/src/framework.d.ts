@@ -9,6 +9,8 @@ declare module "@google/adk" {
   export interface Event {
     id: string
     content?: object
+    author?: string
+    branch?: string
     errorCode?: string
   }
   export interface LlmRequest {
@@ -17,6 +19,7 @@ declare module "@google/adk" {
   export class BaseTool {
     readonly name: string
     readonly isLongRunning: boolean
+    _getDeclaration(): { parameters?: unknown; parametersJsonSchema?: unknown } | undefined
     runAsync(request: { args: Record<string, unknown>; toolContext: Context }): Promise<unknown>
   }
   export class FunctionTool extends BaseTool {
@@ -27,7 +30,13 @@ declare module "@google/adk" {
     readonly agent?: BaseAgent
     readonly branch?: string
     readonly abortSignal?: AbortSignal
-    readonly session: { appName: string; userId: string; id: string; events: Array<Event> }
+    readonly session: {
+      appName: string
+      userId: string
+      id: string
+      events: Array<Event>
+      state: Record<string, unknown>
+    }
     readonly pluginManager: Record<
       "runBeforeToolCallback" | "runAfterToolCallback" | "runOnToolErrorCallback",
       (params: object) => Promise<Record<string, unknown> | undefined>
@@ -40,8 +49,12 @@ declare module "@google/adk" {
     constructor(options: { invocationContext: InvocationContext; functionCallId?: string })
     readonly invocationContext: InvocationContext
     readonly functionCallId?: string
+    readonly state: { set(key: string, value: unknown): void }
     readonly toolConfirmation?: { confirmed: boolean }
-    readonly actions: Record<"requestedToolConfirmations" | "requestedAuthConfigs", Record<string, unknown>> & {
+    readonly actions: Record<
+      "requestedToolConfirmations" | "requestedAuthConfigs" | "stateDelta",
+      Record<string, unknown>
+    > & {
       skipSummarization?: boolean
     }
   }
@@ -49,6 +62,7 @@ declare module "@google/adk" {
   export class BasePlugin {
     constructor(name: string)
     beforeRunCallback(params: { invocationContext: InvocationContext }): Promise<object | undefined>
+    onEventCallback(params: { invocationContext: InvocationContext; event: Event }): Promise<Event | undefined>
     beforeModelCallback(params: { callbackContext: Context; llmRequest: LlmRequest }): Promise<object | undefined>
     beforeToolCallback(params: { tool: BaseTool; toolArgs: Record<string, unknown>; toolContext: Context }): Hook
     afterToolCallback(params: {

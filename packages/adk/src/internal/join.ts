@@ -4,6 +4,7 @@
 import type { Context } from "@google/adk"
 import { Reply, type Request, Stop, type Turns } from "@toolscope/adapter"
 import { beforeTool, type Response, responseOf, type ToolCall } from "./callbacks.ts"
+import { inputOf, isInvalid } from "./input.ts"
 
 export const conversationOf = ({ appName, id, userId }: { appName: string; userId: string; id: string }): string =>
   JSON.stringify([appName, userId, id])
@@ -23,7 +24,9 @@ export interface Answer {
 }
 
 /** Rejects only if a callback does, which ends the run as it does without Toolscope. */
-export const join = async (turns: Turns, call: ToolCall, turn: object): Promise<Answer> => {
+export const join = async (turns: Turns, given: ToolCall, turn: object): Promise<Answer> => {
+  const { input, refusal } = inputOf(given)
+  const call = { ...given, toolArgs: input }
   const { tool, toolArgs: args, toolContext: context } = call
   const { functionCallId: id = "", invocationContext: invocation, toolConfirmation } = context
   const { abortSignal, agent, branch, invocationId, pluginManager, session } = invocation
@@ -43,11 +46,20 @@ export const join = async (turns: Turns, call: ToolCall, turn: object): Promise<
     abandon: abortSignal,
     once: toolConfirmation?.confirmed === true ? `${session.id}/${confirmationOf(context)}` : undefined,
     run: async (signal) => {
+      if (refusal !== undefined) return new Reply("invalid", { error: refusal }, refusal)
       const early = await (guarded ??= beforeTool(call).catch((error: unknown) => ({ error: (broken = { error }) })))
+      if (early !== undefined && isPaused(context)) return new Reply("paused", early)
       if (early !== undefined)
         return "error" in early ? new Reply("denied", early, "a callback refused the call") : early
       if (signal.aborted) return new Reply("denied", { error: "stopped before it acted", outcome: "Cancelled" })
-      const output = await tool.runAsync({ args, toolContext: withSignal(context, signal) })
+      let output: unknown
+      try {
+        output = await tool.runAsync({ args, toolContext: withSignal(context, signal) })
+      } catch (error) {
+        if (!(error instanceof Error) || !isInvalid(call, error)) throw error
+        const handled = await pluginManager.runOnToolErrorCallback({ ...call, error })
+        return new Reply("invalid", handled ?? { error: error.message }, error.message)
+      }
       if (isPaused(context)) return new Reply("paused", output)
       // an `error` is how a tool of ADK reports a failure
       if (!Object(output).error) return output

@@ -30,6 +30,12 @@ type Step = { readonly branch: Branch } & ({ readonly next: IteratorResult<Event
  * @since 0.2.0
  */
 export class ParallelAgent extends BaseAgent {
+  constructor(config: ConstructorParameters<typeof BaseAgent>[0]) {
+    super(config)
+    // the mark by which `isParallelAgent` knows one
+    Object.assign(this, { [Symbol.for("google.adk.parallelAgent")]: true })
+  }
+
   protected async *runAsyncImpl(context: InvocationContext): AsyncGenerator<Event, void, void> {
     const outer = Stop.of(context.abortSignal)
     const failed = new AbortController()
@@ -80,7 +86,9 @@ export class ParallelAgent extends BaseAgent {
   }
 }
 
-const isFailure = (last: Event | undefined): boolean => last?.errorCode !== undefined && last.content === undefined
+/** ADK reports an empty answer of Gemini with the error code `STOP`. */
+const isFailure = (last: Event | undefined): boolean =>
+  last?.errorCode !== undefined && last.errorCode !== "STOP" && last.content === undefined
 
 const stopBy = (reason: string): Error => Object.assign(new Error(reason), { name: "AbortError" })
 

@@ -14,13 +14,14 @@ import {
   createEvent,
   type Event,
   FunctionTool,
-  getFunctionCalls,
   type InvocationContext,
   type LlmRequest
 } from "@google/adk"
 import { type Framework, type Options, readingOn, Stop, Turns } from "@toolscope/adapter"
 import { afterTool, isPassing, type Response, responseOf, type ToolCall } from "./callbacks.ts"
+import { inputOf } from "./input.ts"
 import { type Answer, asksForConfirmation, conversationOf, join } from "./join.ts"
+import { type Calls, Made } from "./made.ts"
 
 /**
  * Returns the `abortSignal` for a run. When `signal` aborts while tools run, their calls are stopped and awaited, and the session gets a response for each
@@ -28,7 +29,8 @@ import { type Answer, asksForConfirmation, conversationOf, join } from "./join.t
  *
  * @since 0.2.0
  */
-export const scoped = (signal: AbortSignal): AbortSignal => new Stop(signal).signal
+export const scoped = <S extends AbortSignal | undefined>(signal: S): S =>
+  (signal === undefined ? undefined : new Stop(signal).signal) as S
 
 /**
  * The tool `toolscope_read_more`, with which a model reads the rest of a result that `resultLimits` has cut. Add it to the tools of your agent.
@@ -46,10 +48,9 @@ export const readMore: BaseTool = new FunctionTool({
 
 /** A turn of the model, while ADK goes through its calls. */
 interface Turn {
-  readonly calls: ReturnType<typeof getFunctionCalls>
-  readonly ids: ReadonlySet<string | undefined>
+  readonly calls: Calls
   /** The calls that ran as one fan-out and that ADK has not reached, in the order of the model. */
-  ran: Array<{ readonly call: ToolCall; readonly answer: Answer }> | undefined
+  ran: Array<{ readonly call: ToolCall; readonly answer: Answer }>
   /** The final responses of the calls that ADK has passed, except those that ask for a confirmation. */
   readonly responses: Array<object>
   passed: number
@@ -81,10 +82,12 @@ const keepingOrder: NonNullable<Framework["contractOf"]> = (contract, isStated) 
  */
 export class ToolscopePlugin extends BasePlugin {
   private readonly options: Options
+  private readonly mayFanOut: boolean
   private readonly turns: Turns
   /** The tools of the latest request to each agent's model. */
   private readonly offered = new WeakMap<InvocationContext, LlmRequest["toolsDict"]>()
-  private readonly byEvent = new WeakMap<Event, Turn>()
+  private readonly made = new Made()
+  private readonly current = new WeakMap<InvocationContext, Turn>()
   private readonly byContext = new WeakMap<Context, Turn>()
   private readonly answers = new WeakMap<Context, Answer>()
 
@@ -92,6 +95,7 @@ export class ToolscopePlugin extends BasePlugin {
     super("toolscope")
     this.turns = new Turns("new ToolscopePlugin()", options, { contractOf: keepingOrder, isReadAtEnd: true })
     this.options = options
+    this.mayFanOut = options.plan !== undefined || Object.keys(options.contracts ?? {}).length > 0
   }
 
   /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
@@ -113,17 +117,29 @@ export class ToolscopePlugin extends BasePlugin {
   }
 
   override beforeModelCallback(params: { callbackContext: Context; llmRequest: LlmRequest }): Promise<undefined> {
-    this.offered.set(params.callbackContext.invocationContext, params.llmRequest.toolsDict)
+    const { invocationContext } = params.callbackContext
+    this.offered.set(invocationContext, params.llmRequest.toolsDict)
+    this.made.forget(invocationContext)
+    this.current.delete(invocationContext)
+    return Promise.resolve(undefined)
+  }
+
+  override onEventCallback(params: { invocationContext: InvocationContext; event: Event }): Promise<undefined> {
+    this.made.note(params.invocationContext, params.event)
     return Promise.resolve(undefined)
   }
 
   override async beforeToolCallback(call: ToolCall): Promise<Response | undefined> {
     const { tool, toolContext } = call
     if (isPassing(toolContext)) return undefined
-    const turn = this.turnOf(toolContext)
+    const turn = await this.turnOf(call)
     if (turn !== undefined) this.byContext.set(toolContext, turn)
     // a callback cannot say "no response yet", so ADK runs long-running tools itself
-    if (tool.isLongRunning) return undefined
+    if (tool.isLongRunning) {
+      const { input, refusal } = inputOf(call)
+      Object.assign(call.toolArgs, input)
+      return refusal === undefined ? undefined : { error: refusal }
+    }
     const answer = await this.answerOf(call, turn)
     this.answers.set(toolContext, answer)
     return responseOf(answer.output)
@@ -140,44 +156,39 @@ export class ToolscopePlugin extends BasePlugin {
   }
 
   private async answerOf(call: ToolCall, turn: Turn | undefined): Promise<Answer> {
-    const { actions, functionCallId, invocationContext } = call.toolContext
-    const ran = turn === undefined ? [] : (turn.ran ??= await this.runTogether(turn, invocationContext))
-    const [next] = ran
+    const { functionCallId, invocationContext } = call.toolContext
+    if (this.mayFanOut && turn?.ran.length === 0) turn.ran = await this.runTogether(turn, invocationContext)
+    const next = turn?.ran[0]
     if (next === undefined || next.call.toolContext.functionCallId !== functionCallId)
       return join(this.turns, call, call.toolContext)
-    ran.shift()
-    merge(actions, next.call.toolContext.actions)
+    turn!.ran.shift()
+    merge(call.toolContext, next.call.toolContext)
     return next.answer
   }
 
   /** A confirmed call has no turn: ADK shows us only one confirmation at a time. */
-  private turnOf({
-    functionCallId,
-    invocationContext: { agent, branch, session },
-    toolConfirmation
-  }: Context): Turn | undefined {
-    if (toolConfirmation !== undefined) return undefined
-    const isOwn = (event: any) => event.author === agent?.name && event.branch === branch
-    const hasCall = (event: Event) =>
-      this.byEvent.get(event)?.ids.has(functionCallId) === true ||
-      getFunctionCalls(event).some(({ id }) => id === functionCallId)
-    const event = session.events.findLast((each) => isOwn(each) && hasCall(each))
-    if (event === undefined) return undefined
-    if (!this.byEvent.has(event)) {
-      const calls = getFunctionCalls(event)
-      const ids = new Set(calls.map(({ id }) => id))
-      this.byEvent.set(event, { calls, ids, ran: undefined, responses: [], passed: 0, asks: false })
-    }
-    return this.byEvent.get(event)
+  private async turnOf(call: ToolCall): Promise<Turn | undefined> {
+    const { functionCallId, invocationContext, toolConfirmation } = call.toolContext
+    // without a request to a model, ADK continues a call that has waited, or a workflow calls the tool
+    if (toolConfirmation !== undefined || !this.offered.has(invocationContext)) return undefined
+    const current = this.current.get(invocationContext)
+    if (current !== undefined && current.calls[current.passed]?.id === functionCallId) return current
+    const calls = await this.made.from(call, current === undefined && this.mayFanOut)
+    const turn = { calls, ran: [], responses: [], passed: 0, asks: false }
+    this.current.set(invocationContext, turn)
+    return calls.length === 0 ? undefined : turn
   }
 
   /** Waits for all calls, so that none still runs if a callback ends ADK's loop. */
-  private async runTogether(turn: Turn, invocationContext: InvocationContext): Promise<NonNullable<Turn["ran"]>> {
+  private async runTogether(turn: Turn, invocationContext: InvocationContext): Promise<Turn["ran"]> {
     const tools = this.offered.get(invocationContext) ?? {}
     const { contracts = {}, plan } = this.options
-    // ADK ends the run at a tool that it does not know, and starts no call after it
-    const unknown = turn.calls.findIndex(({ name = "" }) => !Object.hasOwn(tools, name))
-    const calls = (unknown < 0 ? turn.calls : turn.calls.slice(0, unknown)).flatMap(({ args = {}, id, name }) => {
+    const rest = turn.calls.slice(turn.passed)
+    // ADK ends the run at a tool that it does not know, and starts no call after it. A long-running tool keeps its place, unless a plan needs all calls.
+    const end = rest.findIndex(
+      ({ name = "" }) => !Object.hasOwn(tools, name) || (plan === undefined && tools[name]!.isLongRunning)
+    )
+    const calls = (end < 0 ? rest : rest.slice(0, end)).flatMap(({ args = {}, id, name }) => {
       const toolContext = new Context({ invocationContext, ...(id ? { functionCallId: id } : {}) })
       return tools[name!]!.isLongRunning ? [] : [{ tool: tools[name!]!, toolArgs: args, toolContext }]
     })
@@ -199,8 +210,13 @@ const pass = (turn: Turn, name: string, context: Context, response: Response | u
   eventQueue?.push(createEvent({ invocationId, author: agent?.name, branch, content } as never))
 }
 
-/** Keeps the objects of `actions`, because the state of its context writes into them. */
-const merge = (actions: any, more: object): void => {
+/** Keeps the objects of the actions, because the state of a context writes into them. */
+const merge = (into: Context, from: Context): void => {
+  const actions: any = into.actions
+  const { stateDelta, ...more } = from.actions
+  // ADK stores what the last call of the model wrote, but an earlier call may have ended later
+  const { state } = into.invocationContext.session
+  for (const key of Object.keys(stateDelta)) into.state.set(key, key in state ? state[key] : stateDelta[key])
   for (const [key, value] of Object.entries(more)) {
     if (typeof actions[key] === "object" && actions[key] !== null) Object.assign(actions[key], value)
     else if (value !== undefined) actions[key] = value

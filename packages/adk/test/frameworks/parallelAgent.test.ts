@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { BaseAgent, ParallelAgent as Stock } from "@google/adk"
+import { BaseAgent, isParallelAgent, ParallelAgent as Stock } from "@google/adk"
 import { ParallelAgent, scoped, ToolscopePlugin } from "@toolscope/adk"
 import { setTimeout as sleep } from "node:timers/promises"
 import { agentOf, make, modelOf, rejection, sessionOf } from "./support.ts"
@@ -71,3 +71,18 @@ it("stops and awaits its branches when the reader leaves", async () => {
   for await (const { content } of session.events()) if (content?.parts?.[0]?.text === "done") break
   assert.isTrue(state.hasEnded)
 })
+
+it("does not take an empty answer of Gemini for a failure", async () => {
+  const model = Object.assign(modelOf([]), {
+    async *generateContentAsync() {
+      yield { errorCode: "STOP", finishReason: "STOP" }
+    }
+  })
+  const work = make("work", ({ abortSignal: signal }) => sleep(50, "worked", { signal }))
+  const session = await both([agentOf([], { name: "silent", model }), agentOf([work])])
+  await session.send()
+  assert.deepStrictEqual(await session.responses(), { work: { result: "worked" } })
+})
+
+it("is a parallel agent for ADK, which describes it in agent cards", () =>
+  assert.isTrue(isParallelAgent(new ParallelAgent({ name: "both" }))))

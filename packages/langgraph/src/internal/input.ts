@@ -18,6 +18,7 @@ export const inputOf = (call: ToolCall, tool: unknown, message: () => any): Exac
 const textOf = ({ id }: ToolCall, message: any): string | undefined => {
   const isOwn = (each: any): boolean => each.id === id
   return (
-    message.tool_call_chunks?.find(isOwn)?.args ?? message.additional_kwargs?.tool_calls?.find(isOwn)?.function.arguments
+    message.tool_call_chunks?.find(isOwn)?.args ??
+    message.additional_kwargs?.tool_calls?.find(isOwn)?.function.arguments
   )
 }

@@ -33,8 +33,7 @@ export const checkConfig = ({ configurable = {}, metadata }: Config): void => {
   if (metadata?.["langgraph_node"] === undefined) return
   const keys = ["__pregel_task_id", "__pregel_scratchpad", "checkpoint_map", "checkpoint_ns"]
   const missing = keys.filter((key) => !(key in configurable))
-  if (missing.length === 0)
-    missing.push(...counters.filter((key) => !(key in configurable["__pregel_scratchpad"])))
+  if (missing.length === 0) missing.push(...counters.filter((key) => !(key in configurable["__pregel_scratchpad"])))
   if (missing.length > 0) throw unsupported(missing)
 }
 

@@ -96,13 +96,16 @@ export class ToolNode<T = any> extends Stock<T> {
     const thrown = [...execution.thrown].sort(([a], [b]) => a - b).map(([, error]) => error)
     if (!thrown.every(isGraphInterrupt)) throw thrown.find((error) => !isGraphInterrupt(error))
     // without tasks, the interrupts of a node share one id
-    throw this.handleToolErrors && this.tasks ? new GraphInterrupt(thrown.flatMap(({ interrupts }) => interrupts)) : thrown[0]
+    throw this.handleToolErrors && this.tasks
+      ? new GraphInterrupt(thrown.flatMap(({ interrupts }) => interrupts))
+      : thrown[0]
   }
 
   protected override async runTool(call: ToolCall, config: Config, state: unknown): Promise<Output> {
     const execution = this.executions.get(config)
     // a subclass calls this with a config of its own, and handles what it throws
-    if (execution === undefined) return this.runCall(call, config, state, { alone: config, once: undefined, own: undefined })
+    if (execution === undefined)
+      return this.runCall(call, config, state, { alone: config, once: undefined, own: undefined })
     const number = execution.count++
     // LangGraph starts all calls at once, so `count` is complete after this
     await Promise.resolve()
@@ -113,8 +116,7 @@ export class ToolNode<T = any> extends Stock<T> {
     const identity = stored === undefined ? undefined : identityOf(call, config)
     const place = { alone: execution, once: identity === undefined ? undefined : `${stored}/${identity.key}`, own }
     try {
-      if (identity === undefined || own !== undefined)
-        return await this.runCall(call, config, state, place)
+      if (identity === undefined || own !== undefined) return await this.runCall(call, config, state, place)
       return await asTask(call, config, identity, (own) => {
         execution.open.push(number)
         const onStart = () => limitBareAnswer(own, number === Math.min(...execution.open))

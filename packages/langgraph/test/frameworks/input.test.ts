@@ -31,7 +31,10 @@ describe.each([
 
   it("no tool runs with a rounded integer", async () => {
     for (const keepsText of [false, true])
-      assert.match(await find(z.number(), "4100200300400500601", keepsText), /^Error: the number at \/id .* as a string/)
+      assert.match(
+        await find(z.number(), "4100200300400500601", keepsText),
+        /^Error: the number at \/id .* as a string/
+      )
     assert.match(await find(z.coerce.number(), `"4100200300400500601"`), /^Error: .* at \/id, which cannot hold/)
   })
 

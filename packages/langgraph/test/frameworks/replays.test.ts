@@ -82,7 +82,9 @@ it("keeps the memory of a subgraph, whether or not its call has siblings", async
     const [graph, config] = [graphOf(new Node([expert, world().acts("a")])), thread()]
     await graph.invoke(calling(["1", "expert"]), config)
     const next = calling(["2", "a"], ["3", "expert"]).messages[0]!
-    return said(await graph.invoke({ messages: [new AIMessage({ content: "", tool_calls: next.tool_calls! })] }, config))
+    return said(
+      await graph.invoke({ messages: [new AIMessage({ content: "", tool_calls: next.tool_calls! })] }, config)
+    )
   }
   assert.deepStrictEqual(await seen(ToolNode), await seen(Stock))
 })

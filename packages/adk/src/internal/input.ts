@@ -1,0 +1,27 @@
+/**
+ * Checks the input of a call where ADK does not, or hides that it has.
+ */
+import { exactInput, type ExactInput } from "@toolscope/adapter"
+import type { ToolCall } from "./callbacks.ts"
+
+/** Keeps the digits of long integers. A workflow that calls a tool itself has no model, which could write them again. */
+export const inputOf = ({ tool, toolArgs, toolContext }: ToolCall): ExactInput<ToolCall["toolArgs"]> => {
+  if (!("canonicalModel" in Object(toolContext.invocationContext.agent))) return { input: toolArgs }
+  return exactInput(toolArgs, {
+    schema: () => {
+      const { parameters, parametersJsonSchema } = tool._getDeclaration()!
+      return parameters ?? parametersJsonSchema
+    }
+  })
+}
+
+/** A `FunctionTool` throws the same error for wrong input as for a failure of its function. */
+export const isInvalid = ({ tool, toolArgs }: ToolCall, { message }: Error): boolean => {
+  try {
+    const { error } = Object(tool).parameters.safeParse(toolArgs)
+    return error !== undefined && message.endsWith(error.message)
+  } catch {
+    // the tool has no schema of zod
+    return false
+  }
+}

@@ -16,6 +16,8 @@ export interface Call {
   readonly name: string
   /** JSON, as the model writes it. */
   readonly arguments: string
+  /** Gemini signs its thinking on a call. */
+  readonly signature?: string
 }
 
 /** An answer of the model, or a fault of the server. */
@@ -25,6 +27,8 @@ export type Answer =
       readonly calls?: ReadonlyArray<Call>
       readonly finish?: "stop" | "length" | "tool_calls" | "content_filter" | "eos"
       readonly reasoning?: string
+      /** Anthropic signs its thinking, and OpenRouter passes that on. */
+      readonly signature?: string
       /** Sent in place of the end, as vLLM does. */
       readonly error?: { readonly code: number; readonly message: string }
       /** Splits arguments into pieces of so many characters. */
@@ -32,7 +36,7 @@ export type Answer =
       /** Closes the connection before the end. */
       readonly isBroken?: boolean
     }
-  | { readonly status: number; readonly headers?: Record<string, string> }
+  | { readonly status: number; readonly headers?: Record<string, string>; readonly message?: string }
 
 export interface Message {
   readonly role: string
@@ -57,15 +61,22 @@ const delta = (content: object, finish: string | null = null): string =>
 const send = (response: ServerResponse, answer: Answer): void => {
   if ("status" in answer) {
     response.writeHead(answer.status, { "content-type": "application/json", ...answer.headers })
-    response.end(JSON.stringify({ error: { message: "not now" } }))
+    response.end(JSON.stringify({ error: { message: answer.message ?? "not now" } }))
     return
   }
   const { calls = [], finish = calls.length > 0 ? "tool_calls" : "stop", isBroken, pieces = Infinity, text } = answer
   response.writeHead(200, { "content-type": "text/event-stream" })
   if (answer.reasoning !== undefined) response.write(delta({ role: "assistant", reasoning: answer.reasoning }))
+  if (answer.signature !== undefined) {
+    const detail = { type: "reasoning.text", text: "Hm.", signature: answer.signature, format: "anthropic-claude-v1" }
+    response.write(delta({ role: "assistant", reasoning_details: [detail] }))
+  }
   if (text !== undefined) response.write(delta({ role: "assistant", content: text }))
-  calls.forEach(({ arguments: all, id, name }, index) => {
-    response.write(delta({ tool_calls: [{ index, id, type: "function", function: { name, arguments: "" } }] }))
+  calls.forEach(({ arguments: all, id, name, signature }, index) => {
+    const signed = signature === undefined ? {} : { extra_content: { google: { thought_signature: signature } } }
+    response.write(
+      delta({ tool_calls: [{ index, id, type: "function", function: { name, arguments: "" }, ...signed }] })
+    )
     for (let at = 0; at < all.length; at += pieces)
       response.write(delta({ tool_calls: [{ index, function: { arguments: all.slice(at, at + pieces) } }] }))
   })

@@ -5,6 +5,8 @@
 const name = /^[a-zA-Z_][a-zA-Z0-9_-]{0,63}$/
 const id = /^[a-zA-Z0-9_-]{1,40}$/
 
+const bounds = ["minimum", "maximum", "exclusiveMinimum", "multipleOf", "minLength", "maxLength", "maxItems"]
+
 /** The data of a picture that the server cannot decode. */
 export const brokenPicture = "QlJPS0VO"
 
@@ -16,6 +18,7 @@ const everything = (u: any): Array<any> =>
 
 function* inMessages(messages: ReadonlyArray<any>): Generator<string> {
   if (messages.find(({ role }) => role !== "system")?.role !== "user") yield "the first message must be a user's"
+  if (messages.at(-1).role === "assistant") yield "the conversation must not end with the assistant"
   const ids = new Set<string>()
   let open = new Set<string>()
   for (const { content, role, tool_call_id: answered, tool_calls: calls = [] } of messages) {
@@ -59,6 +62,7 @@ function* inTools(tools: ReadonlyArray<any>): Generator<string> {
   }
   const strict = tools.filter((tool) => tool.strict === true)
   const schemas = strict.flatMap(({ parameters }) => everything(parameters))
+  if (schemas.some((one) => bounds.some((key) => typeof one?.[key] === "number"))) yield "a strict schema has a bound"
   if (strict.length > 20) yield "too many strict tools"
   if (schemas.filter((one) => one?.anyOf !== undefined || Array.isArray(one?.type)).length > 16) yield "too many unions"
   for (const { additionalProperties, properties = {}, required = [] } of schemas.filter(
@@ -70,7 +74,44 @@ function* inTools(tools: ReadonlyArray<any>): Generator<string> {
 
 const isHalf = (u: unknown): boolean => typeof u === "string" && Buffer.from(u).toString() !== u
 
-/** Why the request is refused. */
+/** A text that the content filter refuses. */
+export const forbiddenText = "forbidden words"
+
+/** Rules that only some providers have, or that no client can know in advance. Each returns the words of its provider if it refuses. */
+export const ownRules: Readonly<Record<string, (request: any) => { status: number; message: string } | undefined>> = {
+  "Mistral's order of roles": ({ messages }) =>
+    refusal(
+      messages.some(({ role }: any, i: number) => role === "user" && messages[i - 1]?.role === "tool"),
+      "Unexpected role 'user' after role 'tool'"
+    ),
+  "a chat template that wants alternating roles": ({ messages }) =>
+    refusal(
+      messages.some(
+        ({ role }: any, i: number) => ["user", "assistant"].includes(role) && messages[i - 1]?.role === role
+      ),
+      "After the optional system message, conversation roles must alternate user/assistant/user/assistant/..."
+    ),
+  "Anthropic's limit of the grammar": ({ tools = [] }) =>
+    refusal(
+      tools.some((tool: any) => tool.function.strict === true),
+      "Schema is too complex for compilation."
+    ),
+  "Anthropic's names of properties": ({ tools = [] }) =>
+    refusal(
+      tools.some((tool: any) =>
+        Object.keys(tool.function.parameters.properties).some((key) => !/^[\w.-]{1,64}$/.test(key))
+      ),
+      "tools.0.custom.input_schema.properties: Property keys should match pattern '^[a-zA-Z0-9_.-]{1,64}$'"
+    ),
+  "llama.cpp without a model for pictures": ({ messages }) =>
+    refusal(JSON.stringify(messages).includes('"image_url"'), "image input is not supported", 500),
+  "a content filter": ({ messages }) =>
+    refusal(JSON.stringify(messages).includes(forbiddenText), "Your input was flagged for moderation", 403)
+}
+
+const refusal = (isRefused: boolean, message: string, status = 400) => (isRefused ? { status, message } : undefined)
+
+/** Why every provider might refuse the request. */
 export const faultsOf = (request: any): ReadonlyArray<string> => [
   ...(everything(request).some(isHalf) ? ["a text has half a character"] : []),
   ...inMessages(request.messages),

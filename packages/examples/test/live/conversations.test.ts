@@ -12,7 +12,7 @@ import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { type Answer, models, type Request, serve } from "../completions.ts"
-import { brokenPicture, faultsOf } from "../providerRules.ts"
+import { brokenPicture, faultsOf, forbiddenText, ownRules } from "../providerRules.ts"
 
 const picker = (seed: number) => {
   let state = Math.imul(seed, 0x9e3779b1)
@@ -37,6 +37,10 @@ const shapes: ReadonlyArray<Schema.Codec<any>> = [
   Schema.Union([Schema.Struct({ a: Schema.String }), Schema.Struct({ b: Schema.String })]),
   Schema.Struct({ a: Schema.Unknown }).annotate({ identifier: "Params" }),
   Schema.Struct({ a: Schema.Tuple([Schema.Int, Schema.String]), b: Schema.Array(Schema.Unknown) }),
+  Schema.Struct({
+    a: Schema.String.check(Schema.isMaxLength(9)),
+    $top: Schema.optionalKey(Schema.Int.check(Schema.isGreaterThan(0)))
+  }),
   Schema.Struct({ a: Schema.String })
 ]
 
@@ -85,11 +89,12 @@ const converse = (seed: number, model: (url: string) => Layer.Layer<LanguageMode
     const pick = picker(seed)
     const [paid, faults]: [Array<string>, Array<string>] = [[], []]
     let isCalm = false
+    const own = [pick(Object.values(ownRules)), pick(Object.values(ownRules))]
     const url = yield* serve((request) => {
       const found = faultsOf(request)
       faults.push(...found)
       if (found.length > 0) return { status: 400 }
-      return isCalm ? { text: "Still here." } : oddAnswer(pick, request)
+      return own[0]!(request) ?? own[1]!(request) ?? (isCalm ? { text: "Still here." } : oddAnswer(pick, request))
     })
     const kept = pick([Infinity, Infinity, 1, 2, 5])
     const agent = Agent.run({
@@ -108,7 +113,7 @@ const converse = (seed: number, model: (url: string) => Layer.Layer<LanguageMode
     for (let i = 0; i < 3; i++)
       yield* post(
         pick<Tool.ModelOutput>([
-          pick(texts),
+          pick([...texts, forbiddenText]),
           [pick(files)],
           [{ type: "text", text: pick(texts) }, pick(files), pick(files)]
         ])
@@ -147,6 +152,27 @@ for (const [index, [name, model]] of Object.entries(models).entries())
           { discard: true }
         ),
       180_000
+    )
+
+    it.live("signed thinking returns unchanged, also from the log", () =>
+      Effect.gen(function* () {
+        const requests: Array<string> = []
+        const look = { id: "functions.look:0", name: "users_list", arguments: "{}", signature: "c2lnbmVk" }
+        const url = yield* serve((request, count) => {
+          requests.push(JSON.stringify(request.messages))
+          return count === 1 ? { signature: "c2lnbmVk", text: " ", calls: [look] } : { text: "Seen." }
+        })
+        const tools = [Tool.make("users.list", { contract: Contract.readOnly, handler: () => Effect.succeed(1) })]
+        const log = Log.memory()
+        for (const text of ["Look", "Thanks"]) {
+          yield* Agent.send(log, "chat", text)
+          yield* Effect.provide(Session.run(Agent.run({ chat: true, tools }), { id: "chat", log }), model(url))
+        }
+        assert.deepStrictEqual(
+          requests.map((one) => one.includes('signature":"c2lnbmVk"')),
+          [false, true, true]
+        )
+      })
     )
 
     it.live("a connection that drops while the model thinks is tried again", () =>

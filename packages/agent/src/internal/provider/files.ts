@@ -1,10 +1,9 @@
 /**
- * Files that a provider refuses. Providers do not say which file they mean, so the agent leaves out suspects until a request is accepted. The answer
- * to that request records them, so later requests leave them out at once, also in another process.
+ * Files that a provider refuses. Providers do not say which file they mean, so the agent leaves out suspects until a request is accepted.
  */
 import * as Base64 from "effect/encoding/Base64"
 import * as Hash from "effect/Hash"
-import { type AiError, Prompt } from "../ai.ts"
+import { Prompt } from "../ai.ts"
 import { changed } from "./changed.ts"
 
 type File = Prompt.FilePart
@@ -72,20 +71,3 @@ export const suspectsIn = ({ content }: Prompt.Prompt): ReadonlyArray<Files> => 
   ].map((files) => [...new Set(files.map(fingerprintOf))].sort())
   return [...new Map(sets.filter((set) => set.length > 0).map((set) => [set.join(), set])).values()]
 }
-
-/** Whether the content of the request may be the reason for an error. */
-export const isRefusal = ({ reason }: AiError.AiError): boolean =>
-  ["InvalidRequestError", "InvalidUserInputError", "ContentPolicyError"].includes(reason._tag) ||
-  ("http" in reason && [413, 415].includes(reason.http?.response?.status ?? 0))
-
-/** The files that earlier answers have recorded. */
-export const refusedIn = ({ content }: Prompt.Prompt): Files =>
-  content.flatMap(({ options }) => (options["toolscope"] as { refusedFiles?: Files } | undefined)?.refusedFiles ?? [])
-
-/** Records files in an answer. Providers read only the options that have their name. */
-export const recording = (answer: Prompt.Prompt, refusedFiles: Files): Prompt.Prompt =>
-  Prompt.fromMessages(
-    answer.content.map((message, i) =>
-      i === 0 ? changed(message, { options: { ...message.options, toolscope: { refusedFiles } } }) : message
-    )
-  )

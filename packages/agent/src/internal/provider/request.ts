@@ -8,12 +8,28 @@ import * as Ai from "../ai.ts"
 import type { Repair } from "../received.ts"
 import { type AgentTools, fanoutName } from "../tools.ts"
 import { changed } from "./changed.ts"
-import { type Files, isRefusal, recording, refusedIn, suspectsIn, without } from "./files.ts"
+import { loosened } from "./loose.ts"
 import { messagesFor } from "./messages.ts"
+import {
+  both,
+  filesFor,
+  formFor,
+  inForm,
+  isRefusal,
+  leavingOut,
+  recordedIn,
+  recording,
+  type Remedies,
+  textsFor,
+  withoutRecorded
+} from "./remedies.ts"
 import { isRecord } from "./text.ts"
 
 type Offer = Pick<AgentTools, "forModel" | "hasFanout" | "names">
 type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>
+
+/** The remedies that are left to try, the current one first. `undefined` before the first. */
+type Tries = ReadonlyArray<Remedies> | undefined
 
 /** Asks the model. `prompt` is the part of the `history` that it reads. */
 export const request = (
@@ -24,24 +40,43 @@ export const request = (
   onText: Ai.OnText
 ): Asked => {
   const { originals } = tools.names
-  const messages = without(messagesFor(history, prompt, tools.names), refusedIn(history))
+  const known = recordedIn(history)
+  const messages = withoutRecorded(messagesFor(history, prompt, tools.names), known)
   const repairOriginal: Repair =
     repair && ((broken) => repair({ ...broken, name: originals.get(broken.name) ?? broken.name }))
   let hasBegun = false
-  const ask = (files: Files, suspects?: ReadonlyArray<Files>): Asked =>
-    Ai.ask(history, without(messages, files), tools.forModel, repairOriginal, (_tag, delta) => {
-      hasBegun = true
-      onText(_tag, delta)
-    }).pipe(
-      Effect.map((answer) =>
-        files.length === 0 ? answer : { ...answer, messages: recording(answer.messages, files) }
-      ),
-      Effect.catch((error) => {
-        const [next, ...rest] = hasBegun || !isRefusal(error) ? [] : (suspects ?? suspectsIn(messages))
-        return next === undefined ? Effect.fail(error) : ask(next, rest)
-      })
+  const askWith = (remedies: Remedies): Asked => {
+    const all = both(known, remedies)
+    const offered = all.isLoose === undefined ? tools.forModel : loosened(tools.forModel)
+    const asked = Ai.ask(
+      history,
+      inForm(leavingOut(messages, remedies), all),
+      offered,
+      repairOriginal,
+      (_tag, delta) => {
+        hasBegun = true
+        onText(_tag, delta)
+      }
     )
-  return originals.size === 0 ? ask([]) : Effect.map(ask([]), (answer) => withOriginalNames(answer, tools))
+    return Object.keys(remedies).length === 0
+      ? asked
+      : Effect.map(asked, (answer) => ({ ...answer, messages: recording(answer.messages, remedies) }))
+  }
+  /** A change of `form` stays for all further tries. Each set of `files` is tried with each set of `texts`, but first alone. */
+  const ask = (form: Remedies, files: Tries, texts: Tries): Asked =>
+    Effect.catch(askWith({ ...form, ...files?.[0], ...texts?.[0] }), (error) => {
+      if (hasBegun || !isRefusal(error)) return Effect.fail(error)
+      const next = formFor(error, both(known, form))
+      if (next !== undefined) return ask({ ...form, ...next }, files, texts)
+      const [moreFiles, moreTexts] = [
+        files?.slice(1) ?? filesFor(messages),
+        texts?.slice(1) ?? textsFor(error, messages)
+      ]
+      if (moreFiles.length > 0) return ask(form, moreFiles, texts)
+      return moreTexts.length > 0 ? ask(form, undefined, moreTexts) : Effect.fail(error)
+    })
+  const asked = ask({}, undefined, undefined)
+  return originals.size === 0 ? asked : Effect.map(asked, (answer) => withOriginalNames(answer, tools))
 }
 
 const withOriginalNames = (answer: Ai.Answer, { hasFanout, names }: Offer): Ai.Answer => {

@@ -23,10 +23,16 @@ const chats = Chat.layer({
 })
 const html = readFileSync(new URL("page.html", import.meta.url), "utf8")
 const page = HttpRouter.add("GET", "/", Effect.succeed(HttpServerResponse.html(html)))
+// streams of events never end by themselves, so a shutdown would wait for its whole timeout
+const server = NodeHttpServer.layer(createServer, {
+  host: "127.0.0.1",
+  port: Number(port),
+  gracefulShutdownTimeout: "1 second"
+})
 
 HttpRouter.serve(Layer.merge(routes, page), { disableLogger: true }).pipe(
   Layer.provide(Layer.provide(chats, model)),
-  Layer.provide(NodeHttpServer.layer(createServer, { host: "127.0.0.1", port: Number(port) })),
+  Layer.provide(server),
   Layer.launch,
   NodeRuntime.runMain
 )

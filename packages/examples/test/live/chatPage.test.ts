@@ -73,4 +73,22 @@ it("the page survives a reload and a killed server, and an approved call runs on
   await page.reload()
   await page.getByText("The hall is paid.").waitFor()
   assert.lengthOf(await texts("main > div"), shown.length)
+
+  // a message that the agent has not read yet is shown, and what the person types meanwhile stays
+  await page.getByLabel("Message").fill("Pay again")
+  await page.keyboard.press("Enter")
+  await page.locator(".text").nth(2).waitFor()
+  const sent = Promise.withResolvers<void>()
+  await page.route("**/messages", (route) => sent.promise.then(() => route.continue()))
+  await page.getByLabel("Message").fill("No, wait")
+  await page.keyboard.press("Enter")
+  await page.keyboard.type("Sorry")
+  assert.deepStrictEqual(await texts("#unread .user"), ["No, wait"])
+  await look("4-unread")
+  sent.resolve()
+  await page.locator("main").getByText("No, wait").waitFor()
+  assert.deepStrictEqual([await texts("#unread .user"), await page.getByLabel("Message").inputValue()], [[], "Sorry"])
+
+  await page.goto(`${first.url.href}#another`)
+  await page.getByText("The hall is paid.").waitFor({ state: "detached" })
 })

@@ -104,4 +104,35 @@ describe("a chat", () => {
       assert.isAbove(boundaries, 10)
     })
   )
+
+  for (const next of ["the same", "another"])
+    it.effect(`loses and repeats nothing if a run that began at a bookmark ends, and ${next} process continues`, () =>
+      Effect.gen(function* () {
+        const names = ["a", "b", "c", "d", "e"]
+        let boundaries = 0
+        for (let at = 0, isOver = false; !isOver; at++) {
+          const memory = Log.memory()
+          const { payments, tools } = bank()
+          const { log, process } = mortal(memory, Infinity)
+          const { post } = chatIn(log, { tools })
+          for (const name of names.slice(0, 3)) yield* post(name)
+          const runIn = (log: Log.Log) =>
+            Effect.provide(Session.run(Agent.run({ chat: true, tools }), { id: "chat-1", log }), payer().layer)
+          process.left = at
+          yield* Agent.send(log, "chat-1", "d")
+          yield* Effect.forkDetach(runIn(log))
+          yield* TestClock.adjust("1 second")
+          isOver = !process.hasEnded
+          Object.assign(process, { left: Infinity, hasEnded: false })
+          yield* runIn(next === "another" ? { ...memory } : log)
+          yield* Agent.send(log, "chat-1", "e")
+          const { history } = yield* runIn(log)
+          const expected = names.flatMap((name) => [name, "(results)", "Paid."])
+          assert.deepStrictEqual(said(history), expected, `ended before tick ${at}`)
+          assert.deepStrictEqual([...new Map(payments).values()], names, `ended before tick ${at}`)
+          boundaries++
+        }
+        assert.isAbove(boundaries, 5)
+      })
+    )
 })

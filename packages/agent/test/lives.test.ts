@@ -1,4 +1,4 @@
-import { it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { live } from "./lives.ts"
 
@@ -8,5 +8,12 @@ it.effect(
     Effect.forEach(
       Array.from({ length: 8 }, (_, seed) => seed),
       live
+    ).pipe(
+      Effect.map((skips) =>
+        assert.isAbove(
+          skips.reduce((sum, one) => sum + one),
+          3
+        )
+      )
     )
 )

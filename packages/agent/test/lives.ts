@@ -35,26 +35,33 @@ const payer = () =>
     return { calls, text: calls.length === 0 ? "Paid." : "", after: 10 }
   })
 
-/** A log whose process ends before it could store this tick. */
-const endingAt = (memory: Log.Log, tick: number) => {
-  let left = tick
+/** A process whose next run ends before it could store a tick. It keeps its bookmarks, as it would after a failure of the log. */
+const processOf = (memory: Log.Log) => {
+  let run = { left: 0, skips: 0 }
+  const mortal = (opened: Log.Opened): Log.Opened => {
+    const own = run
+    return {
+      ...opened,
+      append: (tick) => {
+        if (own.left > 0) opened.append(tick)
+        own.left = own.left > 0 ? own.left - 1 : -1
+      },
+      flush: Effect.suspend(() => (own.left < 0 ? Effect.never : opened.flush))
+    }
+  }
+  const without = (id: string, gap: Log.Gap) => (run.skips++, Effect.map(memory.open.without!(id, gap), mortal))
   const log: Log.Log = {
     ...memory,
-    open: (session) =>
-      Effect.map(memory.open(session), (opened) => ({
-        ...opened,
-        append: (tick) => {
-          if (left > 0) opened.append(tick)
-          left = left > 0 ? left - 1 : -1
-        },
-        flush: Effect.suspend(() => (left < 0 ? Effect.never : opened.flush))
-      }))
+    open: Object.assign((id: string) => Effect.map(memory.open(id), mortal), { without })
   }
-  return { log, hasEnded: () => left < 0 }
+  return (tick: number) => {
+    const own = (run = { left: tick, skips: 0 })
+    return { log, hasEnded: () => own.left < 0, skips: () => own.skips }
+  }
 }
 
-/** Lives until every message has its answer. */
-export const live = (seed: number): Effect.Effect<void> =>
+/** Lives until every message has its answer. Returns how many runs began at a bookmark. */
+export const live = (seed: number): Effect.Effect<number> =>
   Effect.gen(function* () {
     const random = randomOf(seed)
     const memory = Log.memory()
@@ -74,16 +81,23 @@ export const live = (seed: number): Effect.Effect<void> =>
     })
     const model = payer()
     const sent: Array<string> = []
-    const total = 3 + random(4)
+    const total = 4 + random(4)
+    const processes = [processOf(memory), processOf(memory)]
+    let skipped = 0
+    const agent = Effect.provide(
+      Agent.run({ chat: true, tools: [Pay], session: { budget: { calls: 1_000, costs: { tokens: 100_000 } } } }),
+      model.layer
+    )
     const at = `seed ${seed}`
     let end: End.End | undefined
-    for (let lives = 0; lives < 60 && (end === undefined || textsOf(end.history.content).length < total); lives++) {
-      const { hasEnded, log } = endingAt(memory, lives > 30 ? Infinity : random(40))
+    for (let lives = 0; lives < 90 && (end === undefined || textsOf(end.history.content).length < total); lives++) {
+      // mostly the first lasting process, but also the second or a new one
+      const process = processes[Math.max(0, random(8) - 5)] ?? processOf(memory)
+      const { hasEnded, log, skips } = process(lives > 40 ? Infinity : random(40))
       const options = { id: "chat", log, onInterrupt: "handOver", drain: random(50) } as const
-      const run = Effect.provide(Session.run(Agent.run({ chat: true, tools: [Pay] }), options), model.layer)
-      const fiber = yield* Effect.forkDetach(run)
+      const fiber = yield* Effect.forkDetach(Session.run(agent, options))
       for (let i = 0; i < 6; i++) {
-        if (sent.length < total && random(2) === 0) {
+        if (sent.length < total && random(4) === 0) {
           const text = `m${sent.length + 1}`
           sent.push(text)
           yield* Effect.orDie(Agent.send(memory, "chat", text, { stop: random(3) === 0 }))
@@ -95,12 +109,17 @@ export const live = (seed: number): Effect.Effect<void> =>
       for (const { id, state } of yield* Effect.orDie(Session.questions(memory, "chat")))
         if (state === "open" && random(3) > 0) yield* Effect.ignore(Session.answer(memory, "chat", id, random(5) > 0))
       const exit = fiber.pollUnsafe()
+      skipped += skips()
       if (hasEnded()) continue
       assert(exit !== undefined, `${at} hangs`)
       if (Exit.isSuccess(exit)) end = exit.value
     }
     assert(end !== undefined, `${at} has no answer`)
     assert.deepStrictEqual(textsOf(end.history.content), sent, at)
+    const ends = yield* Effect.forEach([...processes, processOf(memory)], (process) =>
+      Effect.orDie(Session.run(agent, { id: "chat", log: process(Infinity).log }))
+    )
+    for (const one of ends) assert.deepStrictEqual(one, ends.at(-1), `${at}: a bookmark differs from a replay`)
     const results = resultsIn(end.history)
     assert.deepStrictEqual(
       results.map(({ id }) => id),
@@ -114,4 +133,5 @@ export const live = (seed: number): Effect.Effect<void> =>
       if (!isFailure) assert.include(payments, sent[i], at)
       else if (String(result.message).includes("Nothing was changed")) assert.notInclude(payments, sent[i], at)
     })
+    return skipped
   })

@@ -149,13 +149,37 @@ export interface Opened {
 }
 
 /**
+ * The ticks at the positions from `from` up to, but not including, `to`. The first tick of a session is at 0.
+ *
+ * @since 0.2.0
+ */
+export interface Gap {
+  readonly from: number
+  readonly to: number
+}
+
+/**
+ * Loads a session from a log.
+ *
+ * @since 0.2.0
+ */
+export interface Load<A> {
+  (session: string): Effect.Effect<A, LogError>
+  /**
+   * Optional: does the same, but leaves out the ticks in the gap, which this process has read before. It keeps the cost
+   * of a long chat constant. This is a property of the function, so that a wrapper of the function is never bypassed.
+   */
+  readonly without?: (session: string, gap: Gap) => Effect.Effect<A, LogError>
+}
+
+/**
  * @since 0.1.0
  */
 export interface Log {
   /** Takes over the session. The previous owner can no longer append. */
-  readonly open: (session: string) => Effect.Effect<Opened, LogError>
+  readonly open: Load<Opened>
   /** Reads the ticks of a session without taking it over. */
-  readonly read: (session: string) => Effect.Effect<ReadonlyArray<Json>, LogError>
+  readonly read: Load<ReadonlyArray<Json>>
   /**
    * Puts a reply into the mailbox, unless a reply to the same question is already waiting or has been used. Returns
    * whether this is the first reply. If several processes reply at the same moment, only one gets `true`.
@@ -185,30 +209,35 @@ export const memory = (): Log => {
     if (session === undefined) sessions.set(id, (session = { owner: 0, ticks: [], mail: new Map(), used: new Set() }))
     return session
   }
-  const parse = (tick: string) => JSON.parse(tick) as Json
+  const ticksOf = ({ ticks }: Stored, gap?: Gap) =>
+    (gap === undefined ? ticks : [...ticks.slice(0, gap.from), ...ticks.slice(gap.to)]).map(
+      (tick) => JSON.parse(tick) as Json
+    )
+  const read = (id: string, gap?: Gap) => Effect.sync(() => ticksOf(sessionOf(id), gap))
+  const open = (id: string, gap?: Gap): Effect.Effect<Opened> =>
+    Effect.sync(() => {
+      const session = sessionOf(id)
+      const owner = ++session.owner
+      const replaced = Effect.suspend(() => Effect.fail(new LogError({ reason: new Replaced({ session: id }) })))
+      return {
+        ticks: ticksOf(session, gap),
+        append: (tick) => {
+          // drop the ticks of a replaced owner, which finds out when it calls `flush` ("One writer")
+          if (owner === session.owner) session.ticks.push(JSON.stringify(tick))
+        },
+        flush: Effect.suspend(() => (owner === session.owner ? Effect.void : replaced)),
+        mail: Effect.sync(() => [...session.mail.values()]),
+        drop: (mail, isUsed) =>
+          Effect.sync(() => {
+            session.mail.delete(placeOf(mail))
+            if (isUsed) session.used.add(placeOf(mail))
+            else session.used.delete(placeOf(mail))
+          })
+      }
+    })
   return {
-    open: (id) =>
-      Effect.sync(() => {
-        const session = sessionOf(id)
-        const owner = ++session.owner
-        const replaced = Effect.suspend(() => Effect.fail(new LogError({ reason: new Replaced({ session: id }) })))
-        return {
-          ticks: session.ticks.map(parse),
-          append: (tick) => {
-            // drop the ticks of a replaced owner, which finds out when it calls `flush` ("One writer")
-            if (owner === session.owner) session.ticks.push(JSON.stringify(tick))
-          },
-          flush: Effect.suspend(() => (owner === session.owner ? Effect.void : replaced)),
-          mail: Effect.sync(() => [...session.mail.values()]),
-          drop: (mail, isUsed) =>
-            Effect.sync(() => {
-              session.mail.delete(placeOf(mail))
-              if (isUsed) session.used.add(placeOf(mail))
-              else session.used.delete(placeOf(mail))
-            })
-        }
-      }),
-    read: (id) => Effect.sync(() => sessionOf(id).ticks.map(parse)),
+    open: Object.assign((id: string) => open(id), { without: open }),
+    read: Object.assign((id: string) => read(id), { without: read }),
     post: (id, mail) =>
       Effect.sync(() => {
         const session = sessionOf(id)

@@ -21,7 +21,8 @@ import type { QuestionError } from "./QuestionError.ts"
 import type { Diverged, Suspended } from "./SessionError.ts"
 import { rulesIn, type Status } from "./internal/log/encode.ts"
 import { send as sendMessage } from "./internal/log/mailbox.ts"
-import { post, questionsIn } from "./internal/program/mail.ts"
+import { readQuestions } from "./internal/program/bookmarks.ts"
+import { post } from "./internal/program/mail.ts"
 import { busy as whileBusy, pause as runPause } from "./internal/program/pause.ts"
 import { beginsIn, journalIn, runsIn, statusIn } from "./internal/program/readLog.ts"
 import { run as runProgram } from "./internal/program/runProgram.ts"
@@ -32,6 +33,7 @@ import type { Options, ProgramOptions, Session, StoredRun } from "./internal/ses
 export type { Status } from "./internal/log/encode.ts"
 export type {
   Begun,
+  Bookmark,
   FanoutOptions,
   Message,
   Options,
@@ -364,4 +366,4 @@ export const journal = (log: Log, id: string): Effect.Effect<ReadonlyArray<Event
  * @since 0.1.0
  */
 export const questions = (log: Log, id: string): Effect.Effect<ReadonlyArray<Question>, LogError> =>
-  Effect.map(log.read(id), questionsIn)
+  readQuestions(log, id)

@@ -8,7 +8,7 @@
  * @since 0.1.0
  */
 import * as Redacted from "effect/Redacted"
-import { createCipheriv, createDecipheriv, createHash, randomBytes } from "node:crypto"
+import { createCipheriv, createDecipheriv, createHash, createSecretKey, randomBytes } from "node:crypto"
 
 /**
  * 32 random bytes, or these in base64: `openssl rand -base64 32`.
@@ -52,13 +52,14 @@ const algorithm = "aes-256-gcm"
  */
 export const make = (keys: readonly [Key, ...ReadonlyArray<Key>]): RowCodec => {
   const known = keys.map(bytesOf)
-  const byId = new Map(known.map((key) => [idOf(key), key]))
-  const [current] = known
-  const currentId = idOf(current!)
+  // Node checks raw bytes again for each row, which costs more than the cipher
+  const byId = new Map(known.map((key) => [idOf(key), createSecretKey(key)]))
+  const currentId = idOf(known[0]!)
+  const current = byId.get(currentId)!
   return {
     encode: (text, place) => {
       const nonce = randomBytes(nonceBytes)
-      const cipher = createCipheriv(algorithm, current!, nonce).setAAD(Buffer.from(place))
+      const cipher = createCipheriv(algorithm, current, nonce).setAAD(Buffer.from(place))
       const sealed = Buffer.concat([nonce, cipher.update(text, "utf8"), cipher.final(), cipher.getAuthTag()])
       return `${currentId}.${sealed.toString("base64")}`
     },

@@ -11,11 +11,12 @@
  *
  * @since 0.1.0
  */
-import { type Log, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
+import { type Gap, type Log, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { flow } from "effect/Function"
 import type { Option } from "effect/Option"
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
@@ -169,6 +170,8 @@ interface Row {
 
 /** Rows in one `INSERT`: SQLite takes at most 32,766 values in a statement. */
 const rowsPerInsert = 5_000
+
+const noGap: Gap = { from: 0, to: 0 }
 
 const plain: RowCodec = { encode: (text) => text, decode: (stored) => stored }
 
@@ -330,18 +333,32 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedL
       Effect.runFork(Effect.ignoreCause(Effect.delay(stored, "10 millis")))
     }
 
-    const read = (session: string) =>
-      Effect.flatMap(
-        persist(sql<{ readonly seq: number; readonly body: string }>`
-          SELECT seq, body FROM toolscope_ticks WHERE session = ${session} ORDER BY seq`),
-        Effect.forEach(({ body, seq }, expected) =>
-          seq === expected
+    const read = (session: string, { from, to }: Gap = noGap) => {
+      const all = sql`SELECT seq, body FROM toolscope_ticks WHERE session = ${session}`
+      // with OR, a database may scan the gap
+      const rows = from === to ? all : sql`${all} AND seq < ${from} UNION ALL ${all} AND seq >= ${to}`
+      return Effect.flatMap(
+        persist(sql<{ readonly seq: number; readonly body: string }>`${rows} ORDER BY seq`),
+        Effect.forEach(({ body, seq }, index) => {
+          const expected = index < from ? index : index + to - from
+          return seq === expected
             ? decode<Json>(session, `tick ${seq}`, tickAt(session, seq), body)
             : Effect.fail(
                 new LogError({ reason: new Unreadable({ session, row: `tick ${expected}`, why: "it is missing" }) })
               )
-        )
+        })
       )
+    }
+
+    /** How many ticks a session has, if `found` of them lie outside the gap. */
+    const lengthOf = (session: string, found: number, { from, to }: Gap) =>
+      found > from || from === to
+        ? Effect.succeed(found + to - from)
+        : Effect.map(
+            persist(sql<{ readonly last: number | null }>`
+              SELECT MAX(seq) AS last FROM toolscope_ticks WHERE session = ${session}`),
+            ([row]) => (row!.last ?? -1) + 1
+          )
 
     const mailOf = (session: string) =>
       Effect.flatMap(
@@ -379,7 +396,7 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedL
         })
       })
 
-    const open = (session: string): Effect.Effect<Opened, SqlError | LogError> =>
+    const open = (session: string, gap = noGap): Effect.Effect<Opened, SqlError | LogError> =>
       Effect.gen(function* () {
         const clock = yield* Clock.Clock
         const [taken] = yield* persist(sql<{ readonly owner: number }>`
@@ -388,8 +405,8 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedL
           RETURNING owner, ${durably(sql)}`)
         const owner: Owner = { session, token: taken!.owner, isReplaced: false, checkedAt: -Infinity }
         yield* (yield* AfterOpen)(session)
-        const ticks = yield* read(session)
-        let seq = ticks.length
+        const ticks = yield* read(session, gap)
+        let seq = yield* lengthOf(session, ticks.length, gap)
         return {
           ticks,
           append: (tick) => {
@@ -479,8 +496,8 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedL
         )
       },
       compact: use(sql.onDialectOrElse({ pg: () => Effect.void, orElse: () => whenFree(Effect.asVoid(sql`VACUUM`)) })),
-      open: (session) => use(open(session)),
-      read: (session) => use(read(session)),
+      open: Object.assign((session: string) => use(open(session)), { without: flow(open, use) }),
+      read: Object.assign((session: string) => use(read(session)), { without: flow(read, use) }),
       post: (session, mail) => {
         const asked = mail.askedAt
         const question = mailKey(sql, session, mail.question)

@@ -29,6 +29,25 @@ export const keepsItsPromises = (name: string, make: Effect.Effect<Log.Log, Log.
       })
     )
 
+    it.live("leaves out a gap on request, and still appends at the end", () =>
+      Effect.gen(function* () {
+        const log = yield* make
+        const gap = { from: 2, to: 5 }
+        const all: Array<number> = []
+        // the log ends before, in and behind the gap
+        for (let n = 0; n < 8; n++) {
+          const expected = all.filter((n) => n < 2 || n >= 5)
+          assert.deepStrictEqual(yield* log.read.without!("trip", gap), expected)
+          const opened = yield* log.open.without!("trip", gap)
+          assert.deepStrictEqual(opened.ticks, expected)
+          opened.append(n)
+          all.push(n)
+          yield* opened.flush
+        }
+        assert.deepStrictEqual(yield* log.read("trip"), all)
+      })
+    )
+
     it.live("stores ticks soon, even if nobody waits for that", () =>
       Effect.gen(function* () {
         const log = yield* make

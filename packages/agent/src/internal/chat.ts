@@ -12,6 +12,7 @@ import type { SendOptions } from "../Agent.ts"
 import * as End from "../End.ts"
 import * as Ai from "./ai.ts"
 import { BeforeFinished, Signal, whyHalted } from "./chats/signals.ts"
+import { type Replayed, replayedKey, skipTo, snapshotOf, tell } from "./replayed.ts"
 import { commonOf, type Run, type RunError, type State } from "./runState.ts"
 
 /** Why calls are stopped for a message. */
@@ -84,7 +85,7 @@ export const deliver = (run: Run, state: State): Effect.Effect<boolean> =>
           const said = saidIn(parts ?? [Ai.textPart(text)])
           const message = { number, text, ...(key === undefined ? {} : { key }) }
           state.heard.push(message)
-          run.emit?.(state.turns + 1, { _tag: "Message", ...message })
+          tell(run, state, state.turns + 1, { _tag: "Message", ...message })
           return said
         })
         state.history = Ai.withMessages(state.history, added)
@@ -101,7 +102,10 @@ export const converse = (
   answer: Effect.Effect<End.End, RunError, any>
 ): Effect.Effect<End.End, RunError, any> =>
   Effect.gen(function* () {
-    let end: End.End | undefined
+    const snapshot = snapshotOf(run, state)
+    const bookmark = run.options.chat === true ? yield* run.session.bookmark<Replayed>(replayedKey) : undefined
+    if (bookmark?.value !== undefined) skipTo(run, state, bookmark.value)
+    let end = bookmark?.value && decodeEnd(bookmark.value.end, commonOf(run, state))
     // An earlier process may have left an answer unfinished. These messages came after that.
     const last = (yield* run.session.waiting).at(-1)?.number ?? 0
     for (;;) {
@@ -109,8 +113,8 @@ export const converse = (
       if (end !== undefined && !isNew) return end
       if (!state.history.content.some(({ role }) => role !== "system"))
         return yield* fault("there is nothing to answer: pass a prompt, or send a message with Agent.send")
-      if (run.options.chat !== true) return yield* answer
-      end = yield* answerOnce(run, state, answer)
+      if (bookmark === undefined) return yield* answer
+      end = yield* answerOnce(run, state, answer, (end) => bookmark.move(() => snapshot(end)))
       if (end !== undefined && run.hasAsked && state.read >= last) return end
     }
   })
@@ -129,11 +133,12 @@ const Answered = Schema.Struct({
   loaded: Schema.optionalKey(Schema.Array(Schema.String))
 })
 
-/** Returns `undefined` if the model failed in an earlier run. */
+/** Returns `undefined` if the model failed in an earlier run. Calls `onRestored` after an answer that the log had. */
 const answerOnce = (
   run: Run,
   state: State,
-  answer: Effect.Effect<End.End, RunError, any>
+  answer: Effect.Effect<End.End, RunError, any>,
+  onRestored: (end: Schema.Json) => void
 ): Effect.Effect<End.End | undefined, RunError, any> =>
   Effect.suspend(() => {
     const before = state.history.content.length
@@ -151,9 +156,12 @@ const answerOnce = (
       const loaded = run.loaded.size === known ? {} : { loaded: [...run.loaded].slice(known) }
       return { added, heard, turns, input, output, end: encodeEnd(end), ...summary, ...loaded }
     })
-    return Effect.map(run.session.once(kept, { success: Answered }), (answered) =>
-      live === undefined ? restoreAnswer(run, state, answered) : live
-    )
+    return Effect.map(run.session.once(kept, { success: Answered }), (answered) => {
+      if (live !== undefined) return live
+      const end = restoreAnswer(run, state, answered)
+      onRestored(answered.end)
+      return end
+    })
   })
 
 const restoreAnswer = (
@@ -168,8 +176,8 @@ const restoreAnswer = (
   for (const name of loaded) run.loaded.add(name)
   if (summary !== undefined) run.model.summaries.latest = summary
   Object.assign(state, { turns, input, output })
-  for (const message of heard) if (!repeated.has(message)) run.emit?.(turns, { _tag: "Message", ...message })
-  for (const delta of Ai.writtenIn(added)) run.emit?.(turns, { _tag: "Text", delta })
+  for (const message of heard) if (!repeated.has(message)) tell(run, state, turns, { _tag: "Message", ...message })
+  for (const delta of Ai.writtenIn(added)) tell(run, state, turns, { _tag: "Text", delta })
   return decodeEnd(end, commonOf(run, state))
 }
 

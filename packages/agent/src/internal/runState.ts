@@ -4,6 +4,7 @@
 import type { Excerpt, PlanError, Report, Session, SessionError } from "@toolscope/core"
 import type { Options } from "../Agent.ts"
 import type * as End from "../End.ts"
+import type { Event } from "../Event.ts"
 import type * as Ai from "./ai.ts"
 import type { Emit, Sink } from "./events.ts"
 import type { ModelOptions } from "./model.ts"
@@ -48,7 +49,9 @@ export interface State {
   /** Whether somebody has stopped the chat since its last message. */
   isHalted?: boolean
   /** The keys of the messages that the agent has read. */
-  readonly keys: Set<string>
+  keys: Set<string>
+  /** In a chat: the events of the messages and answers so far, which a later run repeats. */
+  told?: Array<Event>
 }
 
 export const commonOf = ({ session }: Run, { history, input, output, reports, turns }: State): End.Common => ({

@@ -2,7 +2,7 @@
  * The ids that a database can store. The log refuses any other session id before a program starts, unless an earlier
  * version has stored that session.
  */
-import { InvalidId, LogError } from "@toolscope/core/Log"
+import { InvalidId, type Load, LogError } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import { createHash } from "node:crypto"
@@ -45,10 +45,12 @@ export const withCheckedIds = (sql: SqlClient, log: SqlLog): SqlLog => {
         isStored ? use(session, ...rest) : Effect.fail(new LogError({ reason: new InvalidId({ session, why }) }))
       )
     }
+  const checkedLoad = <A>(load: Load<A>): Load<A> =>
+    Object.assign(checked(load), load.without && { without: checked(load.without) })
   return {
     ...log,
-    open: checked(log.open),
-    read: checked(log.read),
+    open: checkedLoad(log.open),
+    read: checkedLoad(log.read),
     post: checked(log.post),
     mail: checked(log.mail),
     drop: checked(log.drop),

@@ -35,8 +35,8 @@ const messageIn = ({ question, reply }: Mail): ReadonlyArray<Message> => {
 }
 
 /** The number of the last message that the program has taken. */
-const lastIn = (ticks: ReadonlyArray<Json>): number => {
-  const { input } = (ticks as unknown as ReadonlyArray<Tick>).findLast(({ input }) => input?.kind === "messages") ?? {}
+export const lastIn = (ticks: ReadonlyArray<Json | Tick>): number => {
+  const { input } = (ticks as ReadonlyArray<Tick>).findLast(({ input }) => input?.kind === "messages") ?? {}
   return (input?.value as ReadonlyArray<Message> | undefined)?.at(-1)?.number ?? 0
 }
 
@@ -88,12 +88,13 @@ export class Mailbox {
 
   constructor(
     log: Opened,
+    last: number,
     mail: ReadonlyArray<Mail>,
     guarded: Mailbox["guarded"],
     hasMail: Latch.Latch,
     clock: Clock.Clock
   ) {
-    this.last = lastIn(log.ticks)
+    this.last = last
     this.undropped = new Set(mail.flatMap(messageIn).map(({ number }) => number))
     this.log = log
     this.guarded = guarded

@@ -10,51 +10,22 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import type { Json } from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import { checkAnswer, type Question } from "../../Question.ts"
 import { AlreadyAnswered, QuestionError, Withdrawn } from "../../QuestionError.ts"
 import { type Board, refuse, unknownAmong } from "../engine/board.ts"
-import type { Tick } from "../log/encode.ts"
-import type { Event, Note } from "../run/event.ts"
 import { runningIn } from "../log/mailbox.ts"
-import { whyClosed, withdrawn, withReply } from "../run/questions.ts"
-
-/** All questions in these ticks, in their latest state. */
-export const questionsIn = (ticks: ReadonlyArray<Json>): ReadonlyArray<Question> =>
-  questionsOf(ticks).map(({ question }) => question)
-
-interface Asked {
-  readonly question: Question
-  /** The place of the run that asked. */
-  readonly run: string
-}
-
-export const questionsOf = (ticks: ReadonlyArray<Json>): ReadonlyArray<Asked> => {
-  const questions = new Map<string, Asked>()
-  const change = (id: string, to: (question: Question) => Question) => {
-    const { question, run } = questions.get(id)!
-    questions.set(id, { question: to(question), run })
-  }
-  for (const { parts } of ticks as unknown as ReadonlyArray<Tick>)
-    for (const { events, run } of parts)
-      for (const event of events as unknown as ReadonlyArray<Event | Note>)
-        if (event.type === "question") questions.set(event.question.id, { question: event.question, run })
-        else if (event.type === "withdrawn" && event.isStale !== true)
-          change(event.question, (question) => withdrawn(question, event.reason))
-        else if (event.type === "reply") change(event.question, (question) => withReply(question, event.reply))
-  return [...questions.values()]
-}
+import { whyClosed } from "../run/questions.ts"
+import { readQuestions } from "./bookmarks.ts"
 
 export const post = (
   log: Log,
   id: string,
   mail: Omit<Mail, "askedAt">
 ): Effect.Effect<void, QuestionError | LogError> =>
-  Effect.flatMap(Effect.zip(log.read(id), Clock.currentTimeMillis), ([ticks, now]) => {
+  Effect.flatMap(Effect.zip(readQuestions(log, id), Clock.currentTimeMillis), ([all, now]) => {
     const { question } = mail
-    const all = questionsIn(ticks)
     const asked = all.find(({ id }) => id === question)
     if (asked === undefined) return refuse(unknownAmong(all, question))
     const why = whyClosed(asked, now)

@@ -41,11 +41,12 @@ import { hasNews, isBusy, suspend } from "../engine/runAttempt.ts"
 import { bounded } from "../engine/timers.ts"
 import { leaveUndos } from "../engine/undo.ts"
 import { showLife } from "../engine/waiting.ts"
-import { highestOrder, type Input, type Part, type Status, type Tick } from "../log/encode.ts"
+import { type Input, type Part, type Status, type Tick } from "../log/encode.ts"
 import { Mailbox, type Running } from "../log/mailbox.ts"
 import { unread } from "../report/recorder.ts"
 import type { Instant } from "../run/event.ts"
-import { questionsOf, Replies } from "./mail.ts"
+import type { Reading } from "./bookmarks.ts"
+import { Replies } from "./mail.ts"
 import { Overtaken } from "./overtaken.ts"
 import { statusIn, StoredPast } from "./readLog.ts"
 import { CountingScheduler } from "./scheduler.ts"
@@ -107,6 +108,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   readonly scheduler: CountingScheduler
   private readonly end: (why: End) => void
   readonly session: SessionContext
+  readonly reading: Reading
   readonly past: StoredPast
   readonly salt: string
   /** The turns of each handler and of the program. Weak, because a session may run millions of handlers. */
@@ -138,6 +140,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   constructor(
     id: string,
     log: Opened,
+    reading: Reading,
     stored: Log,
     mail: ReadonlyArray<Mail>,
     hasMail: Running["hasMail"],
@@ -145,7 +148,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     fiber: Fiber.Fiber<unknown, unknown>,
     end: (why: End) => void
   ) {
-    const ticks = log.ticks as unknown as ReadonlyArray<Tick>
+    const { ticks } = (this.reading = reading)
     this.id = id
     this.log = log
     this.end = end
@@ -163,17 +166,18 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     // if the log fails, interrupt the fiber that is reading messages
     this.mailbox = new Mailbox(
       log,
+      reading.lastMessage,
       mail,
       (effect) => Effect.catch(guarded(effect), () => Effect.interrupt),
       hasMail,
       clock
     )
-    this.seq = ticks.length
+    this.seq = reading.length
     // draw even on replay, so that a seeded `Random` gives the program the same numbers
     const salt = newId("", fiber)
     this.salt = ticks.length === 0 ? salt : ticks[0]!.salt!
     this.past = new StoredPast(ticks, tools)
-    this.engine = new TickEngine(fiber, this, { age: ticks.at(-1)?.age ?? 0, order: 1 + highestOrder(ticks) })
+    this.engine = new TickEngine(fiber, this, { age: ticks.at(-1)?.age ?? 0, order: 1 + reading.order })
     const quarantine = callerOf(fiber)?.live.context.quarantine ?? fiber.getRef(Quarantine.Current)
     this.session = {
       id,
@@ -189,7 +193,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     const { board } = this.session
     const now = () => this.engine.clock.currentTimeMillisUnsafe()
     this.replies = new Replies(log, mail, (mail) => guarded(stored.post(id, mail)), board, now, this.flush)
-    for (const { question, run } of questionsOf(log.ticks)) board.remember(question, this.past.topOf(run), run)
+    for (const { question, run, top } of reading.questions) board.remember(question, top, run)
     board.onReply = (question, reply) => this.replies.reply(question, reply, () => this.hasEnded)
     board.hasReply = (question) => this.replies.has(question)
     board.onReady = (question) => {
@@ -217,7 +221,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
       })
     // store no status if the program exits before the replay catches up: stored runs may still be unfinished
     if (status === "open" || !this.turnsOf(undefined).hasCaughtUp) return
-    const before = statusIn(this.log.ticks)
+    const before = statusIn(this.reading.ticks)
     const isCorrected = status !== before && (before === "died" || status === "succeeded")
     const isNews = this.seq === 0 ? status === "interrupted" : before === "open" || isCorrected
     this.status = this.hasAppended || isNews ? status : before
@@ -231,7 +235,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   }
 
   get hasAppended(): boolean {
-    return this.seq > this.log.ticks.length
+    return this.seq > this.reading.length
   }
 
   /** Interrupts the program as a whole: it does not continue later. */
@@ -243,7 +247,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
 
   /** Stops the program for good. If its replay cannot catch up within `millis`, leaves the session to its next owner. */
   stopWithin(running: Fiber.Fiber<unknown, unknown>, interrupt: () => void, millis: number): Effect.Effect<unknown> {
-    if (this.hasEnded || this.turnsOf(undefined).hasCaughtUp || statusIn(this.log.ticks) !== "open") {
+    if (this.hasEnded || this.turnsOf(undefined).hasCaughtUp || statusIn(this.reading.ticks) !== "open") {
       this.stopNow(interrupt)
       return Fiber.await(running)
     }
@@ -259,11 +263,11 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     this.stop = { _tag: "replaying", interrupt, isInterrupted: this.isInterrupted }
     for (const live of this.open) stopUnlessPause(live)
     for (const stop of this.nested) stop()
-    const status = statusIn(this.log.ticks)
+    const status = statusIn(this.reading.ticks)
     // a program with a result keeps it, unless it now asks for a new run
     if (status === "succeeded" || status === "failed") return
     // to catch up, the parent may need this program's defect, or its result if it has no runs (and so no stored end)
-    if (isForParent && (status === "died" || this.log.ticks.length === 0)) return
+    if (isForParent && (status === "died" || this.reading.length === 0)) return
     const turns = this.turnsOf(undefined)
     turns.onCaughtUp = status === "died" ? this.stopUnlessItDies : this.stopSoon
     if (turns.hasCaughtUp) turns.onCaughtUp()

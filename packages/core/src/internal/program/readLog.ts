@@ -47,8 +47,8 @@ import type { Event, Note } from "../run/event.ts"
 import { asSeen, type CallFacts } from "../run/facts.ts"
 import { Run } from "../run/runState.ts"
 import { byName } from "../tool/composite.ts"
-import { questionsOf } from "./mail.ts"
 import { writeEvent } from "./shared.ts"
+import { questionsOf } from "./storedQuestions.ts"
 import { restingAmong } from "./suspended.ts"
 import type { StoredRun } from "./types.ts"
 
@@ -87,8 +87,8 @@ export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredR
  * Returns the last stored status, or `open` if the program has since started a run or read an input. That status may
  * not be in the last tick, because calls that were left behind can add more.
  */
-export const statusIn = (ticks: ReadonlyArray<Schema.Json>): Status =>
-  (ticks as unknown as ReadonlyArray<Tick>).findLast(
+export const statusIn = (ticks: ReadonlyArray<Schema.Json | Tick>): Status =>
+  (ticks as ReadonlyArray<Tick>).findLast(
     ({ end, input, parts }) => (end ?? input) !== undefined || parts.some(({ opened }) => opened !== undefined)
   )?.end ?? "open"
 

@@ -20,6 +20,7 @@ import { inTurn, type Running } from "../log/mailbox.ts"
 import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
 import { DocumentRules } from "../plan/sessionRules.ts"
 import { SessionSpan } from "../telemetry/sessionSpan.ts"
+import { openAtBookmark, type Reading } from "./bookmarks.ts"
 import { type End, Program } from "./program.ts"
 import { insideParent, isFinal, withPauses } from "./replayClock.ts"
 import type { ProgramOptions } from "./types.ts"
@@ -65,7 +66,7 @@ const runNow = <A, E, R>(
   isParentStopping: boolean,
   { id, stop: isStopped = false, tools = [] }: ProgramOptions
 ): Effect.Effect<A, E | End, R> =>
-  Effect.flatMap(Effect.flatMap(log.open(id), withMail), ([opened, mail]) =>
+  Effect.flatMap(Effect.flatMap(openAtBookmark(log, id), withMail), ([opened, reading, mail]) =>
     Effect.withFiber((fiber) =>
       Effect.callback<A, E | End, R>((resume) => {
         let started: Fiber.Fiber<unknown, unknown> | undefined
@@ -73,7 +74,7 @@ const runNow = <A, E, R>(
         const interrupt = () => {
           started?.interruptUnsafe()
         }
-        const host = new Program(id, opened, log, mail, entry.hasMail, tools, fiber, (why) => {
+        const host = new Program(id, opened, reading, log, mail, entry.hasMail, tools, fiber, (why) => {
           // if storing the suspension failed, outcomes were lost, so report the log error instead
           if (end === undefined || (end._tag === "Suspended" && why._tag === "LogError")) end = why
           interrupt()
@@ -108,6 +109,11 @@ const runNow = <A, E, R>(
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
           // a stop ended the last run that waited for an answer; only pauses are still suspended, so run the program again
           if (end?._tag === "Suspended" && !host.hasSuspended) return resume(Effect.andThen(stored, again(isStopped)))
+          // "Only a full replay diverges"
+          if (end?._tag === "Diverged" && reading.mark !== undefined) {
+            reading.forget()
+            return resume(Effect.andThen(Effect.andThen(stored, host.overtaken.ended), again(isStopped)))
+          }
           if (end === undefined) return resume(Effect.andThen(stored, exit))
           // the program does not wait for a detached fiber, so that fiber's questions may not be stored yet
           const saved = end._tag === "Suspended" ? Effect.ignore(stored) : Effect.void
@@ -167,4 +173,5 @@ const statusOf = (exit: Exit.Exit<unknown, unknown>): Status => {
   return Exit.hasDies(exit) ? "died" : Exit.hasFails(exit) ? "failed" : "interrupted"
 }
 
-const withMail = (opened: Opened) => Effect.map(opened.mail, (mail) => [opened, mail] as const)
+const withMail = ([opened, reading]: readonly [Opened, Reading]) =>
+  Effect.map(opened.mail, (mail) => [opened, reading, mail] as const)

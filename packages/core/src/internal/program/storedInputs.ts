@@ -163,7 +163,7 @@ export interface Around {
 /** The counters of a session. Later places depend on them, so the result of a part includes them. */
 type Counts = Readonly<Record<"epoch" | "parts" | "receives" | "requests", number>>
 
-type PartResult = Readonly<{ counts: Counts; json: Schema.Json }>
+export type PartResult = Readonly<{ counts: Counts; json: Schema.Json }>
 
 /** Runs a part in a fiber and a scope of its own. A replay would not continue any fiber or handle that outlived it. */
 export const enclosed = <A, E, R>(part: Effect.Effect<A, E, R>): Effect.Effect<A, E, Exclude<R, Scope>> =>

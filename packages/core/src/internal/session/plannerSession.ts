@@ -36,6 +36,7 @@ import { divergeFor, prepare, tracerOf } from "../engine/prepare.ts"
 import { questionsInView } from "../engine/questionsInView.ts"
 import { admitted, resuming } from "../legacy/resume.ts"
 import type { Mailbox } from "../log/mailbox.ts"
+import { Program } from "../program/program.ts"
 import { begunIn } from "../program/readLog.ts"
 import { isInside, refusalFor, type SessionEvent, writeEvent } from "../program/shared.ts"
 import {
@@ -51,10 +52,11 @@ import {
 import { insideOf } from "../report/recorder.ts"
 import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/sessionSpan.ts"
+import { missBookmark, noBookmark, takeBookmark } from "./bookmark.ts"
 import { type SessionFanout, Fanouts, stop } from "./fanouts.ts"
 import { Loops } from "./planners.ts"
 import type { Checked } from "./settings.ts"
-import type { Begun, FanoutOptions, Message, Session, Settled } from "./types.ts"
+import type { Begun, Bookmark, FanoutOptions, Message, Session, Settled } from "./types.ts"
 
 export class PlannerSession {
   readonly session: Session
@@ -78,6 +80,10 @@ export class PlannerSession {
   private receives = 0
   /** The places of the program or part that may use the session now ("One user"). Absent outside a stored program. */
   private places: Places | undefined
+  /** The program that has opened the session, until the first request. Only that request can take a bookmark. */
+  private unused: Program | undefined
+  /** The place of the part that ended last. */
+  private lastPart: string | undefined
   private isClosed = false
 
   constructor(
@@ -110,6 +116,7 @@ export class PlannerSession {
       receive: this.receive,
       waiting: Effect.suspend(() => this.mailbox?.waiting ?? Effect.succeed([])),
       once: (part, { success }) => this.once(enclosed(part), success),
+      bookmark: (key) => this.bookmark(key),
       begun: (plan, tools) => this.begun(plan, tools),
       outcomes: this.outcomes.observe(),
       ...questionsInView({
@@ -123,7 +130,9 @@ export class PlannerSession {
 
   opened(fiber: Fiber.Fiber<unknown, unknown>): void {
     const { caller, id } = this.shared
-    this.places = programOf(fiber)?.places
+    const program = programOf(fiber)
+    this.places = program?.places
+    if (program instanceof Program) this.unused = program
     this.span = SessionSpan.start(tracerOf(fiber), fiber, id, this.engine.clock)
     this.write({ type: "session.opened", budget: this.usage(), limits: this.settings.limits, ...insideOf(caller) })
   }
@@ -169,19 +178,13 @@ export class PlannerSession {
 
   private once<A, E, R>(part: Effect.Effect<A, E, R>, success: Schema.ConstraintCodec<A, any>): Effect.Effect<A, E, R> {
     return Effect.withFiber((fiber) => {
-      const { engine, places, shared } = this
+      const { engine, places } = this
       const program = programOf(fiber)
       // a handler that has ended does not run again, and neither do its parts
       if (places === undefined || program === undefined) return part
       // an atomic scope can undo only the runs that a replay begins again
       if (atomicOf(fiber) !== undefined) return part
       this.mustBeReplayed(fiber)
-      const around: Around = {
-        own: `${this.place}.`,
-        account: shared.account,
-        counts: () => ({ epoch: this.epoch, parts: this.parts, receives: this.receives, requests: this.requests }),
-        continueAfter: (counts) => Object.assign(this, counts)
-      }
       const place = `${this.place}.part${++this.parts}`
       const inside = { engine, session: program.session, places: new Places(program.session, place) }
       // end the part before storing its result, or a detached fiber could take a place in between
@@ -189,10 +192,35 @@ export class PlannerSession {
       const own = Effect.ensuring(Effect.provideService(part, CurrentProgram, inside), ended)
       return Effect.acquireUseRelease(
         Effect.sync(() => (this.places = inside.places)),
-        () => once(around, this.at(place), own, success),
-        () => Effect.sync(() => (this.places = places))
+        () => once(this.around, this.at(place), own, success),
+        () => Effect.sync(() => ([this.places, this.lastPart] = [places, place]))
       )
     })
+  }
+
+  private get around(): Around {
+    return {
+      own: `${this.place}.`,
+      account: this.shared.account,
+      counts: () => ({ epoch: this.epoch, parts: this.parts, receives: this.receives, requests: this.requests }),
+      continueAfter: (counts) => Object.assign(this, counts)
+    }
+  }
+
+  private bookmark<A>(key: symbol): Effect.Effect<Bookmark<A>> {
+    return Effect.withFiber((fiber) => {
+      const program = this.unused
+      if (program === undefined || programOf(fiber) !== program || atomicOf(fiber) !== undefined)
+        return Effect.succeed(noBookmark)
+      this.unused = undefined
+      const isAtRest = () => this.places === program.places && this.fanouts.current === undefined
+      return takeBookmark<A>(program, this.around, key, () => (isAtRest() ? this.lastPart : undefined))
+    })
+  }
+
+  private use(): void {
+    if (this.unused !== undefined) missBookmark(this.unused, `${this.place}.`)
+    this.unused = undefined
   }
 
   /** Throws unless this fiber runs the program or part that may use the session now ("One user"). */
@@ -201,9 +229,11 @@ export class PlannerSession {
       throw new Error(
         `session ${this.shared.id} cannot be used here, because a replay could not repeat this request: use the session only in the program or part that opened it; while its session.once runs, use it only inside that part`
       )
+    this.use()
   }
 
   private begun(plan: Plan.Any | undefined, tools: ReadonlyArray<Tool.Any> = []): Begun | undefined {
+    this.use()
     const past = this.engine.storage?.past
     const parts = past?.of(this.placeOf(this.epoch + 1))
     const isRefused = past?.inputs.has(this.refusalAt(this.requests + 1)) === true

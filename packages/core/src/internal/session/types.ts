@@ -91,6 +91,21 @@ export interface Begun {
 }
 
 /**
+ * The point up to which this process has replayed a session: see `session.bookmark`.
+ *
+ * @since 0.2.0
+ */
+export interface Bookmark<A> {
+  /** The state of the program at the point to which the session has skipped. `undefined` if it has skipped nothing. */
+  readonly value: A | undefined
+  /**
+   * Call this right after each `session.once`, at the point from which a skipping run continues. If that part is the last one in the log, this
+   * moves the bookmark behind it, and calls `value` for the state. Do not change that state afterwards.
+   */
+  readonly move: (value: () => A) => void
+}
+
+/**
  * A call that has settled while its fan-out continues.
  *
  * @since 0.1.0
@@ -183,6 +198,16 @@ export interface Session extends Questions {
     part: Effect.Effect<A, E, R>,
     options: { readonly success: Schema.ConstraintCodec<A, any> }
   ) => Effect.Effect<A, E, Exclude<R, Scope.Scope>>
+  /**
+   * Skips the parts and messages that an earlier run has replayed in this process, with the same `log` object. Continue
+   * from the bookmark's `value`, which must be the state that a replay would rebuild. Budgets and questions stay as
+   * after a replay. Nothing is stored, so another process replays from the start.
+   *
+   * Take the bookmark before any other use of the session. `key` identifies the type of the value: a program that passes
+   * another key, or takes no bookmark, is interrupted and starts again. Only a session that the program itself has opened
+   * can skip, and only if the program has stored nothing else since that session's first request.
+   */
+  readonly bookmark: <A>(key: symbol) => Effect.Effect<Bookmark<A>>
   /**
    * Returns the next stored fan-out if it differs from `plan`, so that a changed program can give it up instead of
    * failing with `Diverged`. A plan also differs if one of its schemas rejects a stored result. Without `plan`,

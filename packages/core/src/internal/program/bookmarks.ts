@@ -1,0 +1,233 @@
+/**
+ * A bookmark lets the next run of a program in this process skip the finished parts of a session. That run reads the
+ * head of the log, and continues at the anchor: the tick with the result of the last skipped part. This module owns the
+ * bookmarks of the process, one for each id of each log.
+ *
+ * ```text
+ * head                                  gap (not read)     anchor     tail
+ * … up to the session's first tick  │  finished parts  │  a result  │  what was stored since
+ * ```
+ *
+ * - **Only a cache.** A bookmark derives from ticks that we have read, and is never stored. Losing it costs only time.
+ * - **The log decides.** A bookmark counts only while the log has the same first tick and the same anchor.
+ * - **Nothing crosses the gap.** The gap and the anchor belong to the session alone, and the tail continues no earlier run.
+ * - **Only a full replay diverges.** If a run that began at a bookmark does not match its log, it starts again without one.
+ */
+import * as Effect from "effect/Effect"
+import type { Json } from "effect/Schema"
+import type { Amounts } from "../../Budget.ts"
+import type { Gap, Log, LogError, Opened } from "../../Log.ts"
+import type { Question } from "../../Question.ts"
+import { costsIn, highestOrder, partsByRun, type Tick, topIn } from "../log/encode.ts"
+import { lastIn } from "../log/mailbox.ts"
+import { type Asked, questionsOf } from "./storedQuestions.ts"
+
+/** The facts that a run needs of the ticks up to an anchor. */
+interface Totals {
+  /** The highest order of an effect. */
+  readonly order: number
+  readonly lastMessage: number
+  /** `top` is the place of the outermost run. */
+  readonly questions: ReadonlyArray<Asked & { readonly top: string }>
+  /** The spending of the session's own fan-outs. */
+  readonly charged: Amounts
+  /** The length of the inputs and questions as JSON, which stands for the memory that the bookmark needs. */
+  readonly size: number
+}
+
+export interface Mark extends Totals {
+  /** The places of the session begin with this. */
+  readonly own: string
+  readonly key: symbol
+  readonly value: unknown
+  /** The place of the last skipped part. */
+  readonly part: string
+  /** The anchor is the tick at `gap.to`. */
+  readonly gap: Gap
+  /** The first tick and the anchor, as text ("The log decides"). */
+  readonly proof: string
+}
+
+const none: Totals = { order: 0, lastMessage: 0, questions: [], charged: {}, size: 1_000 }
+
+/** The sizes of a log's bookmarks add up to at most this. */
+const maxSize = 32_000_000
+
+/** The bookmarks of one log. The one that was set longest ago makes room. */
+class Shelf {
+  readonly marks = new Map<string, Mark>()
+  private size = 0
+
+  remove(id: string): void {
+    this.size -= this.marks.get(id)?.size ?? 0
+    this.marks.delete(id)
+  }
+
+  put(id: string, mark: Mark): void {
+    this.remove(id)
+    if (mark.size > maxSize) return
+    this.marks.set(id, mark)
+    this.size += mark.size
+    for (const oldest of this.marks.keys()) {
+      if (this.size <= maxSize) return
+      this.remove(oldest)
+    }
+  }
+}
+
+const shelves = new WeakMap<Log, Shelf>()
+
+const shelfOf = (log: Log): Shelf => shelves.get(log) ?? shelves.set(log, new Shelf()).get(log)!
+
+const asTicks = (ticks: ReadonlyArray<Json>) => ticks as unknown as ReadonlyArray<Tick>
+
+const without = (ticks: ReadonlyArray<Json>, { from, to }: Gap) => [...ticks.slice(0, from), ...ticks.slice(to)]
+
+const proofOf = (first: Tick | undefined, anchor: Tick | undefined): string => JSON.stringify([first, anchor])
+
+/** Whether the ticks without the gap fit the bookmark ("The log decides", "Nothing crosses the gap"). */
+const fits = ({ gap, proof }: Mark, ticks: ReadonlyArray<Tick>): boolean =>
+  proof === proofOf(ticks[0], ticks[gap.from]) &&
+  [...partsByRun(ticks.slice(gap.from)).values()].every(([first]) => first!.opened !== undefined)
+
+/** The places that a tick mentions. */
+const placesIn = ({ input, parts, turn }: Tick): ReadonlyArray<string> => [
+  ...(input === undefined ? [] : [input.place]),
+  ...parts.map(({ run }) => run),
+  ...[turn, ...parts.map(({ turn }) => turn)].flatMap((turn) => (turn?.of ? [turn.of] : (turn?.after ?? [])))
+]
+
+/** `ticks` must hold the opening of each of their runs. */
+const questionsWithTops = (ticks: ReadonlyArray<Tick>): Totals["questions"] => {
+  const questions = questionsOf(ticks)
+  if (questions.length === 0) return []
+  const tops = new Map<string, string>()
+  for (const { parts } of ticks)
+    for (const { opened, run } of parts) if (opened !== undefined) tops.set(run, topIn(opened))
+  return questions.map((asked) => ({ ...asked, top: tops.get(asked.run)! }))
+}
+
+/** Adds the ticks that follow those in `before`. */
+const totalsOf = (before: Totals, ticks: ReadonlyArray<Tick>, own: string): Totals => {
+  const charged = new Map(Object.entries(before.charged))
+  for (const parts of partsByRun(ticks).values()) {
+    const top = topIn(parts[0]!.opened!)
+    if (!top.startsWith(own) || !/^\d+$/.test(top.slice(own.length))) continue
+    const costs = costsIn(parts)
+    for (const amounts of [...costs.charged, ...costs.reserved.values()])
+      for (const [name, amount] of Object.entries(amounts)) charged.set(name, (charged.get(name) ?? 0) + amount)
+  }
+  const questions = questionsWithTops(ticks)
+  const kept = [...questions, ...ticks.flatMap(({ input }) => input ?? [])]
+  return {
+    order: Math.max(before.order, highestOrder(ticks)),
+    lastMessage: Math.max(before.lastMessage, lastIn(ticks)),
+    questions: [...before.questions, ...questions],
+    charged: Object.fromEntries(charged),
+    size: kept.reduce((size, one) => size + JSON.stringify(one).length, before.size)
+  }
+}
+
+/** The ticks that a run has read: all of them, or those around the gap of `mark`. */
+export class Reading {
+  readonly ticks: ReadonlyArray<Tick>
+  readonly mark: Mark | undefined
+  private readonly log: Log
+  private readonly id: string
+
+  constructor(log: Log, id: string, ticks: ReadonlyArray<Json>, mark?: Mark) {
+    this.log = log
+    this.id = id
+    this.ticks = asTicks(ticks)
+    this.mark = mark
+  }
+
+  private get skipped(): number {
+    return this.mark === undefined ? 0 : this.mark.gap.to - this.mark.gap.from
+  }
+
+  /** The index of the first tick that the bookmark does not cover. */
+  private get tail(): number {
+    return this.mark === undefined ? 0 : this.mark.gap.from + 1
+  }
+
+  /** How many ticks the log has. */
+  get length(): number {
+    return this.ticks.length + this.skipped
+  }
+
+  get order(): number {
+    return Math.max(this.mark?.order ?? 0, highestOrder(this.ticks))
+  }
+
+  get lastMessage(): number {
+    return Math.max(this.mark?.lastMessage ?? 0, lastIn(this.ticks))
+  }
+
+  get questions(): Totals["questions"] {
+    return [...(this.mark?.questions ?? []), ...questionsWithTops(this.ticks.slice(this.tail))]
+  }
+
+  /** Sets the bookmark at the stored result of `part`. If other code has run in between, drops it ("Nothing crosses the gap"). */
+  set(made: Pick<Mark, "key" | "own" | "part" | "value">): void {
+    const { id, log, mark, skipped, tail, ticks } = this
+    const { own, part } = made
+    const isOwn = (place: string) => place.startsWith(own)
+    const anchor = ticks.findLastIndex(({ input }) => input?.place === part)
+    const from = mark?.gap.from ?? 1 + ticks.findIndex((tick) => placesIn(tick).some(isOwn))
+    const isAlone = ticks.slice(from, anchor + 1).every((tick) => placesIn(tick).every(isOwn))
+    // a result that came while its program was ending has no turn to which a replay could skip
+    if (anchor < from || !isAlone || ticks[anchor]!.turn === undefined) return this.forget()
+    const totals = totalsOf(mark ?? none, ticks.slice(tail, anchor + 1), own)
+    const gap = { from, to: anchor + skipped }
+    shelfOf(log).put(id, { ...made, ...totals, gap, proof: proofOf(ticks[0], ticks[anchor]) })
+  }
+
+  forget(): void {
+    shelves.get(this.log)?.remove(this.id)
+  }
+}
+
+/** Loads a session around its bookmark, or else whole. A log without `around` loads everything, but the run still skips the gap. */
+const reading = <A>(
+  log: Log,
+  id: string,
+  whole: () => Effect.Effect<A, LogError>,
+  around: ((session: string, gap: Gap) => Effect.Effect<A, LogError>) | undefined,
+  ticksOf: (loaded: A) => ReadonlyArray<Json>
+): Effect.Effect<readonly [A, Reading], LogError> =>
+  Effect.suspend(() => {
+    const mark = shelves.get(log)?.marks.get(id)
+    const all = (loaded: A) => [loaded, new Reading(log, id, ticksOf(loaded))] as const
+    if (mark === undefined) return Effect.map(whole(), all)
+    return Effect.flatMap(around?.(id, mark.gap) ?? whole(), (loaded) => {
+      const ticks = around === undefined ? without(ticksOf(loaded), mark.gap) : ticksOf(loaded)
+      const short = new Reading(log, id, ticks, mark)
+      if (fits(mark, short.ticks)) return Effect.succeed([loaded, short] as const)
+      short.forget()
+      return Effect.map(around === undefined ? Effect.succeed(loaded) : whole(), all)
+    })
+  })
+
+/** Takes a session over. */
+export const openAtBookmark = (log: Log, id: string): Effect.Effect<readonly [Opened, Reading], LogError> =>
+  reading(
+    log,
+    id,
+    () => log.open(id),
+    log.open.without,
+    ({ ticks }) => ticks
+  )
+
+/** Reads all questions of a session, in their latest state. */
+export const readQuestions = (log: Log, id: string): Effect.Effect<ReadonlyArray<Question>, LogError> =>
+  Effect.map(
+    reading(
+      log,
+      id,
+      () => log.read(id),
+      log.read.without,
+      (ticks) => ticks
+    ),
+    ([, { questions }]) => questions.map(({ question }) => question)
+  )

@@ -1,0 +1,45 @@
+/**
+ * The bookmark of one session: skips to it, and moves it while the session replays. `program/bookmarks.ts` has the rules.
+ */
+import * as Effect from "effect/Effect"
+import { isSame } from "../data/json.ts"
+import type { Program } from "../program/program.ts"
+import type { Around, PartResult } from "../program/storedInputs.ts"
+import type { Bookmark } from "./types.ts"
+
+/** For a session that cannot skip anything. */
+export const noBookmark: Bookmark<any> = { value: undefined, move: () => {} }
+
+/** `lastPart` returns the place of the part that ended last, unless a part or a fan-out of the session is running. */
+export const takeBookmark = <A>(
+  program: Program,
+  { account, continueAfter, counts, own }: Around,
+  key: symbol,
+  lastPart: () => string | undefined
+): Effect.Effect<Bookmark<A>> => {
+  const { past, reading } = program
+  const { mark } = reading
+  const move = (value: () => A) => {
+    const part = lastPart()
+    const stored = part === undefined ? undefined : (past.inputs.get(part) as PartResult | undefined)
+    if (stored === undefined || !isSame(stored.counts, counts())) return
+    // only the last stored part is worth a bookmark
+    if (!past.inputs.has(`${own}part${stored.counts.parts + 1}`)) reading.set({ own, key, part: part!, value: value() })
+  }
+  if (mark === undefined) return Effect.succeed({ value: undefined, move })
+  if (mark.own !== own) return Effect.succeed(noBookmark)
+  if (mark.key !== key) return Effect.sync(() => (missBookmark(program, own), noBookmark))
+  const result = past.inputs.get(mark.part) as PartResult
+  program.turnsOf(undefined).leaveOut((place) => place.startsWith(own), mark.part)
+  account?.settle({}, mark.charged)
+  return Effect.map(program.keep(undefined, { kind: "part", place: mark.part, value: result }), () => {
+    continueAfter(result.counts)
+    return { value: mark.value as A, move }
+  })
+}
+
+/** A session that does not take its bookmark needs the ticks in the gap ("Only a full replay diverges"). */
+export const missBookmark = (program: Program, own: string): void => {
+  const { mark } = program.reading
+  if (mark?.own === own) program.diverged(mark.part, "the session does not begin at its bookmark")
+}

@@ -13,10 +13,13 @@ declare module "@openai/agents" {
   export type Tool<Context = unknown> = FunctionTool<Context> | { type: "hosted_tool"; name: string }
   export interface MCPServer {
     readonly name: string
+    readonly toolFilter?: object | ((context: any, tool: any) => Promise<boolean>)
+    listTools(): Promise<Array<unknown>>
   }
   export class ToolTimeoutError extends Error {
     constructor(fields: { toolName: string; timeoutMs: number })
   }
+  export function getCurrentSpan(): { setError(error: { message: string; data: object }): void } | null
   export function tool(options: any): FunctionTool
   export function getAllMcpTools<Context>(options: any): Promise<Array<Tool<Context>>>
 }

@@ -4,7 +4,7 @@
  * The SDK's default `errorFunction` hides every error and says "Please try again". So a failure reaches that function only if the call has changed
  * nothing. In all other cases we return our message as the output.
  */
-import { type RunContext, ToolTimeoutError } from "@openai/agents"
+import { getCurrentSpan, type RunContext, ToolTimeoutError } from "@openai/agents"
 import type { Result } from "@toolscope/adapter"
 
 type Handler = (context: RunContext<any>, error: unknown, details: unknown) => unknown
@@ -14,6 +14,8 @@ export interface Failures {
   readonly name: string
   /** `null` lets errors end the run. */
   readonly errorFunction?: Handler | null | undefined
+  /** Turns our message into an output, for an adopted tool with an `outputSchema`. */
+  readonly fallback?: Handler | null | undefined
   /** If there is one, the output cannot be a message. */
   readonly outputSchema?: unknown
   readonly timeoutMs?: number | undefined
@@ -34,11 +36,12 @@ export const outputOf = async (
   fit: (value: unknown) => unknown
 ): Promise<unknown> => {
   const { cause, mayHaveActed, message, outcome, reply, report, stands, value } = result
-  const { errorFunction, name, outputSchema, timeoutBehavior, timeoutErrorFunction, timeoutMs } = tool
+  const { errorFunction, fallback, name, outputSchema, timeoutBehavior, timeoutErrorFunction, timeoutMs } = tool
   const isTyped = outputSchema !== undefined
   if (stands) return isTyped ? value : shown(value, message, fit)
   const warned = (output: unknown) => (isTyped ? output : shown(output, mayHaveActed ? warning : undefined, fit))
-  if (reply !== undefined && (reply.value !== defaultFailure || !mayHaveActed)) return warned(reply.value)
+  const isOwn = reply !== undefined && !(isTyped && reply.kind === "invalid")
+  if (isOwn && (reply.value !== defaultFailure || !mayHaveActed)) return warned(reply.value)
   if (report?.error?._tag === "TimedOut" && timeoutMs !== undefined) {
     const error = new ToolTimeoutError({ toolName: name, timeoutMs })
     if (timeoutBehavior === "raise_exception") throw error
@@ -46,7 +49,16 @@ export const outputOf = async (
   }
   const hasThrown = outcome === "Failed" && cause !== undefined
   if (hasThrown && (!mayHaveActed || errorFunction === null)) throw cause
-  if (isTyped) throw new Error(message, { cause })
+  if (isTyped) {
+    const error = new Error(message, { cause })
+    if (!fallback) throw error
+    return await fallback(context, error, details)
+  }
+  // the SDK marks the span only if it sees the error
+  if (hasThrown) {
+    const data = { tool_name: name, error: "Tool execution failed. Error details are redacted." }
+    getCurrentSpan()?.setError({ message: "Error running tool (non-fatal)", data })
+  }
   if (hasThrown && errorFunction) return warned(await errorFunction(context, cause, details))
   return fit(message)
 }

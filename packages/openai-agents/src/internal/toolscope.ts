@@ -3,15 +3,15 @@
  */
 import {
   type FunctionTool,
-  getAllMcpTools,
   type MCPServer,
   type RunContext,
   type Tool,
   tool as stock,
   ToolTimeoutError
 } from "@openai/agents"
-import { type Options as Shared, readingOn, Reply, type Request, Turns } from "@toolscope/adapter"
-import { hasServerFailed, watched } from "./mcp.ts"
+import { exactInput, type Options as Shared, readingOn, Reply, type Request, Turns } from "@toolscope/adapter"
+import { isApproved, onceOf, runOf, withSignal } from "./details.ts"
+import { hasServerFailed, toolsOf } from "./mcp.ts"
 import { defaultFailure, type Failures, outputOf } from "./output.ts"
 
 /**
@@ -86,6 +86,8 @@ export const toolscope = (options: Options = {}): Toolscope => {
   const turns = new Turns("toolscope()", options, { options: ["conversation"] })
   if (options.conversation !== undefined && typeof options.conversation !== "function")
     throw new TypeError("toolscope(): conversation must be a function of the run's context")
+  // A context outlives its run if the run is resumed. But other runs may share it, and would then wait for each other.
+  const counts = [options.budget, options.limits, options.loop, options.retryRatio].some((each) => each !== undefined)
 
   const join = async (
     tool: Failures,
@@ -94,13 +96,13 @@ export const toolscope = (options: Options = {}): Toolscope => {
     details: any,
     execute: (details: unknown) => Promise<unknown>
   ): Promise<unknown> => {
-    const run = context ?? {}
+    const run = runOf(details) ?? context ?? {}
     const named = context === undefined ? undefined : options.conversation?.(context)
     const schema = Object(tool.outputSchema)
     const request: Request = {
-      conversation: named ?? run,
+      conversation: named ?? (counts ? context : undefined) ?? run,
       turn: run,
-      prompt: () => run,
+      prompt: () => context,
       id: details?.toolCall?.callId ?? "",
       tool: tool.name,
       input,
@@ -134,8 +136,12 @@ export const toolscope = (options: Options = {}): Toolscope => {
       name,
       timeoutMs: undefined,
       ...(raises ? { errorFunction: passingTimeouts(errorFunction) } : {}),
-      execute: (input: unknown, context: RunContext<any> | undefined, details: unknown) =>
-        join(failures, input, context, details, async (own) => await execute.call(given, input, context, own))
+      execute: async (rounded: unknown, context: RunContext<any> | undefined, details: any) => {
+        const { refusal, text } = exactText(details?.toolCall?.arguments, checked)
+        const input = text === undefined ? rounded : await parserOf(given).invoke(context!, text)
+        const attempt = async (own: unknown) => refusal ?? (await execute.call(given, input, context, own))
+        return join(failures, input, context, details, attempt)
+      }
     }) as FunctionTool
     joining.add(made.invoke)
     return made
@@ -147,8 +153,10 @@ export const toolscope = (options: Options = {}): Toolscope => {
       throw new TypeError(`adopt(): the tool ${given.name} already runs under Toolscope. Adopt each tool once`)
     const original = { ...given }
     const isAgent = typeof given.on === "function"
-    const invoke = (context: RunContext<any>, text: string, details: unknown) => {
+    const invoke = (context: RunContext<any>, written: string, details: unknown) => {
+      const { refusal, text = written } = exactText(written, original)
       const attempt = async (own: unknown) => {
+        if (refusal !== undefined) return refusal
         const output: unknown = await original.invoke(context, text, own)
         if (output === defaultFailure) return new Reply("failed", output, "an error occurred while running the tool")
         if (hasServerFailed()) return new Reply("failed", output, JSON.stringify(output))
@@ -156,7 +164,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
         return isAgent && output === "" ? new Reply("paused", output) : output
       }
       // the tool has already used its `errorFunction`, so whatever it throws ends the run
-      return joinAdopted({ ...original, errorFunction: null }, context, text, details, attempt)
+      return joinAdopted({ ...original, errorFunction: null, fallback: original.errorFunction }, context, text, details, attempt)
     }
     joining.add(invoke)
     return Object.assign(isAgent ? given : { ...given }, { invoke, timeoutMs: undefined })
@@ -177,12 +185,27 @@ export const toolscope = (options: Options = {}): Toolscope => {
   return {
     tool: tool as typeof stock,
     adopt,
-    mcpTools: async (servers, given = {}) =>
-      (await getAllMcpTools({ ...given, mcpServers: servers.map(watched) })).map(adopt),
+    mcpTools: async (servers, given = {}) => (await toolsOf(servers, given)).map(adopt),
     drained: () => turns.drained(),
     end: (conversation) => turns.end(conversation)
   }
 }
+
+/** The text of a call in which long integers have the form that its tool accepts, if that differs. Or why the call must not run. */
+const exactText = (
+  written: string | undefined,
+  { parameters }: { readonly parameters: unknown }
+): { readonly text?: string; readonly refusal?: Reply } => {
+  if (written === undefined || !/\d{16}/.test(written)) return {}
+  const rounded = parsed(written)
+  const { input, refusal } = exactInput(rounded, { schema: () => parameters, text: () => written })
+  if (refusal !== undefined) return { refusal: new Reply("invalid", refusal, refusal) }
+  return input === rounded ? {} : { text: JSON.stringify(input) }
+}
+
+/** A tool that returns its checked input. */
+const parserOf = ({ parameters, strict }: any): FunctionTool =>
+  stock({ name: "parse", description: "", parameters, strict, errorFunction: null, execute: (input: unknown) => input })
 
 const passingTimeouts =
   (errorFunction: Failures["errorFunction"]) => (context: RunContext<any>, error: unknown, details: unknown) => {
@@ -199,22 +222,3 @@ const parsed = (text: string): unknown => {
     return undefined
   }
 }
-
-/** Keeps the SDK's own properties, some of which are not enumerable. */
-const withSignal = (details: object | undefined, signal: AbortSignal): object =>
-  Object.create(Object.getPrototypeOf(details ?? {}), {
-    ...Object.getOwnPropertyDescriptors(details ?? {}),
-    signal: { value: signal, enumerable: true, configurable: true, writable: true }
-  })
-
-/** Only a call that has waited for a person can come again, when its stored state is resumed twice. */
-const isApproved = (context: any, toolName: string, details: any): boolean =>
-  details?.toolCall !== undefined &&
-  (details.resumeState !== undefined ||
-    context?.isToolApproved?.({ toolName, callId: details.toolCall.callId }) === true)
-
-/** Some providers number their calls anew in each response. Such an id would give one call the result of another, so it identifies nothing. */
-const onceOf = (
-  conversation: string | undefined,
-  { callId, id = "" }: { callId: string; id?: string }
-): string | undefined => (/[\w-]{20}/.test(`${id} ${callId}`) ? [conversation ?? "", id, callId].join("/") : undefined)

@@ -78,8 +78,8 @@ const maxRedirects = 5
 
 /**
  * Makes a tool from the description of a request. A successful answer (2xx) must be JSON, which `success` decodes. An empty
- * body is `null`. An integer that a number cannot hold arrives as text or as a bigint, and is rounded only where `success`
- * accepts nothing but a number.
+ * body is `null`. An integer that a number cannot hold arrives as text or as a bigint. It is never rounded: where `success`
+ * accepts nothing but a number, the call fails with `MalformedResult`.
  *
  * After `HttpNotDone` nothing has changed, after `HttpMaybeDone` something may have. Write `failure: "nothing"` in the
  * contract if the server never changes anything when it answers with an error. Answers that were lost stay in doubt.

@@ -15,21 +15,32 @@ const received = (body: string, success?: Tool.AnySchema) =>
 
 it.live("an answer keeps the digits of a long integer wherever its schema can hold them", () =>
   Effect.gen(function* () {
-    const body = `{"text":${id},"big":[${id}],"number":${id},"round":1000000000000000000}`
+    const body = `{"text":${id},"big":[${id}],"number":${Number(id)},"round":1000000000000000000}`
     const expected = { text: `${id}`, big: [id], number: Number(id), round: 1e18 }
     const { Array, BigInt, Number: Any, String, Struct } = Schema
     const ofEffect = Struct({ text: String, big: Array(BigInt), number: Any, round: Any })
     const ofZod = z.object({ text: z.string(), big: z.array(z.bigint()), number: z.number(), round: z.number() })
     assert.deepStrictEqual(yield* received(body, ofEffect), expected)
     assert.deepStrictEqual(yield* received(body, ofZod), expected)
-    assert.deepStrictEqual(yield* received(body), { ...expected, big: [`${id}`], number: `${id}` })
+    assert.deepStrictEqual(yield* received(body), { ...expected, big: [`${id}`], number: `${Number(id)}` })
   })
 )
 
-it.live("a union that wants a number still gets one", () =>
+it.live("an answer is malformed if its schema wants a number that cannot hold the integer", () =>
+  Effect.gen(function* () {
+    const schemas = [Schema.Struct({ id: Schema.Number }), z.object({ id: z.number() })]
+    for (const success of schemas) {
+      const error = yield* Effect.flip(received(`{"id":${id}}`, success))
+      assert.match(String(error), /malformed result: \/id: .*number/)
+    }
+  })
+)
+
+it.live("a union that wants a number gets only one with the same digits", () =>
   Effect.gen(function* () {
     const success = z.union([z.object({ id: z.number() }), z.object({ error: z.string() })])
-    assert.deepStrictEqual(yield* received(`{"id":${id}}`, success), { id: Number(id) })
+    assert.deepStrictEqual(yield* received(`{"id":${Number(id)},"ignored":${id}}`, success), { id: Number(id) })
+    assert.match(String(yield* Effect.flip(received(`{"id":${id}}`, success))), /malformed result/)
   })
 )
 

@@ -1,7 +1,7 @@
 /**
  * Gives each long integer of an answer the first form that the `success` schema accepts: text, a bigint, or a number.
  *
- * The number is rounded. Still we do not refuse it: the request has happened, and its tool has asked for a number.
+ * A number must have the same digits. If there is none, the integer stays text, and the engine reports a malformed result with its place.
  */
 import { ExactJson, type Tool } from "@toolscope/core"
 import * as Result from "effect/Result"
@@ -9,6 +9,8 @@ import * as Schema from "effect/Schema"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 
 const exactForms: ReadonlyArray<(integer: bigint) => unknown> = [ExactJson.toJson, String, (integer) => integer]
+
+const lastForm = (integer: bigint): unknown => ExactJson.toNumber(integer) ?? String(integer)
 
 const keyOf = (path: ReadonlyArray<PropertyKey>): string => path.map((key) => `\0${String(key)}`).join("")
 
@@ -35,7 +37,7 @@ export const fitIntegers = (exact: ExactJson.Value, schema: Tool.AnySchema | und
     const json = ExactJson.map(exact, (leaf, path) => {
       if (typeof leaf !== "bigint") return leaf
       const refused = refusals.filter((places) => isAtOrBelow(places, path())).length
-      return (exactForms[refused] ?? Number)(leaf)
+      return (exactForms[refused] ?? lastForm)(leaf)
     })
     if (schema === undefined) return json
     // a schema need not run twice for an answer without long integers
@@ -44,7 +46,7 @@ export const fitIntegers = (exact: ExactJson.Value, schema: Tool.AnySchema | und
     if (refused.size === 0) return json
     // a schema that stops at its first issue may never be satisfied place by place
     if (refusals.length === exactForms.length)
-      return ExactJson.map(exact, (leaf) => (typeof leaf === "bigint" ? Number(leaf) : leaf))
+      return ExactJson.map(exact, (leaf) => (typeof leaf === "bigint" ? lastForm(leaf) : leaf))
     refusals.push(refused)
   }
 }

@@ -8,7 +8,7 @@
  * @since 0.2.0
  */
 export { currentContext } from "@toolscope/adapter"
-export type { Call, Options, Result, Settings, Turn } from "@toolscope/adapter"
+export type { Call, MadeOfTools, Options, Result, Settings, Turn } from "@toolscope/adapter"
 export { readMore } from "./internal/messages.ts"
 export { toolscopeMiddleware } from "./internal/middleware.ts"
 export type { Middleware } from "./internal/middleware.ts"

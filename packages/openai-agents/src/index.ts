@@ -8,6 +8,6 @@
  * @since 0.2.0
  */
 export { currentContext } from "@toolscope/adapter"
-export type { Call, Result, Settings, Turn } from "@toolscope/adapter"
+export type { Call, MadeOfTools, Result, Settings, Turn } from "@toolscope/adapter"
 export { readMore, toolscope } from "./internal/toolscope.ts"
 export type { Options, Toolscope } from "./internal/toolscope.ts"

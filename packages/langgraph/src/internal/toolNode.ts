@@ -28,7 +28,7 @@ export interface NodeOptions extends ToolNodeOptions, Options {
 /** One execution of the node. Calls are numbered from 0, in the order of the model. */
 interface Execution {
   count: number
-  /** What calls have thrown, by their numbers. */
+  /** The errors that calls have thrown, by call number. */
   readonly thrown: Map<number, unknown>
   /** The calls that have no stored result. */
   readonly open: Array<number>

@@ -164,7 +164,13 @@ export const toolscope = (options: Options = {}): Toolscope => {
         return isAgent && output === "" ? new Reply("paused", output) : output
       }
       // the tool has already used its `errorFunction`, so whatever it throws ends the run
-      return joinAdopted({ ...original, errorFunction: null, fallback: original.errorFunction }, context, text, details, attempt)
+      return joinAdopted(
+        { ...original, errorFunction: null, fallback: original.errorFunction },
+        context,
+        text,
+        details,
+        attempt
+      )
     }
     joining.add(invoke)
     return Object.assign(isAgent ? given : { ...given }, { invoke, timeoutMs: undefined })

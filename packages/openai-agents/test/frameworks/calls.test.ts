@@ -67,20 +67,31 @@ describe.each(Object.keys(makers))("with %s", (way) => {
   it("no tool runs with a rounded integer", async () => {
     assert.match(await find(z.object({ id: z.number() }), id), /at \/id, which cannot hold this integer exactly$/)
     assert.match(await find(z.object({ id: z.coerce.number() }), `"${id}"`), /at \/id, which cannot hold/)
-    const typed = { outputSchema: z.object({ error: z.string() }), errorFunction: (_: any, e: any) => ({ error: e.message }) }
+    const typed = {
+      outputSchema: z.object({ error: z.string() }),
+      errorFunction: (_: any, e: any) => ({ error: e.message })
+    }
     assert.match(JSON.parse(await find(z.object({ id: z.number() }), id, typed)).error, /at \/id, which cannot hold/)
   })
 
   it("a long integer arrives exactly where the schema allows", async () => {
     assert.strictEqual(await find(z.object({ id: z.union([z.number(), z.string()]) }), id), `string ${id}`)
-    const text = { type: "object", properties: { id: { type: "string" } }, required: ["id"], additionalProperties: false }
+    const text = {
+      type: "object",
+      properties: { id: { type: "string" } },
+      required: ["id"],
+      additionalProperties: false
+    }
     assert.strictEqual(await find(text, id), `string ${id}`)
     assert.strictEqual(await find(z.object({ id: z.number() }), "1000000000000000000"), "number 1000000000000000000")
   })
 
   it("a stopped tool with an output schema answers through its errorFunction", async () => {
     const make = makers[way]!({ plan: oneOf, contracts: { typed: "readOnly" } })
-    const typed = { outputSchema: z.object({ error: z.string() }), errorFunction: (_: any, e: any) => ({ error: e.message }) }
+    const typed = {
+      outputSchema: z.object({ error: z.string() }),
+      errorFunction: (_: any, e: any) => ({ error: e.message })
+    }
     const [stopped] = await play([make(slow("typed", 60_000, typed)), make(slow("fast", 10))])
     assert.match(JSON.parse(stopped!).error, /^stopped before it answered/)
   })
@@ -98,7 +109,10 @@ describe("runs that share a context", () => {
   it("have plans of their own, as agents inside tools do", async () => {
     const { tool } = toolscope({ plan: oneOf })
     const expert = (name: string, millis: number) =>
-      agentOf([tool(slow(name, millis))]).asTool({ toolName: `ask_${name}`, customOutputExtractor: (r) => said(r).join() })
+      agentOf([tool(slow(name, millis))]).asTool({
+        toolName: `ask_${name}`,
+        customOutputExtractor: (r) => said(r).join()
+      })
     assert.deepStrictEqual(await play([expert("a", 0), expert("b", 100)]), ["a", "b"])
   })
 })

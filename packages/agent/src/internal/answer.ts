@@ -266,7 +266,7 @@ const answerOf = (given: ReadonlyArray<Response.AnyPart>, history: Prompt.Prompt
       ? [{ id: part.id, name: part.name as string, params: cut(part.params) }]
       : []
   )
-  const calls = readCalls(written, idsIn(history), repair).map(
+  const calls = readCalls(written, written.length === 0 ? [] : idsIn(history), repair).map(
     (call, i) => call && storedCall(call, asWritten === undefined && typeof written[i]!.params !== "string")
   )
   let next = 0
@@ -288,10 +288,14 @@ const answerOf = (given: ReadonlyArray<Response.AnyPart>, history: Prompt.Prompt
   }
 }
 
-const idsIn = ({ content }: Prompt.Prompt): ReadonlyArray<string> =>
-  content.flatMap((message) =>
-    message.role === "assistant" ? message.content.flatMap((part) => (part.type === "tool-call" ? [part.id] : [])) : []
-  )
+/** A loop, because `flatMap` takes several times as long over a long chat. */
+const idsIn = ({ content }: Prompt.Prompt): ReadonlyArray<string> => {
+  const ids: Array<string> = []
+  for (const message of content)
+    if (message.role === "assistant")
+      for (const part of message.content) if (part.type === "tool-call") ids.push(part.id)
+  return ids
+}
 
 /** A provider that says when to ask again wants to be asked again, whatever its status. */
 export const isRetryable = (error: unknown): boolean =>

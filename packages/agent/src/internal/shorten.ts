@@ -30,8 +30,13 @@ const isSystem = (message: Prompt.Message): message is Prompt.SystemMessage => m
 
 const withSummary = (history: Prompt.Prompt, summary: Summary | undefined): Prompt.Prompt => {
   if (summary === undefined) return history
-  const since = history.content.filter((message) => !isSystem(message)).slice(summary.replaces)
-  return Prompt.fromMessages([...history.content.filter(isSystem), ...summary.messages.content, ...since])
+  const instructions: Array<Prompt.Message> = []
+  const since: Array<Prompt.Message> = []
+  let count = 0
+  for (const message of history.content)
+    if (isSystem(message)) instructions.push(message)
+    else if (++count > summary.replaces) since.push(message)
+  return Prompt.fromMessages([...instructions, ...summary.messages.content, ...since])
 }
 
 const summaryOf = (history: Prompt.Prompt, short: Prompt.Prompt): Summary => {
@@ -55,7 +60,7 @@ export const shortened = (
     if (shorten === undefined) return Effect.succeed(history)
     const given = withSummary(history, summaries.latest)
     // an earlier attempt has summarised exactly this conversation
-    if (summaries.latest?.replaces === history.content.filter((message) => !isSystem(message)).length)
+    if (summaries.latest?.replaces === history.content.length - history.content.filter(isSystem).length)
       return Effect.succeed(given)
     // JavaScript callers may return nothing to keep the conversation
     const short = (shorten(given) as ReturnType<Shorten> | undefined) ?? given

@@ -20,6 +20,8 @@ export type Draft = ChatEvent extends infer E ? (E extends ChatEvent ? Omit<E, "
 const pageSize = 64
 /** Other processes do not notify us. */
 const poll = "250 millis"
+/** How many chats `lastPages` remembers. */
+const maxRemembered = 10_000
 
 const mailboxOf = (chat: string, page: number) => `${chat}#events-${page}`
 const pageAfter = (cursor: number) => Math.floor(cursor / pageSize)
@@ -27,6 +29,9 @@ const pageAfter = (cursor: number) => Math.floor(cursor / pageSize)
 export class Feed {
   private readonly log: Store
   private readonly followers = new Map<string, Set<Latch.Latch>>()
+
+  /** A page of each recent chat that has events. The search for the last page begins there. */
+  private readonly lastPages = new Map<string, number>()
 
   constructor(log: Store) {
     this.log = log
@@ -41,16 +46,25 @@ export class Feed {
   /** How many pages have events. */
   private pages(chat: string): Stored<number> {
     const has = (count: number) => Effect.map(this.page(chat, count - 1), (events) => events.length > 0)
-    return Effect.gen(function* () {
-      let [low, high] = [0, 1]
-      while (yield* has(high)) [low, high] = [high, high * 2]
+    return Effect.gen({ self: this }, function* () {
+      const known = (this.lastPages.get(chat) ?? -1) + 1
+      let [low, high] = [known, known + 1]
+      while (yield* has(high)) [low, high] = [high, high * 2 - known]
       while (high - low > 1) {
         const middle = (low + high) >> 1
         if (yield* has(middle)) low = middle
         else high = middle
       }
+      this.remember(chat, low - 1)
       return low
     })
+  }
+
+  private remember(chat: string, page: number): void {
+    const { lastPages } = this
+    lastPages.delete(chat)
+    lastPages.set(chat, page)
+    if (lastPages.size > maxRemembered) lastPages.delete(lastPages.keys().next().value!)
   }
 
   /** The last events, back to a page for which `isEnough` holds. */
@@ -109,6 +123,7 @@ export class Feed {
   remove(chat: string): Stored<void> {
     return Effect.gen({ self: this }, function* () {
       for (let page = (yield* this.pages(chat)) - 1; page >= 0; page--) yield* this.log.remove(mailboxOf(chat, page))
+      this.lastPages.delete(chat)
     })
   }
 }

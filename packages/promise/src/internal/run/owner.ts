@@ -4,6 +4,7 @@
 import * as Journal from "@toolscope/core/Journal"
 import * as Effect from "effect/Effect"
 import { checkFunction } from "../arguments.ts"
+import { currentScope } from "../asyncContext.ts"
 import {
   checkQuestionOptions,
   checkSomebodyAnswers,
@@ -15,12 +16,16 @@ import type { OwnerOptions } from "./runTypes.ts"
 
 export const ownerOptions = ["tools", "onEvent", ...questionOptions]
 
+/** Without a journal, the core builds no events. But a run in an atomic scope would then write to the journal around that scope. */
+const journalFor = (onEvent: OwnerOptions["onEvent"]): Journal.Journal | undefined =>
+  onEvent === undefined && currentScope() === undefined ? undefined : journalOf(onEvent)
+
 export const provideOwner = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
   options: Partial<OwnerOptions>
 ): Effect.Effect<A, E, R> =>
   provideQuestions(effect, options).pipe(
-    Effect.provideService(Journal.Current, journalOf(options.onEvent)),
+    Effect.provideService(Journal.Current, journalFor(options.onEvent)),
     Effect.provideService(Tools, options.tools ?? []),
     Effect.provideService(HasToolList, options.tools !== undefined)
   )

@@ -145,11 +145,6 @@ export class Calls {
 /** Schemas are recursive, and could overflow the host's stack. */
 const maxDepth = 100
 
-const isTooDeep = (json: unknown): boolean => {
-  let level = [json]
-  for (let depth = 0; level.length > 0; depth++) {
-    if (depth > maxDepth) return true
-    level = level.flatMap((one): Array<unknown> => (typeof one === "object" && one !== null ? Object.values(one) : []))
-  }
-  return false
-}
+const isTooDeep = (json: unknown, depth = 0): boolean =>
+  depth > maxDepth ||
+  (typeof json === "object" && json !== null && Object.values(json).some((inner) => isTooDeep(inner, depth + 1)))

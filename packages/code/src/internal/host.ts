@@ -88,7 +88,7 @@ class Host {
   private readonly arrived = Latch.makeUnsafe()
   private readonly resting = Latch.makeUnsafe(true)
   private inbox: Array<Arrival> = []
-  private batch = 1
+  private batch = 16
   /** A defect in a request, which would otherwise leave the loop waiting for an event that never comes. */
   private broken: Effect.Effect<never> | undefined
   /** The program's clock. */

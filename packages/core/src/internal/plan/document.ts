@@ -76,6 +76,14 @@ const readers = Object.fromEntries(
   kindNames.map((kind) => [kind, Schema.decodeUnknownResult(shallow[kind] as Schema.Codec<unknown>, options)])
 ) as unknown as { readonly [K in keyof Level]: (json: unknown) => Result.Result<Level[K], SchemaError> }
 
+/** Recognises the commonest levels, which the readers would only copy. */
+const isBare = (kind: keyof Level, json: Json): boolean =>
+  Reflect.ownKeys(json).every((key) => {
+    if (kind === "call")
+      return key === "params" || ((key === "call" || key === "idempotencyKey") && typeof json[key] === "string")
+    return key === kind && (kind === "settled" || (kind === "all" && Array.isArray(json[kind])))
+  })
+
 const top = <N extends Schema.Constraint, B extends Schema.Constraint>(node: N, budget: B) =>
   Schema.Struct({
     toolscope: Schema.Literal(1).annotate({ description: "Version of the format" }),
@@ -88,6 +96,13 @@ const top = <N extends Schema.Constraint, B extends Schema.Constraint>(node: N, 
 
 /** Leaves the budget to the account, which checks it. */
 const readTop = Schema.decodeUnknownResult(top(Schema.Unknown, Schema.Unknown), options)
+
+const hasNoSettings = (document: unknown): boolean =>
+  isRecord(document) &&
+  document["toolscope"] === 1 &&
+  Reflect.ownKeys(document).length === 2 &&
+  Object.hasOwn(document, "toolscope") &&
+  Object.hasOwn(document, "plan")
 
 const NodeRef: Schema.Codec<unknown> = Schema.suspend(() => NodeSchema)
 const ChildRef: Schema.Codec<unknown> = Schema.suspend(() => ChildSchema)
@@ -209,8 +224,8 @@ export const readDocument = (
     return { node: faulty, settings: {} }
   }
   // the settings are read even if another part of the top level is faulty, so that all faults are found at once
-  const top = readTop(document)
-  const wrong = new Set(Result.isFailure(top) ? misread("", top.failure) : [])
+  const top = hasNoSettings(document) ? undefined : readTop(document)
+  const wrong = new Set(top !== undefined && Result.isFailure(top) ? misread("", top.failure) : [])
   if (!isRecord(document)) return { node: faulty, settings: {} }
   const given = ["drain", "undo", "concurrency", "budget"].filter((key) => key in document && !wrong.has(key))
   const settings: Settings = Object.fromEntries(given.map((key) => [key, document[key]]))
@@ -226,6 +241,7 @@ export const readDocument = (
       return faults.add(pointer, "BadShape", `a node needs exactly one of the keys ${kinds}; this one has ${has}`)
     },
     levelOf: (kind, json, pointer) => {
+      if (isBare(kind, json)) return json as Level[Kind]
       const level: Result.Result<Level[Kind], SchemaError> = readers[kind](json)
       if (Result.isFailure(level)) return void misread(pointer, level.failure)
       return rules === 1 ? level.success : respelled(level.success)

@@ -8,6 +8,7 @@
  */
 import type { Log, QuestionError, Session, Tool } from "@toolscope/core"
 import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
@@ -105,10 +106,14 @@ export interface Options<
 
 /**
  * Runs chats in this process, and stores them in a log of `@toolscope/durable`. Let one process at a time serve a log.
+ * When the service closes, running calls get `drain` (default 2 seconds) to finish. Dies if that is not a duration.
  *
  * @since 0.2.0
  */
-export const local = <E, R>(log: Effect.Effect<Store, E, R>): Effect.Effect<Host, E, R> => Effect.map(log, localHost)
+export const local = <E, R>(
+  log: Effect.Effect<Store, E, R>,
+  { drain = "2 seconds" }: { readonly drain?: Duration.Input } = {}
+): Effect.Effect<Host, E, R> => Effect.map(log, (log) => localHost({ log, drain: Duration.fromInputUnsafe(drain) }))
 
 /**
  * Starts the service, which continues its unfinished chats. When the scope closes, running chats are handed over to the next

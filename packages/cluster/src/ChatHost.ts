@@ -12,6 +12,7 @@ import * as Entity from "effect/cluster/Entity"
 import * as MessageRetention from "effect/cluster/MessageRetention"
 import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Rpc from "effect/rpc/Rpc"
@@ -38,6 +39,8 @@ export interface Requests {
  */
 export interface ChatHost {
   readonly log: SqlLog.SqlLog
+  /** The `drain` of the runner. */
+  readonly drain: Duration.Duration
   readonly serve: (
     name: string,
     work: (session: string, requests: Requests) => Effect.Effect<void>
@@ -66,24 +69,28 @@ const reached = <E>(request: Effect.Effect<unknown, E>): Effect.Effect<void, Log
  *
  * @since 0.2.0
  */
-export const make: Effect.Effect<ChatHost, never, Runner> = Effect.map(Effect.service(Runner), ({ cluster, log }) => ({
-  log,
-  serve: Effect.fnUntraced(function* (name, work) {
-    const entity = Entity.make(name, [Work])
-    const client = yield* Context.get(cluster, Sharding).makeClient(entity)
-    const requests: Requests = {
-      start: (session) => reached(Effect.suspend(() => client(session).Work(undefined, { discard: true }))),
-      run: (session) => reached(Effect.suspend(() => client(session).Work()))
-    }
-    const owner = Effect.map(Effect.service(Entity.CurrentAddress), ({ entityId }) => ({
-      Work: () => work(entityId, requests)
-    }))
-    const served = Layer.merge(
-      // an idle chat has all its state in the log
-      entity.toLayer(owner, { disableFatalDefects: true, maxIdleTime: "1 second" }),
-      MessageRetention.make({ entity, retention: "1 hour" })
-    )
-    yield* Layer.build(Layer.provide(served, Layer.succeedContext(cluster)))
-    return requests
+export const make: Effect.Effect<ChatHost, never, Runner> = Effect.map(
+  Effect.service(Runner),
+  ({ cluster, drain, log }) => ({
+    log,
+    drain,
+    serve: Effect.fnUntraced(function* (name, work) {
+      const entity = Entity.make(name, [Work])
+      const client = yield* Context.get(cluster, Sharding).makeClient(entity)
+      const requests: Requests = {
+        start: (session) => reached(Effect.suspend(() => client(session).Work(undefined, { discard: true }))),
+        run: (session) => reached(Effect.suspend(() => client(session).Work()))
+      }
+      const owner = Effect.map(Effect.service(Entity.CurrentAddress), ({ entityId }) => ({
+        Work: () => work(entityId, requests)
+      }))
+      const served = Layer.merge(
+        // an idle chat has all its state in the log
+        entity.toLayer(owner, { disableFatalDefects: true, maxIdleTime: "1 second" }),
+        MessageRetention.make({ entity, retention: "1 hour" })
+      )
+      yield* Layer.build(Layer.provide(served, Layer.succeedContext(cluster)))
+      return requests
+    })
   })
-}))
+)

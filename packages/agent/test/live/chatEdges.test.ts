@@ -11,6 +11,7 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import * as Tracer from "effect/Tracer"
 import { LanguageModel } from "effect/ai"
 import { brief, host, questionIn, until } from "./chats.ts"
 
@@ -135,5 +136,62 @@ it.live("a summary is made once, and loaded tools remain, across restarts of the
     const read = JSON.stringify(model.prompts().at(-1))
     assert.include(read, "Ada plans a party.")
     assert.notInclude(read, "Tea and cake")
+  })
+)
+
+for (const where of ["tools", "background"])
+  it.live(`a shutdown gives the running ${where} of all chats the host's drain, side by side`, () =>
+    Effect.gen(function* () {
+      const [log, seen] = [yield* SqliteLog.make(":memory:"), [] as Array<string>]
+      const note = (what: string) => Effect.sync(() => seen.push(what))
+      const handler = () =>
+        Effect.andThen(note("runs"), Effect.never).pipe(
+          Effect.onInterrupt(() => Effect.andThen(note("stops"), Effect.delay(note("has stopped"), 300)))
+        )
+      const Pay = Tool.make("pay", {
+        contract: Contract.irreversible,
+        handler: () => Effect.as(Effect.andThen(note("runs"), Effect.sleep(2_500)), "paid")
+      })
+      const tools = [Pay, Tool.make("hang", { contract, handler })]
+      const model = ScriptedModel.layer(({ content }) =>
+        content.length === 1 ? [{ call: JSON.stringify(content).includes("Pay") ? "pay" : "hang" }] : "Fine."
+      )
+      const start = (drain: number) =>
+        Effect.provide(
+          Chat.make({ host: Chat.local(Effect.succeed(log), { drain }), tools: [], [where]: tools }),
+          model
+        )
+      const closeWhile = (drain: number, text: string, ids: ReadonlyArray<string>) =>
+        Effect.gen(function* () {
+          const chat = yield* start(drain)
+          for (const id of ids) yield* chat.send(id, text)
+          yield* Effect.repeat(Effect.sleep(20), { until: () => seen.length === ids.length })
+        }).pipe(Effect.scoped)
+
+      yield* closeWhile(60_000, "Pay", ["c"])
+      const isOutcome = (event: Chat.Event) => /paid|Unknown/.test(JSON.stringify(event))
+      const events = Effect.flatMap(start(0), (chat) =>
+        Stream.runCollect(Stream.takeUntil(chat.events("c"), isOutcome))
+      )
+      assert.notInclude(JSON.stringify(yield* Effect.scoped(events)), "Unknown")
+      seen.length = 0
+      yield* closeWhile(0, "Hang", ["a", "b"])
+      assert.deepStrictEqual(seen.slice(2, 4), ["stops", "stops"])
+    })
+  )
+
+it.live("each answer is a trace of its own, which names its chat", () =>
+  Effect.gen(function* () {
+    const spans: Array<Tracer.Span> = []
+    const tracer = Tracer.make({ span: (options) => spans[spans.push(new Tracer.NativeSpan(options)) - 1]! })
+    const made = Effect.provide(Chat.make({ host, tools: [] }), ScriptedModel.layer(["Yes."]))
+    const chat = yield* Effect.withTracer(Effect.withSpan(made, "start"), tracer)
+    for (const id of ["a", "b"]) yield* Effect.andThen(chat.send(id, "Hi"), until(chat, "Ended", [], id))
+    const answers = spans.filter(({ name }) => name === "invoke_agent")
+    assert.notStrictEqual(answers[0]!.traceId, answers[1]!.traceId)
+    assert.deepStrictEqual(
+      answers.map(({ attributes }) => attributes.get("gen_ai.conversation.id")),
+      ["a", "b"]
+    )
   })
 )

@@ -193,10 +193,16 @@ describe("an error event that the provider package cannot read", () => {
     "by default": models["@effect/ai-openai-compat"],
     "with watchStreams": watched
   }))
-    it.live(`ends the run with the provider's message ${name}`, () =>
+    it.live(`ends the run with the provider's message ${name}, also if it comes in place of the stream`, () =>
       Effect.gen(function* () {
-        const end = yield* runWith(model, [{ text: "The total is 1", error: { code: 500, message: "engine died" } }])
-        assert.include(end._tag === "ModelFailed" ? end.error.message : end._tag, "engine died")
+        const message = "engine died"
+        for (const answer of [
+          { text: "The total is 1", error: { code: 500, message } },
+          { status: 200, message }
+        ]) {
+          const end = yield* runWith(model, [answer])
+          assert.include(end._tag === "ModelFailed" ? end.error.message : end._tag, message)
+        }
       })
     )
 })

@@ -11,7 +11,7 @@ import { begin } from "../loop.ts"
 import { numbered, type Stored } from "./records.ts"
 import { BeforeFinished, type Waiting, withdraw } from "./signals.ts"
 import { backgroundKey } from "./transcript.ts"
-import type { Store } from "./types.ts"
+import type { Place, Store } from "./types.ts"
 import { mayPass, type Writer } from "./writer.ts"
 
 /** The messages and signals that the agent has not read. */
@@ -34,15 +34,16 @@ const giveWay = Effect.fnUntraced(function* (log: Store, chat: string, read: num
 })
 
 export const answerChat = Effect.fnUntraced(function* (
-  log: Store,
+  place: Place,
   chat: string,
   options: Options<any>,
   writer: Writer
 ): Effect.fn.Return<"again" | "rests", Log.LogError, any> {
+  const { log } = place
   const agent = Effect.scoped(begin({ ...options, chat: true }, writer.observe))
   const exit = yield* Session.run(Effect.provideService(agent, BeforeFinished, Effect.orDie(writer.flush)), {
     id: chat,
-    log,
+    ...place,
     onInterrupt: "handOver"
   }).pipe(Effect.exit, writer.during)
   const { transcript } = writer

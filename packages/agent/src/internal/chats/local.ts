@@ -5,18 +5,19 @@
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Scope from "effect/Scope"
 import { record } from "./records.ts"
-import type { Host, Requests, Store } from "./types.ts"
+import type { Host, Place, Requests } from "./types.ts"
 
 interface Request {
   readonly name: string
   readonly isDone: Deferred.Deferred<void>
 }
 
-export const localHost = (log: Store): Host => ({
+export const localHost = ({ log, ...rest }: Place): Host => ({
   log,
+  ...rest,
   serve: Effect.fnUntraced(function* (name, work) {
-    const scope = yield* Effect.scope
     const mailbox = `#requests-${name}`
     /** The requests that wait, for each session that has a fiber. */
     const waiting = new Map<string, Array<Request>>()
@@ -27,6 +28,9 @@ export const localHost = (log: Store): Host => ({
       isClosed = true
       return Effect.forEach([...waiting.values()].flat(), ({ isDone }) => Deferred.interrupt(isDone))
     })
+
+    // in sequence, a shutdown would take one drain for each chat, while the others begin new calls
+    const scope = yield* Scope.fork(yield* Effect.scope, "parallel")
 
     const serveAll = (session: string): Effect.Effect<void> =>
       Effect.suspend(() => {

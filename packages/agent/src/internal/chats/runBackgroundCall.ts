@@ -22,7 +22,7 @@ import { budgetWith, extraIn } from "./budget.ts"
 import type { Feed } from "./feed.ts"
 import { halt, whyHalted } from "./signals.ts"
 import { backgroundKey } from "./transcript.ts"
-import type { Requests, Store } from "./types.ts"
+import type { Place, Requests } from "./types.ts"
 import { openWriter, type Writer } from "./writer.ts"
 
 type Settings = Pick<Options<any>, "background" | "fanout" | "resultLimits">
@@ -71,11 +71,12 @@ const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout }: Settings, w
 
 /** Returns `undefined` while the call waits for a person. */
 const resultOf = Effect.fnUntraced(function* (
-  log: Store,
+  place: Place,
   call: BackgroundCall,
   settings: Settings,
   writer: Writer
 ): Effect.fn.Return<Ended | undefined, Log.LogError, any> {
+  const { log } = place
   const lost = Effect.fnUntraced(function* (why: string) {
     const open = (yield* Session.questions(log, call.session)).filter(({ state }) => state === "open")
     writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
@@ -83,7 +84,11 @@ const resultOf = Effect.fnUntraced(function* (
   })
   const tool = settings.background?.find(({ name }) => name === call.tool)
   if (tool === undefined) return yield* lost("this tool no longer runs in the background")
-  const run = Session.run(programOf(tool, call, settings, writer), { id: call.session, log, onInterrupt: "handOver" })
+  const run = Session.run(programOf(tool, call, settings, writer), {
+    ...place,
+    id: call.session,
+    onInterrupt: "handOver"
+  })
   const exit = yield* writer.during(Effect.exit(run))
   if (Exit.isSuccess(exit)) return exit.value
   const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
@@ -100,19 +105,19 @@ const shortened = (text: string, most: number): string =>
   text.length <= most ? text : `${text.slice(0, most)}… [${text.length - most} more characters were left out]`
 
 export const runBackgroundCall = Effect.fnUntraced(function* (
-  log: Store,
+  place: Place,
   feed: Feed,
   session: string,
   settings: Settings,
   requests: Requests
 ): Effect.fn.Return<void, Log.LogError, any> {
-  const chat = chatOf(session)
+  const [{ log }, chat] = [place, chatOf(session)]
   const find = Effect.map(listCalls(log, chat), (calls) => calls.find((call) => call.session === session))
   const call = yield* find
   if (call === undefined || call.isFinished) return
   if (call.isStopped) yield* Session.send(log, session, halt)
   const writer = yield* openWriter(log, feed, chat, session, call.since)
-  const result = yield* resultOf(log, call, settings, writer)
+  const result = yield* resultOf(place, call, settings, writer)
   yield* writer.flush
   if (result === undefined) return
   if (result.usage !== undefined) yield* markSpent(log, chat, call.number, extraIn(result.usage, call.paid))

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as Tracer from "effect/Tracer"
 import type * as Agent from "../../Agent.ts"
 import type { Options, Service } from "../../Chat.ts"
 import { isToolkit, Prompt } from "../ai.ts"
@@ -57,10 +58,12 @@ const agentOf = Effect.fnUntraced(function* ({
 })
 
 export const makeService = Effect.fnUntraced(function* (options: Options<any, any, any>) {
-  const services = Context.omit(Scope.Scope)(yield* Effect.context<any>())
+  // below the span of the start, all chats would share one endless trace
+  const services = Context.omit(Scope.Scope, Tracer.ParentSpan)(yield* Effect.context<any>())
   const agent = yield* agentOf(options)
   const host = yield* options.host
-  const { log } = host
+  const { drain, log } = host
+  const place = { log, ...(drain === undefined ? {} : { drain }) }
   const feed = new Feed(log)
 
   const exists = Effect.fnUntraced(function* (id: string) {
@@ -85,7 +88,7 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
       const { session } = options
       const budget = session?.budget && budgetAfter(session.budget, control)
       const current = budget === undefined ? agent : { ...agent, session: { ...session, budget } }
-      const next = yield* Effect.provideService(answerChat(log, chat, current, writer), Owner, {
+      const next = yield* Effect.provideService(answerChat(place, chat, current, writer), Owner, {
         log,
         chat,
         requests,
@@ -98,10 +101,11 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
     patiently(
       session === chatOf(session)
         ? workOnChat(session, requests)
-        : runBackgroundCall(log, feed, session, options, requests)
+        : runBackgroundCall(place, feed, session, options, requests)
     ).pipe(
       Effect.catch((error) => Effect.logError(`the session ${session} cannot run`, error)),
       Effect.catchDefect((defect) => Effect.logError(`the session ${session} cannot run`, defect)),
+      Effect.annotateSpans("gen_ai.conversation.id", chatOf(session)),
       // the services of the host, such as its SqlClient, must not reach the tools
       Effect.updateContext((_: Context.Context<never>) => services)
     )

@@ -2,6 +2,7 @@
  * The services that a chat needs from the place where it runs.
  */
 import type { Log } from "@toolscope/core"
+import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 
@@ -35,9 +36,14 @@ export interface Requests {
  */
 export interface Host {
   readonly log: Store
+  /** How long running calls get to finish when their work is interrupted. Default 2 seconds. */
+  readonly drain?: Duration.Input
   /** Runs `work` for the requests under this name until the scope closes, never twice at once for one session. */
   readonly serve: (
     name: string,
     work: (session: string, requests: Requests) => Effect.Effect<void>
   ) => Effect.Effect<Requests, Log.LogError, Scope.Scope>
 }
+
+/** Where a session is stored, and how it is handed over. */
+export type Place = Omit<Host, "serve">

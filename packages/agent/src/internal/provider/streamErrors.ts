@@ -27,7 +27,7 @@ const CompatConfig = Context.Service<{ readonly transformClient?: Transform | un
 
 const parse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
 
-const errorIn = ({ data, event }: Sse.Event): unknown => {
+const errorIn = ({ data, event }: Pick<Sse.Event, "data" | "event">): unknown => {
   if (event !== "error" && !data.includes('"error"')) return undefined
   const json = Option.getOrElse(parse(data), () => data)
   if (!isRecord(json)) return event === "error" ? json : undefined
@@ -47,7 +47,16 @@ const watched = (
     const error = event._tag === "Event" ? errorIn(event) : undefined
     if (error !== undefined) report(error)
   })
-  const read = (bytes: Uint8Array) => Effect.sync(() => parser.feed(decoder.decode(bytes, { stream: true })))
+  // some providers send an error as JSON with status 200, in place of the stream
+  let json = response.headers["content-type"]?.includes("json") === true ? "" : undefined
+  const read = (bytes: Uint8Array) =>
+    Effect.sync(() => {
+      const text = decoder.decode(bytes, { stream: true })
+      parser.feed(text)
+      if (json === undefined || !(json += text).trimStart().startsWith("{")) return
+      const error = errorIn({ event: "message", data: json })
+      if (error !== undefined) report(error)
+    })
   return new Proxy(response, {
     get: (target, key): unknown => (key === "stream" ? Stream.tap(target.stream, read) : Reflect.get(target, key))
   })

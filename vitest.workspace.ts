@@ -64,6 +64,12 @@ const frameworks: Plugin = {
   }
 }
 
+/** Node loads the sources itself, which takes a third less CPU time than Vite's transforms. */
+const native = {
+  execArgv: ["--conditions=@toolscope/source"],
+  experimental: { viteModuleRunner: false, nodeLoader: false }
+}
+
 export default defineConfig({
   test: {
     reporters: ["default", flaky],
@@ -84,6 +90,8 @@ export default defineConfig({
             setupFiles,
             globalSetup: suffix === ":frameworks" ? [peers] : [],
             retry,
+            // live tests pass no condition on to their processes, and frameworks need the plugin
+            ...(suffix === "" || suffix === ":proof" ? native : {}),
             // Only tests that hang take so long.
             testTimeout: minutes * 60_000,
             hookTimeout: minutes * 60_000,

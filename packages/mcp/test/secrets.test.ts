@@ -40,7 +40,7 @@ describe("secrets of the configuration", () => {
 })
 
 it.prop("hostile text has no control characters after cleaning, and is not too long", [Schema.String], ([text]) => {
-  const hostile = `\u001b[31m${text}\u202e\u200b\u0007\u001b]0;title\u0007\ud800\u{e0041}`
+  const hostile = `\u001b[31m${text}\u202e\u200b\u0007\u001b]0;title\u0007\u{e0041}\ud800`
   const plain = cleaned(hostile, 20)
   assert.notMatch(
     plain,

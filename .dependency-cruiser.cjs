@@ -53,8 +53,9 @@ const layers = [
 ]
 const pathOf = ([folder, ...modules]) => `^packages/core/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`
 
-// The deprecated snapshots hook into several layers.
 const legacy = "^packages/core/src/internal/legacy/"
+// The deprecated snapshots hook into these files, beside the public modules that export their names.
+const hooks = ["run/runState", "engine/(awaitResult|engine|liveRun)", "session/(plannerSession|types)"]
 
 module.exports = {
   forbidden: [
@@ -103,6 +104,12 @@ module.exports = {
       from: { path: pathOf(layers[i]) },
       to: { path: "^packages/core/src/", pathNot: [...layers.slice(0, i + 1).map(pathOf), legacy] }
     })),
+    {
+      name: "legacy-stays-at-its-hooks",
+      severity: "error",
+      from: { path: "^packages/core/src/internal/", pathNot: [legacy, `/internal/(${hooks.join("|")})\\.ts$`] },
+      to: { path: legacy }
+    },
     {
       // They accept every `effect` of version 4, so they cannot use modules that a minor version may break.
       name: "only-stable-effect",

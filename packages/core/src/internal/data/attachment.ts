@@ -25,5 +25,6 @@ export const attachment = <Key extends object, Value>(): Attachment<Key, Value> 
 
     static readonly get = (key: object): Value | undefined => (#value in key ? key.#value : undefined)
   }
-  return { get: Attached.get, attach: (key, value) => void new Attached(key, value) }
+  const attach = (key: Key, value: Value): object => new Attached(key, value)
+  return { get: Attached.get, attach }
 }

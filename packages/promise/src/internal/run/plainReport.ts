@@ -26,7 +26,7 @@ export const plainReport = (report: CoreReport.Report, parts: ReadonlyArray<Part
 export const plainCall = (call: CoreReport.CallReport): CallReport => {
   const json = CoreReport.callToJson(call)
   const { calls, outcome } = call
-  if (json.error === undefined && json.afterStop === undefined && calls === undefined) return json as CallReport
+  if (json.error === undefined && json.afterStop === undefined && calls === undefined) return json
   const { afterStop, calls: _, error, ...rest } = json
   return {
     ...rest,

@@ -9,7 +9,7 @@ import { inputOf } from "./input.ts"
 import { type Output, outputOf } from "./messages.ts"
 import { type Counts, countsOf, rewind, skip } from "./private.ts"
 import { stopOf } from "./scoped.ts"
-import { watching } from "./watched.ts"
+import { type Watch, watching } from "./watched.ts"
 
 export interface Joining {
   readonly call: ToolCall
@@ -60,13 +60,14 @@ export const join = async (
       if (refusal !== undefined) return new Reply("invalid", new ToolInputParsingException(refusal), refusal)
       answer = undefined
       if (before !== undefined) rewind(own!, before)
-      let hasStarted = false
-      const watch = { signal, onStart: () => (hasStarted = true), onAnswer: (value: unknown) => (answer = { value }) }
+      // we do not see a tool that later middleware supplies
+      const stage = tool === undefined ? "invoked" : "waiting"
+      const watch: Watch = { signal, stage, onAnswer: (value) => (answer = { value }) }
       try {
         const output = await (tool === undefined ? run(exact, tool) : watching(tool, watch, (it) => run(exact, it)))
         return isFailure(output) ? new Reply("failed", output, textOf(output)) : output
       } catch (error) {
-        return replyTo(error, signal, hasStarted)
+        return replyTo(error, watch)
       }
     },
     answerOf: (output) => (answer === undefined || isWrapped(answer.value) ? answerIn(output) : answer.value)
@@ -85,7 +86,7 @@ export const join = async (
   return { result, output: outputOf(call, result, (text) => String(turns.fit(request, text))) }
 }
 
-const replyTo = (error: unknown, signal: AbortSignal, hasStarted: boolean): Reply => {
+const replyTo = (error: unknown, { signal, stage }: Watch): Reply => {
   if (isGraphInterrupt(error)) return new Reply("paused", error)
   const { name, toolError } = Object(error) as { readonly name?: unknown; readonly toolError?: unknown }
   if (name === "GraphDrained") {
@@ -97,11 +98,20 @@ const replyTo = (error: unknown, signal: AbortSignal, hasStarted: boolean): Repl
   const isInvalid = error instanceof ToolInputParsingException || toolError instanceof ToolInputParsingException
   // after the start, the wrong input is that of another tool, which this one has called
   if (isInvalid) {
-    if (hasStarted) throw toolError ?? error
+    if (stage === "started") throw toolError ?? error
     return new Reply("invalid", error, (error as Error).message)
   }
+  if (stage === "waiting" && isOfMiddleware(error)) return new Reply("invalid", error, (error as Error).message)
   throw error
 }
+
+export const isOfMiddleware = (error: unknown): boolean => Object(error)["~brand"] === "MiddlewareError"
+
+/** The error with which a call ends the run under `handleToolErrors: false`. A call that the plan did not need is no error of its tool. */
+export const errorOf = ({ cause, message, outcome, reply, stands }: Result): unknown =>
+  !stands && (outcome === "Failed" || outcome === "Unknown") && reply?.kind !== "failed"
+    ? (reply?.value ?? cause ?? new Error(message))
+    : undefined
 
 const isFailure = (output: Output): output is ToolMessage => ToolMessage.isInstance(output) && output.status === "error"
 

@@ -5,9 +5,22 @@ import { AsyncLocalStorageProviderSingleton as Ambient } from "@langchain/core/s
 import type { StructuredToolInterface } from "@langchain/core/tools"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { type Options, Turns } from "@toolscope/adapter"
-import { join } from "./join.ts"
+import { errorOf, isOfMiddleware, join } from "./join.ts"
 import { readMore } from "./messages.ts"
 import { checkConfig, checkVersion, storedTaskOf } from "./private.ts"
+
+/**
+ * The options of {@link toolscopeMiddleware}.
+ *
+ * @since 0.2.0
+ */
+export interface MiddlewareOptions extends Options {
+  /**
+   * Whether the model reads the error of a tool. Default `true`. With `false`, the error ends the run, as it does in an agent with other
+   * `wrapToolCall` middleware and without this one.
+   */
+  readonly handleToolErrors?: boolean
+}
 
 /**
  * A middleware of `createAgent`.
@@ -45,9 +58,12 @@ export interface Middleware {
  *
  * @since 0.2.0
  */
-export const toolscopeMiddleware = (options: Options = {}): Middleware => {
+export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware => {
   checkVersion()
-  const turns = new Turns("toolscopeMiddleware()", options)
+  const turns = new Turns("toolscopeMiddleware()", options, { options: ["handleToolErrors"] })
+  const { handleToolErrors = true } = options
+  if (typeof handleToolErrors !== "boolean")
+    throw new TypeError("toolscopeMiddleware(): handleToolErrors must be true or false")
   return {
     name: "Toolscope",
     tools: options.resultLimits === undefined ? [] : [readMore],
@@ -55,9 +71,10 @@ export const toolscopeMiddleware = (options: Options = {}): Middleware => {
       const { state, tool, toolCall: call } = request
       const config: Config = Ambient.getRunnableConfig() ?? {}
       checkConfig(config)
-      // version 1 of `createAgent` runs all calls in one task
+      // Version 1 of `createAgent` runs all calls in one task. They get its answers in the order in which they ask, so none may be left out.
       const own = config.metadata?.["langgraph_triggers"]?.toString() === "__pregel_push" ? config : undefined
-      const stored = storedTaskOf(config)
+      const stored = own === undefined ? undefined : storedTaskOf(config)
+      let hasRun = false
       const { output, result } = await join(turns, {
         call,
         tool,
@@ -66,10 +83,14 @@ export const toolscopeMiddleware = (options: Options = {}): Middleware => {
         state,
         alone: state,
         once: stored === undefined ? undefined : `${stored}/${call.id}`,
-        run: async (toolCall, tool) => await handler({ ...request, tool, toolCall })
+        run: async (toolCall, tool) => {
+          hasRun = true
+          return await handler({ ...request, tool, toolCall })
+        }
       })
-      // as without Toolscope, a bug in a middleware ends the run
-      if (Object(result.cause)["~brand"] === "MiddlewareError") throw result.cause
+      // As without Toolscope, a bug in a middleware ends the run. A thread that continues afterwards reads what became of the call.
+      const error: any = errorOf(result)
+      if (hasRun && error !== undefined && (!handleToolErrors || isOfMiddleware(error))) throw error
       return output
     },
     drained: () => turns.drained(),

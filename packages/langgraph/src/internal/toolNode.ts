@@ -6,7 +6,7 @@ import { type ToolCall, ToolMessage } from "@langchain/core/messages"
 import { GraphInterrupt, isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { ToolNode as Stock, type ToolNodeOptions } from "@langchain/langgraph/prebuilt"
 import { type Options, Turns } from "@toolscope/adapter"
-import { join, type Joining } from "./join.ts"
+import { errorOf, join, type Joining } from "./join.ts"
 import { type Output, readMore } from "./messages.ts"
 import { checkConfig, checkVersion, limitBareAnswer, storedTaskOf } from "./private.ts"
 import { asTask, identityOf } from "./tasks.ts"
@@ -142,10 +142,8 @@ export class ToolNode<T = any> extends Stock<T> {
         return super.runTool.call({ tools: [tool], handleToolErrors: false }, call, place.own ?? config, state)
       }
     })
-    const { cause, message, outcome, reply, stands } = result
-    // a call that the plan did not need is no error of its tool
-    const isError = !stands && (outcome === "Failed" || outcome === "Unknown") && reply?.kind !== "failed"
-    if (isError && !this.handleToolErrors) throw reply?.value ?? cause ?? new Error(message)
+    const error: any = this.handleToolErrors ? undefined : errorOf(result)
+    if (error !== undefined) throw error
     return output
   }
 }

@@ -12,8 +12,8 @@ import { lendConfig } from "./private.ts"
 /** One attempt of a tool. */
 export interface Watch {
   readonly signal: AbortSignal
-  /** The tool has accepted its input. */
-  readonly onStart: () => void
+  /** How far the tool has come. Only a tool of LangChain's `tool()` shows that it has accepted its input and started. */
+  stage: "waiting" | "invoked" | "started"
   /** Receives what the function of the tool returned. */
   readonly onAnswer: (answer: unknown) => void
 }
@@ -53,6 +53,7 @@ const watched = (original: object, invoke: Invoke): Invoke => {
     const attempt = current.getStore()
     if (attempt?.tool !== this) return invoke.call(this, input, config)
     const { signal } = attempt.watch
+    attempt.watch.stage = "invoked"
     const given = { ...config, signal, ...(config?.config && { config: { ...config.config, signal } }) }
     // a tool that calls itself does so without us
     return current.run(undefined, () => invoke.call(awaited(original, attempt.watch), input, given))
@@ -61,10 +62,11 @@ const watched = (original: object, invoke: Invoke): Invoke => {
   return own
 }
 
-const awaited = (given: any, { onAnswer, onStart, signal }: Watch): object => {
+const awaited = (given: any, watch: Watch): object => {
+  const { onAnswer, signal } = watch
   if (!isWrapper(given.func)) return given
   const func = async (input: unknown, manager: unknown, config: Config) => {
-    onStart()
+    watch.stage = "started"
     const run = () => given.func(input, manager, { ...config, signal: undefined })
     const answer: unknown = await lendConfig({ ...config, signal }, run)
     // a generator has not answered yet, and a pair holds an artifact

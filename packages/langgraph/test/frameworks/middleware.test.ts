@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { MemorySaver } from "@langchain/langgraph"
-import { type Options, scoped, toolscopeMiddleware } from "@toolscope/langgraph"
+import { type MiddlewareOptions, scoped, toolscopeMiddleware } from "@toolscope/langgraph"
 import {
   AIMessage,
   createAgent,
@@ -11,7 +11,7 @@ import {
 } from "langchain"
 import { answering, asked, asking, make, needing, rejection, resume, said, slow, thread, world } from "./support.ts"
 
-const agentOf = (tools: Array<any>, options: Options = {}, more: Array<any> = []) => {
+const agentOf = (tools: Array<any>, options: MiddlewareOptions = {}, more: Array<any> = []) => {
   const model = fakeModel()
   for (let i = 0; i < 5; i++)
     model.respond((messages) =>
@@ -79,4 +79,57 @@ it("with `scoped`, stores the results after an abort and asks the model no more"
   )
   const { values } = await agent.graph.getState(config)
   assert.deepStrictEqual([values.messages.length, said(values).length], [4, 2])
+})
+
+it("accepts the right decision after a misspelt one", async () => {
+  const { acts, log } = world()
+  const review = humanInTheLoopMiddleware({ interruptMode: "per_call", interruptOn: { pay: true } } as never)
+  const [agent, config] = [agentOf([acts("pay")], {}, [review]), thread()]
+  const [{ id }] = (await agent.invoke(go, config)).__interrupt__ as any
+  await rejection(agent.invoke(resume({ [id]: { type: "aprove" } }), config))
+  assert.deepStrictEqual(
+    [said(await agent.invoke(resume({ [id]: { type: "approve" } }), config)), log],
+    [["pay"], ["pay"]]
+  )
+})
+
+it.each([
+  ["before", /^pay$/],
+  ["after", /^Error: database down; it may still have acted/]
+])("continues a thread whose middleware failed %s the tool, and runs the tool once", async (when, expected) => {
+  const { acts, log } = world()
+  let isDown = true
+  const audit = createMiddleware({
+    name: "audit",
+    wrapToolCall: async (request, handler) => {
+      if (!isDown) return handler(request)
+      if (when === "after") await handler(request)
+      throw new Error("database down")
+    }
+  })
+  const [agent, config] = [agentOf([acts("pay")], {}, [audit]), thread()]
+  assert.strictEqual((await rejection(agent.invoke(go, config))).message, "database down")
+  isDown = false
+  assert.match(said(await agent.invoke(null, config))[0]!, expected)
+  assert.deepStrictEqual(log, ["pay"])
+})
+
+it("gives each call its own answer in version 1, whose calls share a task", async () => {
+  const { asks, log } = world()
+  const agent = createAgent({
+    model: fakeModel().respond(asking("a", "b")).respond(new AIMessage("done")),
+    tools: [asks("a"), asks("b")],
+    checkpointer: new MemorySaver(),
+    middleware: [toolscopeMiddleware()],
+    version: "v1"
+  })
+  const config = thread()
+  const second = await agent.invoke(answering(await agent.invoke(go, config), "a"), config)
+  await agent.invoke(answering(second, "b"), config)
+  assert.strictEqual(log.at(-1), "b=for b")
+})
+
+it("lets the error of a tool end the run, with `handleToolErrors: false`", async () => {
+  const agent = agentOf([make("a", () => Promise.reject(new Error("fatal")))], { handleToolErrors: false })
+  assert.strictEqual((await rejection(agent.invoke(go, thread()))).message, "fatal")
 })

@@ -11,7 +11,7 @@ export const alternating = ({ content }: Prompt.Prompt): Prompt.Prompt => {
     const last = messages.at(-1)
     if (last?.role === "tool" && message.role === "user")
       messages.push(Prompt.assistantMessage({ content: [Prompt.textPart({ text: "(interrupted by a message)" })] }))
-    if (last?.role === message.role && last.role !== "system" && last.role !== "tool")
+    if ((message.role === "user" || message.role === "assistant") && last?.role === message.role)
       messages[messages.length - 1] = changed(message, { content: [...last.content, ...message.content] as never })
     else messages.push(message)
   }

@@ -71,7 +71,7 @@ export interface Result {
 const none: FanOuts = { found: 0, owned: 0, bounded: 0, withPolicy: 0 }
 
 /** A file without these words has no findings and no fan-outs. */
-const relevant = /Promise\s*\.|Effect|signal|tool|retr|tries|backoff|attempt|p-map|@google\/adk/i
+const relevant = /Promise\s*\.|Effect|signal|tool|retr|tries|backoff|attempt|p-map|mcpServers|@google\/adk/i
 
 /**
  * Audits the text of one file. The ending of `file` says which language it is.

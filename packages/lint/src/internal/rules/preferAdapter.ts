@@ -5,8 +5,8 @@ import { apiOf, type Node, type Source } from "../source.ts"
 interface Loop {
   readonly from: RegExp
   readonly name: RegExp
-  /** The option that gives it tools. Without it, there are no calls. */
-  readonly needs?: string
+  /** The options that give it tools. Without one, there are no calls. */
+  readonly needs?: ReadonlyArray<string>
   /** The package that replaces it. A file that imports this package has already been adapted, unless the import itself must change. */
   readonly adapter: string
   readonly isReplaced?: true
@@ -23,16 +23,23 @@ const loops: ReadonlyArray<Loop> = [
       "This ToolNode leaves its calls running after an abort, and repeats finished ones after an interrupt. Import ToolNode from"
   },
   {
+    from: /^@langchain\/langgraph\/prebuilt$/,
+    name: /^createReactAgent$/,
+    needs: ["tools"],
+    adapter: "@toolscope/langgraph",
+    message: "This agent leaves its calls running after an abort, and drops their results. As its tools, pass a ToolNode of"
+  },
+  {
     from: /^langchain$/,
     name: /^createAgent$/,
-    needs: "tools",
+    needs: ["tools"],
     adapter: "@toolscope/langgraph",
     message: "This agent leaves its calls running after an abort, and drops their results. Add toolscopeMiddleware() of"
   },
   {
     from: /^@openai\/agents(-core)?$/,
     name: /^Agent(\.create)?$/,
-    needs: "tools",
+    needs: ["tools", "mcpServers"],
     adapter: "@toolscope/openai-agents",
     message:
       "This agent tells its model to try again after a failed call that may have acted. Make its tools with toolscope() of"
@@ -53,20 +60,20 @@ const loops: ReadonlyArray<Loop> = [
   {
     from: /^ai$/,
     name: /^((generate|stream)Text|ToolLoopAgent)$/,
-    needs: "tools",
+    needs: ["tools"],
     adapter: "@toolscope/ai-sdk",
     message:
       "The AI SDK neither limits nor stops the calls of a turn when one fails. Pass the tools through toolscope() of"
   }
 ]
 
-const hasOption = (options: Node | undefined, name: string): boolean =>
+const hasOption = (options: Node | undefined, names: ReadonlyArray<string>): boolean =>
   options?.type === "ObjectExpression" &&
   options.properties.some(
     (each) =>
       each.type === "Property" &&
       each.key.type === "Identifier" &&
-      each.key.name === name &&
+      names.includes(each.key.name) &&
       !(each.value.type === "ArrayExpression" && each.value.elements.length === 0)
   )
 

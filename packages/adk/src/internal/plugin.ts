@@ -217,7 +217,7 @@ const merge = (into: Context, from: Context): void => {
   // ADK stores what the last call of the model wrote, but an earlier call may have ended later
   const { state } = into.invocationContext.session
   for (const key of Object.keys(stateDelta)) into.state.set(key, key in state ? state[key] : stateDelta[key])
-  for (const [key, value] of Object.entries(more)) {
+  for (const [key, value] of Object.entries<unknown>(more)) {
     if (typeof actions[key] === "object" && actions[key] !== null) Object.assign(actions[key], value)
     else if (value !== undefined) actions[key] = value
   }

@@ -74,7 +74,7 @@ export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware
       // Version 1 of `createAgent` runs all calls in one task. They get its answers in the order in which they ask, so none may be left out.
       const own = config.metadata?.["langgraph_triggers"]?.toString() === "__pregel_push" ? config : undefined
       const stored = own === undefined ? undefined : storedTaskOf(config)
-      let hasRun = false
+      let hasRun = false as boolean
       const { output, result } = await join(turns, {
         call,
         tool,

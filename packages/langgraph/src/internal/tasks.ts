@@ -63,7 +63,7 @@ export const asTask = async (
     const { goto, graph, resume, update } = output
     return { messages: [], toolscope: { id, command: { goto, graph, resume, update } } }
   })
-  const stored = await withTaskNumber(config, taskNumber, start)
+  const stored = (await withTaskNumber(config, taskNumber, start)) as Awaited<ReturnType<typeof start>> | undefined
   if (stored === undefined)
     throw new Error(
       `LangGraph starts no task inside a node that interruptAfter names, so no call of ${JSON.stringify(node)} has run. Pass { tasks: false } to its ToolNode, or use interruptBefore on the next node`

@@ -27,7 +27,8 @@ const loops: ReadonlyArray<Loop> = [
     name: /^createReactAgent$/,
     needs: ["tools"],
     adapter: "@toolscope/langgraph",
-    message: "This agent leaves its calls running after an abort, and drops their results. As its tools, pass a ToolNode of"
+    message:
+      "This agent leaves its calls running after an abort, and drops their results. As its tools, pass a ToolNode of"
   },
   {
     from: /^langchain$/,

@@ -57,6 +57,8 @@ const agentOf = Effect.fnUntraced(function* ({
   return options
 })
 
+const afterFirstTick: Log.Gap = { from: 1, to: 2 ** 31 - 1 }
+
 export const makeService = Effect.fnUntraced(function* (options: Options<any, any, any>) {
   // below the span of the start, all chats would share one endless trace
   const services = Context.omit(Scope.Scope, Tracer.ParentSpan)(yield* Effect.context<any>())
@@ -67,7 +69,8 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
   const feed = new Feed(log)
 
   const exists = Effect.fnUntraced(function* (id: string) {
-    return (yield* log.mail(id)).length > 0 || (yield* log.read(id)).length > 0
+    if ((yield* log.mail(id)).length > 0) return true
+    return (yield* log.read.without?.(id, afterFirstTick) ?? log.read(id)).length > 0
   })
 
   /** Keeps only the marks, which refuse later requests. */

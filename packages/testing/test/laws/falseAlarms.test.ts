@@ -2,6 +2,7 @@
  * Correct runs that a law once rejected. Each test also checks that its run still has the event that caused the alarm.
  */
 import { assert, describe, it } from "@effect/vitest"
+import type { Journal } from "@toolscope/core"
 import { Laws, Simulation } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 
@@ -11,10 +12,22 @@ const inside = (does: "fanout" | "session" | "letsGo", plan: object, more = {}) 
 })
 const strict = { strict: true }
 
+type Events = ReadonlyArray<Journal.Event>
+
 const breaksNoLaw = ({ violations }: { readonly violations: ReadonlyArray<Laws.Violation> }) =>
   Effect.sync(() => assert.deepStrictEqual(violations.map(Laws.show), []))
 const accepted = (scenario: object) => Effect.tap(Simulation.run(scenario as never), breaksNoLaw)
 const acceptedSession = (scenario: object) => Effect.tap(Simulation.runSession(scenario as never), breaksNoLaw)
+
+/** Tries schedules until one reaches the situation. A fixed seed loses it whenever the engine takes one step more. */
+const acceptedWith = (scenario: { readonly schedule: object }, isReached: (events: Events) => boolean) =>
+  Effect.gen(function* () {
+    for (let seed = 0; seed < 300; seed++) {
+      const run = yield* accepted({ ...scenario, schedule: { ...scenario.schedule, seed } })
+      if (isReached(run.events)) return run
+    }
+    return assert.fail("no schedule reaches the situation")
+  })
 
 describe("a probe that finds the change of an earlier child run", () => {
   const gate = { after: 4000, then: "gate" }
@@ -31,19 +44,17 @@ describe("a probe that finds the change of an earlier child run", () => {
     tools: { sets: { contract } },
     plan: { toolscope: 1, plan: { ...inside("fanout", inside("fanout", sets, strict), strict), retry: 2 } },
     questions: { when: "suspend", seed: 10 },
-    schedule: { order: "any", seed: 706295 }
+    schedule: { order: "any" }
   }
-
-  it.effect("tells the truth", () =>
-    Effect.gen(function* () {
-      const { events } = yield* accepted(scenario)
-      assert.isTrue(events.some((event) => event.type === "effect.probed" && event.happened === "yes"))
-    })
+  const probed = acceptedWith(scenario, (events) =>
+    events.some((event) => event.type === "effect.probed" && event.happened === "yes" && event.run === "session.1@2@1")
   )
+
+  it.effect("tells the truth", () => probed)
 
   it.effect("lies if only a later child run has made that change", () =>
     Effect.gen(function* () {
-      const { events, ledger } = yield* accepted(scenario)
+      const { events, ledger } = yield* probed
       const records = ledger.records.filter(({ run, what }) => what !== "committed" || run !== "session.1@1@1")
       const violations = Laws.check(events, { ledger: records, laws: ["G6", "C1"] })
       assert.includeMembers(
@@ -55,7 +66,7 @@ describe("a probe that finds the change of an earlier child run", () => {
 
   it.effect("lies if it denies that change", () =>
     Effect.gen(function* () {
-      const { events, ledger } = yield* accepted(scenario)
+      const { events, ledger } = yield* probed
       const denied = events.map((event) =>
         event.type === "effect.probed" && event.run === "session.1@2@1" ? { ...event, happened: "no" as const } : event
       )
@@ -147,23 +158,18 @@ describe("a handler that was left behind at a suspension still has its session o
     tools: { reads: { contract: "readOnly" }, approved: { contract: { effect: "none" }, approval: "always" } },
     plan: { toolscope: 1, plan: { quorum: 2, of: [agent, asks] }, drain: 0 },
     questions: { when: "suspend", seed: 16 },
-    schedule: { order: "ranked", seed: 21, yields: 30 }
+    schedule: { order: "ranked", yields: 30 }
   }
+  const openedTwice = acceptedWith(scenario, (events) => {
+    const inner = events.filter(({ run, type }) => /^session\.(opened|closed)$/.test(type) && run !== "session")
+    return inner.map(({ type }) => type).join() === "session.opened,session.opened,session.closed,session.closed"
+  })
 
-  it.effect("so the next attempt may open that session a second time", () =>
-    Effect.gen(function* () {
-      const { events } = yield* accepted(scenario)
-      const inner = events.filter(({ run, type }) => /^session\.(opened|closed)$/.test(type) && run !== "session")
-      assert.deepStrictEqual(
-        inner.map(({ type }) => type),
-        ["session.opened", "session.opened", "session.closed", "session.closed"]
-      )
-    })
-  )
+  it.effect("so the next attempt may open that session a second time", () => openedTwice)
 
   it.effect("but G11 rejects the second opening if the handler was not left behind, or if another call opens it", () =>
     Effect.gen(function* () {
-      const { events } = yield* accepted(scenario)
+      const { events } = yield* openedTwice
       const notLeft = events.filter(({ run, type }) => type !== "attempt.leftBehind" || run !== "session.1")
       const byAnother = events.map((event) =>
         event.type === "session.opened" && event.inside?.attempt === 2

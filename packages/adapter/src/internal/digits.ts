@@ -6,7 +6,7 @@ import { ExactJson } from "@toolscope/promise"
 import { type Accepted, acceptedAt } from "./schema.ts"
 
 /**
- * Where to find more about the input of a call. The functions are called only if the input has a long integer, and may throw.
+ * These functions tell more about the input of a call. They are called only if the input has a long integer, and may throw.
  *
  * @since 0.2.0
  */

@@ -45,5 +45,5 @@ export interface Host {
   ) => Effect.Effect<Requests, Log.LogError, Scope.Scope>
 }
 
-/** Where a session is stored, and how it is handed over. */
+/** The log of a session, and the time limit of its handover. */
 export type Place = Omit<Host, "serve">

@@ -2,14 +2,17 @@
  * Everything that a release has stored opens in this version, whole, and repeats no effect.
  */
 import { assert, beforeEach, describe, it } from "@effect/vitest"
+import type { Chat } from "@toolscope/agent"
 import { Runner } from "@toolscope/cluster"
 import { type Log, type Report, Session } from "@toolscope/core"
 import { PostgresLog, SqliteLog } from "@toolscope/durable"
 import * as Promised from "@toolscope/promise"
 import { Format } from "@toolscope/trace"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import { execFileSync } from "node:child_process"
 import { cpSync, mkdtempSync, readFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -19,6 +22,7 @@ import { toolscope } from "../../../cli/test/command.ts"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { recordedVersions, recordOf } from "../../src/checkout.ts"
 import { chat, encryption, Invoice, invoice, order, trip } from "../stored/programs.ts"
+import { answerAfter, reply, service } from "../stored/since-0.2.ts"
 import { ledger } from "../stored/tools.ts"
 
 const tools = join(import.meta.dirname, "../stored/tools.ts")
@@ -33,7 +37,34 @@ const continuesBoth = (log: Log.Log) =>
     assert.deepStrictEqual(ledger, ["pay 900", "mail", "turn 3"])
   })
 
+const continuesSince02 = (log: Chat.Store) =>
+  Effect.gen(function* () {
+    ledger.length = 0
+    assert.deepStrictEqual(yield* reply(log, "code", true), [["paid 2", "paid 20"], "sent"])
+    assert.strictEqual(yield* reply(log, "atomic", false), "undone: car")
+    yield* reply(log, "renewed", false)
+    assert.deepStrictEqual(yield* reply(log, "renewed", true), ["car", "ferry"])
+    assert.deepStrictEqual(ledger.splice(0), ["mail", "undo car #0", "undo car #0.2", "car #0.3", "ferry #0"])
+
+    const built = Latch.makeUnsafe()
+    const chat = yield* service(log, built.await)
+    const stored = yield* Stream.runCollect(
+      Stream.takeUntil(chat.events("service"), (event) => event._tag === "Ended" && event.end === "Suspended")
+    )
+    const textOf = (events: ReadonlyArray<Chat.Event>) =>
+      events.map((event) => (event._tag === "Text" ? event.delta : "")).join("")
+    assert.strictEqual(textOf(stored), "3 messages7 messages")
+    yield* chat.answer("service", stored.find((event) => event._tag === "Asked")!.question, true)
+    const approved = yield* answerAfter(chat, stored.length)
+    assert.strictEqual(textOf(approved), "11 messages")
+    yield* built.open
+    assert.strictEqual(textOf(yield* answerAfter(chat, approved.at(-1)!.cursor)), "13 messages")
+    assert.sameMembers(ledger, ["build #0", "mail"])
+  })
+
 describe.each(recordedVersions())("what %s stored", (version) => {
+  const continuesAll = (log: Chat.Store) =>
+    Effect.andThen(continuesBoth(log), version === "0.1.0" ? Effect.void : continuesSince02(log))
   let at: (file: string) => string
   const read = (file: string) => readFileSync(at(file), "utf8")
   beforeEach(() => {
@@ -43,19 +74,17 @@ describe.each(recordedVersions())("what %s stored", (version) => {
     ledger.length = 0
   })
 
-  it.live("continues a program and a chat from SQLite", () =>
-    Effect.flatMap(SqliteLog.make(at("log.db")), continuesBoth)
-  )
+  it.live("continues programs and chats from SQLite", () => Effect.flatMap(SqliteLog.make(at("log.db")), continuesAll))
 
   it.live("continues them from an encrypted log", () =>
-    Effect.flatMap(SqliteLog.make(at("encrypted.db"), { encryption }), continuesBoth)
+    Effect.flatMap(SqliteLog.make(at("encrypted.db"), { encryption }), continuesAll)
   )
 
   it.live("continues them from PostgreSQL", () =>
     Effect.gen(function* () {
       const url = (yield* Effect.acquireDisposable(Effect.promise(startPostgres))).newDatabase()
       execFileSync("psql", ["-v", "ON_ERROR_STOP=1", "-f", at("postgres.sql"), url])
-      yield* Effect.flatMap(PostgresLog.make(url), continuesBoth)
+      yield* Effect.flatMap(PostgresLog.make(url), continuesAll)
     })
   )
 

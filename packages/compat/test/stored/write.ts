@@ -1,9 +1,9 @@
 /**
  * Writes one file of every stored format into a folder, with the release in the working directory.
  */
-import { Agent } from "@toolscope/agent"
+import { Agent, type Chat } from "@toolscope/agent"
 import { Runner } from "@toolscope/cluster"
-import { type Log, Session } from "@toolscope/core"
+import { Session } from "@toolscope/core"
 import { PostgresLog, SqliteLog } from "@toolscope/durable"
 import { openLog } from "@toolscope/promise"
 import * as Effect from "effect/Effect"
@@ -15,11 +15,12 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { chat, encryption, Invoice, invoice, order, plan, trip } from "./programs.ts"
+import { record } from "./since-0.2.ts"
 
 const at = (file: string) => join(process.argv[2]!, file)
 const anonymise = "UPDATE toolscope_sessions SET host = 'elsewhere', pid = 0"
 
-const fill = (log: Log.Log) =>
+const fill = (log: Chat.Store) =>
   Effect.gen(function* () {
     yield* Effect.flip(Session.run(trip, { id: "trip", log }))
     const [room] = yield* Session.questions(log, "trip")
@@ -28,6 +29,7 @@ const fill = (log: Log.Log) =>
       yield* Agent.send(log, "chat", message)
       yield* Effect.exit(Session.run(chat, { id: "chat", log }))
     }
+    yield* record(log)
   })
 
 await using postgres = await startPostgres()

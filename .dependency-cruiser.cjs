@@ -80,10 +80,11 @@ module.exports = {
       to: { path: "^packages/", pathNot: `^packages/(${[name, ...others].join("|")})/` }
     })),
     {
+      // `internal/shared` is the plumbing between our packages, and no promise to users
       name: "internal-stays-inside",
       severity: "error",
       from: { path: "^packages/([^/]+)/", pathNot: "^packages/proof/" },
-      to: { path: "^packages/[^/]+/src/internal/", pathNot: "^packages/$1/" }
+      to: { path: "^packages/[^/]+/src/internal/(?!shared/)", pathNot: "^packages/$1/" }
     },
     {
       // It is never published, and drives the explorer and the simulation from the inside.

@@ -25,8 +25,11 @@ const specifierOf = ({ exports, name, path }: Package, file: string): string => 
 
 const entryFiles = ({ exports, path }: Package): ReadonlyArray<string> => [
   ...new Set(
-    Object.values(exports)
-      .flatMap((target) => (typeof target === "object" && target !== null ? globSync(join(path, target.types)) : []))
+    Object.entries(exports)
+      .filter(([key]) => !key.startsWith("./internal/"))
+      .flatMap(([, target]) =>
+        typeof target === "object" && target !== null ? globSync(join(path, target.types)) : []
+      )
       .toSorted()
   )
 ]

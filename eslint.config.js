@@ -78,7 +78,13 @@ export default tseslint.config(
           paths: [{ name: "effect", message: "Import the module: effect/Effect. The barrel costs 300 ms at start." }],
           patterns: [
             {
-              group: ["@toolscope/*/internal/*", "@toolscope/*/dist/**", "./**/dist/**", "../**/dist/**"],
+              group: [
+                "@toolscope/*/internal/*",
+                "!@toolscope/*/internal/shared",
+                "@toolscope/*/dist/**",
+                "./**/dist/**",
+                "../**/dist/**"
+              ],
               message: "That is internal to its package."
             }
           ]

@@ -10,7 +10,11 @@ const cannotHold = /^the tool wants a JavaScript number at \/n, which cannot hol
 const read = (schema: unknown, literal: string, isKept: boolean) => {
   const written = `{ "n": ${literal} }`
   const { input, refusal } = exactInput(JSON.parse(written), {
-    schema: () => ({ type: "object", properties: { n: schema }, $defs: { number, loop: { $ref: "#/$defs/loop" } } }),
+    schema: () => ({
+      type: "object",
+      properties: { n: schema },
+      $defs: { number, "Page<a/b>": number, loop: { $ref: "#/$defs/loop" } }
+    }),
     text: () => (isKept ? written : undefined)
   })
   return refusal ?? input.n
@@ -27,6 +31,8 @@ it.each<[schema: unknown, literal: string, withText: unknown, withoutText: unkno
   [number, "9007199254740991", 2 ** 53 - 1, 2 ** 53 - 1],
   [number, "1.5e17", 1.5e17, mayBeRounded],
   [number, "6.02214076e23", 6.02214076e23, 6.02214076e23],
+  [{ $ref: "#/$defs/Page%3Ca~1b%3E" }, id, cannotHold, mayBeRounded],
+  [{ $ref: "#/$defs/Page<a~1b>" }, id, cannotHold, mayBeRounded],
   [{}, id, id, mayBeRounded],
   [{}, round, 1e18, mayBeRounded],
   [{}, `"${round}"`, round, round],

@@ -239,3 +239,12 @@ it.each([
 ])("refuses %o at start", (options, message) => {
   assert.throws(() => new Turns("test()", options as never), TypeError, new RegExp(`^test\\(\\): .*${message}`))
 })
+
+it("gives the value of a retry, even if the attempt before it answers later", async () => {
+  const contracts = { price: "readOnly", slow: "readOnly" } as const
+  const settings = { price: { timeout: 100, retry: 1 } }
+  const turns = new Turns("test", { contracts, settings, drain: 20 }, { isReadAtEnd: true })
+  const price = async () => (currentContext()!.attempt === 1 ? sleep(1_500, "stale") : 42)
+  const [result] = await turnOf(turns, { price, slow: answers(2_000) })
+  assert.strictEqual(result!.value, 42)
+})

@@ -9,8 +9,8 @@
  *
  * @since 0.1.0
  */
-export { contextOf } from "./internal/bridge.ts"
-export { exactIntegers } from "./internal/digits.ts"
+export { contextOf } from "./internal/execute.ts"
+export { exactIntegers } from "./internal/exactIntegers.ts"
 export { ToolCallError } from "./internal/error.ts"
 export { toolscope } from "./internal/toolscope.ts"
 export type {

@@ -110,7 +110,7 @@ for (const [name, generate] of both)
 it("an expiry that cannot be enforced is refused before anybody is asked", async () => {
   const tools = { send: tool({ inputSchema: z.object({}), ...asking, execute: async () => "sent" }) }
   const wrong = await toolscope(tools, { approvalExpires: "soon" as never }).catch(String)
-  assert.include(wrong as string, 'approvalExpires must be a duration such as "10 minutes", got "soon"')
+  assert.include(wrong as string, 'approvalExpires must be a duration such as "10 seconds", got "soon"')
   await using ts = await toolscope(tools, { approvalExpires: 1_000 })
   const { error } = await both[0][1]({ model: modelOf([said("send")]).model, tools: ts.tools })
   assert.include(String(error), "approvalExpires needs the option `toolApproval: ts.toolApproval`")

@@ -520,7 +520,27 @@ it("checks answers with the schema of any library, or with a function", async ()
   await using ts = await toolscope(tools, { contracts: { a: "readOnly", b: "readOnly" } })
   const { model } = modelOf([said("1", "a"), said("2", "b")])
   const { results } = await generate({ model, tools: ts.tools })
-  assert.deepStrictEqual(results, { 1: ["malformed result: no number"], 2: [5] })
+  assert.deepStrictEqual(results, { 1: ["malformed result: no number"], 2: ["seven"] })
+})
+
+it("passes on the fields that an outputSchema would strip", async () => {
+  const page = { rows: [1, 2], nextPage: "p2" }
+  const outputSchema = z.object({ rows: z.array(z.number()) })
+  await using ts = await toolscope({ orders: tool({ inputSchema: nothing, outputSchema, execute: async () => page }) })
+  const { model, shown } = modelOf([said("orders")])
+  assert.deepStrictEqual((await generate({ model, tools: ts.tools })).results, { orders: [page] })
+  assert.deepStrictEqual(shown[1]!.at(-1).content[0].output.value, page)
+})
+
+it.each([
+  [{ resultLimits: { cal: 5 } }, 'unknown limit in resultLimits "cal"'],
+  [{ resultLimits: { call: -5 } }, "resultLimits.call must be a number of characters, got -5"],
+  [{ concurrency: 0 }, "concurrency must be a whole number of at least 1, got 0"],
+  [{ timeout: "soon" }, "timeout must be a duration"],
+  [{ drain: Infinity }, "drain must be finite"],
+  [{ settings: { a: { streams: "yes" } } }, "settings.a.streams must be true or false"]
+])("refuses %j at its start, as the other adapters do", async (options, why) => {
+  assert.include(await toolscope({ a: answers("A") }, options as never).then(() => "accepted", String), why)
 })
 
 it("lists all wrong options at once", async () => {

@@ -2,10 +2,7 @@
  * Runs the attempts of a call that has joined a turn, and turns its report into its result.
  */
 import {
-  composite,
-  contract,
   Judgement,
-  tool,
   type CallReport,
   type Contract,
   type ExecuteContext,
@@ -14,16 +11,9 @@ import {
   type Tool
 } from "@toolscope/promise"
 import { AsyncLocalStorage } from "node:async_hooks"
-import { defined, type Member } from "./conversation.ts"
-import {
-  type CallSettings,
-  type MadeOfTools,
-  type Preset,
-  Reply,
-  type Request,
-  type Result,
-  type Settings
-} from "./types.ts"
+import { anything, Attempts, toTool } from "./bridge.ts"
+import type { Member } from "./conversation.ts"
+import { type CallSettings, type MadeOfTools, Reply, type Request, type Result, type Settings } from "./types.ts"
 import { caveatOf, wordingOf } from "./wording.ts"
 
 /** An attempt whose tool has not ended. */
@@ -32,7 +22,7 @@ interface Live {
   context: ExecuteContext | undefined
 }
 
-const attempts = new AsyncLocalStorage<Live>()
+const running = new AsyncLocalStorage<Live>()
 
 /**
  * Inside a tool: what Toolscope adds to the framework's arguments, such as `commit`, the idempotency key, the number of the attempt, `spend` and
@@ -49,23 +39,12 @@ const attempts = new AsyncLocalStorage<Live>()
  *
  * @since 0.2.0
  */
-export const currentContext = (): ExecuteContext | undefined => attempts.getStore()?.context
+export const currentContext = (): ExecuteContext | undefined => running.getStore()?.context
 
 /** The call whose tool is running the current code. */
 export const currentCall = (): Joined | undefined => {
-  const live = attempts.getStore()
+  const live = running.getStore()
   return live?.context === undefined ? undefined : live.call
-}
-
-/** We assume the worst of a tool without a contract. */
-export const careful: Contract = { effect: "destructive", openWorld: true, asserted: "default" }
-
-export const contractOf = (said: Preset | Contract | MadeOfTools | undefined): Contract | MadeOfTools =>
-  said === undefined ? careful : typeof said === "string" ? contract[said] : said
-
-/** The framework has checked the input, against any schema that it accepts. */
-const anything: StandardSchema<any> = {
-  "~standard": { version: 1, vendor: "toolscope", validate: (value) => ({ value }) }
 }
 
 /** The answer of an attempt, with the schema that checks it. */
@@ -82,25 +61,18 @@ const checked: StandardSchema = {
   }
 }
 
-/** The tool that plans call in place of the framework's. It finds its call by the idempotency key. */
-export const toTool = (
+/** A tool that finds its call by the idempotency key. */
+export const joiningTool = (
   name: string,
   said: Contract | MadeOfTools,
   settings: Settings,
   callOf: (key: string) => Joined
-): Tool => {
-  const { cost, result, retry, timeout, totalTimeout } = settings
-  const common = {
+): Tool =>
+  toTool(said, settings, {
     name,
-    parameters: anything,
     result: checked,
-    ...defined({ cost, retry, timeout, totalTimeout }),
-    execute: (_: unknown, context: ExecuteContext) => callOf(context.idempotencyKey).attempt(context, result)
-  }
-  return "tools" in said
-    ? composite({ ...common, tools: said.tools } as never)
-    : (tool({ ...common, contract: said }) as Tool)
-}
+    execute: (_, context) => callOf(context.idempotencyKey).attempt(context, settings.result)
+  })
 
 /** A call from its arrival to its result. */
 export class Joined implements Member {
@@ -111,8 +83,7 @@ export class Joined implements Member {
   readonly request: Request
   readonly result: Promise<Result>
   given: Result | undefined
-  /** The return value of the latest attempt. */
-  private output: unknown
+  private readonly attempts = new Attempts()
   private readonly resolve: (result: Result) => void
   /** Frameworks keep their configuration and spans in the asynchronous context of a call. */
   private readonly inContext = AsyncLocalStorage.snapshot()
@@ -129,23 +100,15 @@ export class Joined implements Member {
   }
 
   async attempt(context: ExecuteContext, schema: StandardSchema | undefined): Promise<Answer> {
-    const { answerOf, run, settings } = this.request
-    const { signal } = context
-    const stop = new AbortController()
-    const onStop = () => stop.abort(this.reasonOf(signal))
-    if (signal.aborted) onStop()
-    else signal.addEventListener("abort", onStop, { once: true })
+    const { abandon, answerOf, run, settings, signal } = this.request
     const live: Live = { call: this, context }
     let output: unknown
-    this.output = undefined
     try {
-      this.output = output = await this.inContext(() => attempts.run(live, run, stop.signal))
-    } catch (error) {
-      // The tool has stopped because of the signal. That is not an error.
-      throw signal.aborted && error === stop.signal.reason ? signal.reason : error
+      output = await this.attempts.run(context, { ofTurn: [signal, abandon] }, (stop) =>
+        this.inContext(() => running.run(live, run, stop))
+      )
     } finally {
       live.context = undefined
-      signal.removeEventListener("abort", onStop)
     }
     if (!(output instanceof Reply))
       return [answerOf === undefined ? output : answerOf(output), schema ?? settings?.result]
@@ -157,12 +120,13 @@ export class Joined implements Member {
   settle(report: CallReport, questions: ReadonlyArray<Question>): void {
     if (this.given !== undefined) return
     const { leftBehind: isRunning, outcome } = report
+    const { output } = this.attempts
     const judgement = Judgement.of(report)
     const common = { outcome, isRunning, report, stands: false, mayHaveActed: false }
     if (judgement.stands) {
-      return this.give({ ...common, stands: true, value: this.output, message: caveatOf(report, judgement) })
+      return this.give({ ...common, stands: true, value: output, message: caveatOf(report, judgement) })
     }
-    const reply = this.output instanceof Reply ? this.output : undefined
+    const reply = output instanceof Reply ? output : undefined
     if (reply?.kind === "paused" && (outcome === "Suspended" || this.request.keepsPause === true))
       return this.give({ ...common, outcome: "Suspended", reply })
     if (outcome === "Suspended" && report.attempts === 0)
@@ -200,12 +164,6 @@ export class Joined implements Member {
   private give(result: Omit<Result, "id" | "tool">): void {
     this.given = { id: this.id, tool: this.tool, ...result }
     this.resolve(this.given)
-  }
-
-  /** The reason that the framework itself would give, or an `AbortError`, which libraries recognise. */
-  private reasonOf({ reason }: AbortSignal): unknown {
-    const own = [this.request.signal, this.request.abandon].find((signal) => signal?.aborted)
-    return own?.reason ?? Object.assign(new Error(reason.reason, { cause: reason }), { name: "AbortError" })
   }
 }
 

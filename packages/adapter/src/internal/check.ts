@@ -2,92 +2,122 @@
  * Checks the options of an adapter, and lists everything that is wrong.
  */
 import { type Duration, millisOf } from "@toolscope/promise"
-import type { Options } from "./types.ts"
+import { isObject } from "effect/Predicate"
 
-const functions = ["plan", "onReport", "despite", "onEvent"] as const
-const durations = ["drain", "undo", "timeout"] as const
-const known = [
-  "contracts",
-  "settings",
-  ...functions,
-  ...durations,
-  "concurrency",
-  "gather",
-  "resultLimits",
-  "budget",
-  "limits",
-  "loop",
-  "retryRatio"
-]
-const knownSettings = ["timeout", "totalTimeout", "retry", "cost", "result"]
-const presets: ReadonlyArray<unknown> = ["readOnly", "idempotent", "irreversible"]
+/** Says what is wrong with an option or a setting that is given. */
+export type Expect = (name: string, value: unknown) => ReadonlyArray<string>
 
-/** `own` are the further options of the adapter, and `tools` the names of its tools if it knows them. */
-export const check = (
-  where: string,
-  options: Options,
-  own: ReadonlyArray<string>,
-  tools?: ReadonlyArray<string>
-): void => {
-  const all: unknown = options
-  if (!isObject(all)) throw new TypeError(`${where}: options must be an object`)
-  const wrong = [...strange("option", options, [...known, ...own])]
-  const expect = (name: string, value: unknown, isRight: (value: any) => boolean, expected: string): void => {
-    if (value !== undefined && !isRight(value)) wrong.push(`${name} must be ${expected}, got ${shown(value)}`)
+type Rules = Readonly<Record<string, Expect | undefined>>
+
+/** The checks that an adapter adds to the shared ones. An option without a check is known, and checked elsewhere. */
+export interface Own {
+  readonly options: Rules
+  readonly settings: Rules
+  /** The names of all tools, if they are known. */
+  readonly tools?: ReadonlyArray<string> | undefined
+  /** Finds faults that involve several options. Called only if each of them is right. */
+  readonly together?: () => ReadonlyArray<string>
+}
+
+/** Throws a `TypeError` that begins with `where`. */
+export const check = (where: string, options: unknown, own: Own): void => {
+  if (!isObject(options)) throw new TypeError(`${where}: options must be an object`)
+  const rules = {
+    contracts: byTool(own.tools, expectContract),
+    settings: byTool(own.tools, (name, value) => {
+      const what = `setting of ${name.slice("settings.".length)}`
+      return expectFields(what, { ...sharedSettings, ...own.settings })(name, value)
+    }),
+    ...sharedOptions,
+    ...own.options
   }
-  const entriesOf = (part: "contracts" | "settings") => {
-    const given: unknown = options[part]
-    expect(part, given, isObject, "an object with the names of tools as keys")
-    if (isObject(given) && tools !== undefined) wrong.push(...strange(`tool in ${part}`, given, tools))
-    return isObject(given) ? Object.entries(given) : []
-  }
-  for (const [name, contract] of entriesOf("contracts")) {
-    const expected = `${presets.map(shown).join(", ")} or a contract`
-    expect(`contracts.${name}`, contract, (u) => presets.includes(u) || isObject(u), expected)
-    if (isObject(contract) && "tools" in contract && Object.keys(contract).length > 1)
-      wrong.push(`contracts.${name} lists tools, so its contract follows from theirs: remove its other fields`)
-  }
-  for (const [name, settings] of entriesOf("settings")) {
-    expect(`settings.${name}`, settings, isObject, "an object")
-    if (!isObject(settings)) continue
-    wrong.push(...strange(`setting of ${name}`, settings, knownSettings))
-    for (const key of ["timeout", "totalTimeout"])
-      expect(`settings.${name}.${key}`, settings[key], isDuration, duration)
-    expect(`settings.${name}.retry`, settings["retry"], isAtLeast(0), "a whole number of at least 0")
-    expect(
-      `settings.${name}.result`,
-      settings["result"],
-      (u) => "~standard" in Object(u),
-      "a Standard Schema, such as one of zod"
-    )
-  }
-  for (const name of functions) expect(name, options[name], (u) => typeof u === "function", "a function")
-  for (const name of durations) expect(name, options[name], isDuration, duration)
-  for (const name of ["drain", "undo"] as const)
-    expect(name, options[name], (u) => !isDuration(u) || millisOf(u) !== Infinity, "finite")
-  expect("concurrency", options.concurrency, isAtLeast(1), "a whole number of at least 1")
-  expect("gather", options.gather, (u) => isAtLeast(0)(u) && u <= 60_000, "a number of milliseconds from 0 to 60,000")
-  const limits: unknown = options.resultLimits
-  expect("resultLimits", limits, isObject, "an object")
-  if (isObject(limits)) {
-    wrong.push(...strange("limit in resultLimits", limits, ["call", "turn"]))
-    for (const [name, limit] of Object.entries(limits))
-      expect(`resultLimits.${name}`, limit, (u) => u === Infinity || isAtLeast(1)(u), "a number of characters")
-  }
+  const alone = wrongIn("option", "", options, rules)
+  const wrong = alone.length > 0 ? alone : (own.together?.() ?? [])
   if (wrong.length > 0) throw new TypeError(`${where}: ${wrong.join("; ")}`)
 }
 
-const duration = 'a duration such as "10 seconds"'
-const isDuration = (u: Duration): boolean => millisOf(u) !== undefined
-
-const isAtLeast = (least: number) => (u: unknown) => Number.isSafeInteger(u) && (u as number) >= least
-
-const isObject = (u: unknown): u is Record<string, unknown> => typeof u === "object" && u !== null && !Array.isArray(u)
+export const expecting =
+  (expected: string, isRight: (value: any) => boolean): Expect =>
+  (name, value) =>
+    isRight(value) ? [] : [`${name} must be ${expected}, got ${shown(value)}`]
 
 const shown = (u: unknown): string =>
   typeof u === "string" ? JSON.stringify(u) : isObject(u) ? "an object" : String(u)
+
+const wrongIn = (what: string, prefix: string, given: object, rules: Rules): ReadonlyArray<string> => [
+  ...strange(what, given, Object.keys(rules)),
+  ...Object.entries(rules).flatMap(([key, expect]) => {
+    const value: unknown = Reflect.get(given, key)
+    return value === undefined ? [] : (expect?.(prefix + key, value) ?? [])
+  })
+]
 
 const strange = (what: string, given: object, known: ReadonlyArray<string>): ReadonlyArray<string> =>
   Object.keys(given)
     .filter((key) => !known.includes(key))
     .map((key) => `unknown ${what} ${JSON.stringify(key)}; known are ${known.join(", ")}`)
+
+const expectFields =
+  (what: string, rules: Rules): Expect =>
+  (name, value) =>
+    isObject(value) ? wrongIn(what, `${name}.`, value, rules) : expecting("an object", isObject)(name, value)
+
+const byTool =
+  (tools: Own["tools"], expect: Expect): Expect =>
+  (name, value) => {
+    if (!isObject(value)) return expecting("an object with the names of tools as keys", isObject)(name, value)
+    const rules = Object.fromEntries((tools ?? Object.keys(value)).map((tool) => [tool, expect]))
+    // a tool may be named `constructor`
+    return wrongIn(`tool in ${name}`, `${name}.`, Object.assign(Object.create(null), value), rules)
+  }
+
+const presets: ReadonlyArray<unknown> = ["readOnly", "idempotent", "irreversible"]
+
+const expectContract: Expect = (name, value) => {
+  if (!isObject(value))
+    return expecting(`${presets.map(shown).join(", ")} or a contract`, (u) => presets.includes(u))(name, value)
+  return "tools" in value && Object.keys(value).length > 1
+    ? [`${name} lists tools, so its contract follows from theirs: remove its other fields`]
+    : []
+}
+
+export const expectFunction: Expect = expecting("a function", (u) => typeof u === "function")
+
+export const expectDuration: Expect = expecting(
+  'a duration such as "10 seconds"',
+  (u: Duration) => millisOf(u) !== undefined
+)
+
+const expectFinite: Expect = (name, value) => [
+  ...expectDuration(name, value),
+  ...expecting("finite", (u: Duration) => millisOf(u) !== Infinity)(name, value)
+]
+
+const expectAtLeast = (least: number): Expect =>
+  expecting(`a whole number of at least ${least}`, (u) => Number.isSafeInteger(u) && u >= least)
+
+const expectCharacters: Expect = expecting("a number of characters", (u) => typeof u === "number" && u >= 1)
+
+const sharedSettings: Rules = {
+  timeout: expectDuration,
+  totalTimeout: expectDuration,
+  retry: expectAtLeast(0),
+  cost: undefined
+}
+
+const sharedOptions: Rules = {
+  plan: expectFunction,
+  onReport: expectFunction,
+  despite: expectFunction,
+  onEvent: expectFunction,
+  drain: expectFinite,
+  undo: expectFinite,
+  timeout: expectDuration,
+  concurrency: expectAtLeast(1),
+  gather: expecting("a number of milliseconds from 0 to 60,000", (u) => typeof u === "number" && u >= 0 && u <= 60_000),
+  resultLimits: expectFields("limit in resultLimits", { call: expectCharacters, turn: expectCharacters }),
+  budget: undefined,
+  limits: undefined,
+  loop: undefined,
+  retryRatio: undefined
+}

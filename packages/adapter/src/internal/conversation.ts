@@ -8,6 +8,7 @@ import {
   all,
   call,
   Judgement,
+  openSession,
   settled,
   SessionError,
   type CallReport,
@@ -17,6 +18,7 @@ import {
   type Question,
   type Report,
   type Session,
+  type SessionOptions,
   type Tool
 } from "@toolscope/promise"
 import { jsonOf } from "./json.ts"
@@ -175,6 +177,22 @@ export class Conversation {
       this.running.byPath.get(call.id)?.settle(call, questions)
     }
   }
+}
+
+/** A conversation with the session that runs its turns. */
+export interface Opened {
+  readonly session: Session
+  readonly conversation: Conversation
+}
+
+/** Every adapter opens the session of a conversation here. The caller closes it. */
+export const openConversation = async (
+  ofSession: SessionOptions,
+  toolOf: (name: string) => Tool,
+  ofTurn: TurnOptions
+): Promise<Opened> => {
+  const session = await openSession(ofSession)
+  return { session, conversation: new Conversation(session, toolOf, ofTurn) }
 }
 
 /** Finds the calls in the plan, by their paths. Each may appear only once, because each has one result. */

@@ -79,7 +79,7 @@ const formOf = (integer: bigint, isQuoted: boolean, accepted: Accepted): string 
   return isQuoted ? String(integer) : (ExactJson.toJson(integer) as string | number)
 }
 
-const isLongText = (leaf: unknown): leaf is string =>
+export const isLongText = (leaf: unknown): leaf is string =>
   typeof leaf === "string" && /^-?[1-9]\d{15,308}$/.test(leaf) && !Number.isSafeInteger(Number(leaf))
 
 const isLongNumber = (leaf: unknown): leaf is number => Number.isInteger(leaf) && !Number.isSafeInteger(leaf)
@@ -92,8 +92,8 @@ const quietly = (get: () => unknown): unknown => {
   }
 }
 
-const mayBeRounded = (places: ReadonlyArray<string>): string =>
+export const mayBeRounded = (places: ReadonlyArray<string>): string =>
   `the number at ${places.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call`
 
-const cannotHold = (places: ReadonlyArray<string>): string =>
+export const cannotHold = (places: ReadonlyArray<string>): string =>
   `the tool wants a JavaScript number at ${places.slice(0, 5).join(", ")}, which cannot hold this integer exactly`

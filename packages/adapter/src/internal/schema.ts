@@ -2,6 +2,7 @@
  * Reads from a JSON Schema whether a place of the input may hold text or a number. What it does not understand allows both: the framework checks the input.
  */
 import type { ExactJson } from "@toolscope/promise"
+import { parseUriFragment, unescapeToken } from "effect/JsonPointer"
 
 export interface Accepted {
   readonly text: boolean
@@ -56,10 +57,9 @@ const partOf = (schema: any, key: string | number): unknown => {
   return schema.patternProperties === undefined ? schema.additionalProperties : true
 }
 
-const targetOf = (root: unknown, ref: unknown): unknown =>
-  typeof ref === "string" && ref.startsWith("#")
-    ? ref
-        .split("/")
-        .slice(1)
-        .reduce<any>((at, key) => at?.[key.replaceAll("~1", "/").replaceAll("~0", "~")], root)
-    : undefined
+const targetOf = (root: unknown, ref: unknown): unknown => {
+  if (typeof ref !== "string" || !/^#(\/|$)/.test(ref)) return undefined
+  // many generators do not escape names such as `Page<Order>`
+  const path = parseUriFragment(ref) ?? ref.split("/").slice(1).map(unescapeToken)
+  return path.reduce<any>((at, key) => at?.[key], root)
+}

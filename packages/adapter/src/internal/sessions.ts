@@ -7,12 +7,12 @@
  * | counts a budget, retries or failures | by `end`, when the object of its conversation is collected, or when 10,000 newer ones are idle |
  * | holds nothing else | at once |
  */
-import { openSession, type Session, type SessionOptions } from "@toolscope/promise"
-import type { Conversation } from "./conversation.ts"
+import type { SessionOptions } from "@toolscope/promise"
+import type { Opened } from "./conversation.ts"
 
 /** An open session. */
 export interface Held {
-  readonly opened: Promise<{ readonly session: Session; readonly conversation: Conversation }>
+  readonly opened: Promise<Opened>
   /** The user's last message. */
   prompt: unknown
 }
@@ -33,13 +33,11 @@ export class Sessions {
   private readonly idle = new Set<Entry>()
   private readonly collected = new FinalizationRegistry<string>((name) => this.end(name))
   private readonly watched = new WeakSet<object>()
-  private readonly options: SessionOptions
-  private readonly begin: (session: Session) => Conversation
+  private readonly open: () => Promise<Opened>
   private readonly counts: boolean
 
-  constructor(options: SessionOptions, begin: (session: Session) => Conversation) {
-    this.options = options
-    this.begin = begin
+  constructor(options: SessionOptions, open: () => Promise<Opened>) {
+    this.open = open
     this.counts = options.budget !== undefined || options.retryRatio !== undefined || options.loop !== Infinity
   }
 
@@ -82,11 +80,6 @@ export class Sessions {
       branches.set(branch, entry)
     }
     return entry
-  }
-
-  private async open(): Held["opened"] {
-    const session = await openSession(this.options)
-    return { session, conversation: this.begin(session) }
   }
 
   private release(entry: Entry): void {

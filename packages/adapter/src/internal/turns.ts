@@ -2,9 +2,10 @@
  * `Turns`: calls join a turn, the turn runs as one fan-out in the session of its conversation, and every call gets one result.
  */
 import { checkSessionOptions, type Contract, Excerpt, type Tool } from "@toolscope/promise"
-import { contractOf, currentCall, Joined, toTool } from "./attempt.ts"
-import { check } from "./check.ts"
-import { Conversation, defined, type TurnState } from "./conversation.ts"
+import { currentCall, Joined, joiningTool } from "./attempt.ts"
+import { contractOf } from "./bridge.ts"
+import { check, expecting } from "./check.ts"
+import { defined, openConversation, type TurnState } from "./conversation.ts"
 import { Gather } from "./gather.ts"
 import { earlierResult, isKnown, onceKeyOf, remember } from "./once.ts"
 import { Room, shorten } from "./room.ts"
@@ -27,6 +28,8 @@ export interface Framework {
   /** Changes the contract of a tool, for example to keep an order that the framework promises. */
   readonly contractOf?: (contract: Contract, isStated: boolean) => Contract
 }
+
+const expectSchema = expecting("a Standard Schema, such as one of zod", (u) => "~standard" in Object(u))
 
 /** A turn that collects its calls. */
 interface Gathering {
@@ -70,7 +73,8 @@ export class Turns {
   private readonly rooms = new WeakMap<Request, Room>()
 
   constructor(where: string, options: Options = {}, framework: Framework = {}) {
-    check(where, options, framework.options ?? [], framework.tools)
+    const further = Object.fromEntries((framework.options ?? []).map((name) => [name, undefined]))
+    check(where, options, { options: further, settings: { result: expectSchema }, tools: framework.tools })
     this.options = options
     this.framework = framework
     const { budget, limits, loop = Infinity, onEvent, retryRatio } = options
@@ -83,7 +87,7 @@ export class Turns {
     }
     const { concurrency = Number.MAX_SAFE_INTEGER, timeout = Infinity } = options
     const ofTurn = { ...options, concurrency, timeout }
-    this.sessions = new Sessions(ofSession, (session) => new Conversation(session, (name) => this.toolOf(name), ofTurn))
+    this.sessions = new Sessions(ofSession, () => openConversation(ofSession, (name) => this.toolOf(name), ofTurn))
     this.gather = new Gather({
       patience: (missing) =>
         missing === 0 ? 0 : (options.gather ?? (missing !== undefined && options.plan !== undefined ? 100 : 0)),
@@ -214,7 +218,7 @@ export class Turns {
       const said = name === Excerpt.toolName ? "readOnly" : own(this.options.contracts, name)
       const stated = contractOf(said)
       const contract = "tools" in stated ? stated : (this.framework.contractOf?.(stated, said !== undefined) ?? stated)
-      made = toTool(name, contract, own(this.options.settings, name) ?? {}, (key) => this.byKey.get(key)!)
+      made = joiningTool(name, contract, own(this.options.settings, name) ?? {}, (key) => this.byKey.get(key)!)
       this.tools.set(name, made)
     }
     return made

@@ -1,7 +1,7 @@
 /**
  * A call that waits for its result, from the moment in which the AI SDK runs its `execute`.
  */
-import { caveatOf, wordingOf } from "@toolscope/adapter"
+import { Attempts, caveatOf, wordingOf } from "@toolscope/adapter/internal/shared/portable"
 import {
   type CallReport,
   type ExecuteContext,
@@ -45,8 +45,7 @@ export class Arrival {
   /** Aborted when the AI SDK gives up only this call, because of a timeout of its tool. */
   readonly alone = new AbortController()
   readonly result: Promise<Result>
-  /** The checked answer of its latest attempt. */
-  value: unknown
+  readonly attempts = new Attempts()
   given: Result | undefined
   private readonly reading: Reading
   private resolve!: (result: Result) => void
@@ -88,7 +87,7 @@ export class Arrival {
     if (judgement.stands) {
       const caveat = caveatOf(report, judgement)
       if (caveat !== undefined) this.reading.warn(this.id, caveat)
-      this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : this.value, report })
+      this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : this.attempts.output, report })
       return
     }
     const message = wordingOf(report, questions)

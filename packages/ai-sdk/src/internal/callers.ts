@@ -3,7 +3,7 @@
  * call. The bound tool joins its turn like any other, and the calls that it makes run as a part of its own call.
  */
 import { experimental_toolCaller as toolCaller, type ToolSet } from "ai"
-import type { Definition } from "./bridge.ts"
+import type { Definition } from "./execute.ts"
 import type { Around } from "./scope.ts"
 
 /** How a tool calls others: in this process, or at its provider. */

@@ -5,7 +5,7 @@
 import type { StandardResult, StandardSchema, Tool } from "@toolscope/promise"
 import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions } from "ai"
 import { Arrival } from "./arrival.ts"
-import { contractOf, type Definition, issuesOf, toTool } from "./bridge.ts"
+import { contractOf, type Definition, issuesOf, toTool } from "./execute.ts"
 import { limitOf } from "./expiry.ts"
 import type { Reading } from "./reading.ts"
 import type { Around } from "./scope.ts"

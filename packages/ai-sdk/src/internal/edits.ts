@@ -1,12 +1,12 @@
 /**
  * Applies the `params` in the response to an approval. The AI SDK ignores that field, and would run the call as the model wrote it.
  */
-import { jsonOf } from "@toolscope/adapter"
+import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import { checkAnswer, ExactJson, type Json, maskSecrets, type Question } from "@toolscope/promise"
 import { asSchema } from "ai"
 import type { Approval } from "./approvals.ts"
 import type { Arrival } from "./arrival.ts"
-import { issuesOf } from "./bridge.ts"
+import { issuesOf } from "./execute.ts"
 import type { Options } from "./types.ts"
 
 /** Gives the call its edited input. Returns why it must not start, if the edit cannot be applied. Never rejects. */

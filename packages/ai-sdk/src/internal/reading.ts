@@ -4,7 +4,7 @@
  * The model never reads more than `resultLimits`, and gets a tool for the rest. If a call was stopped and answered all the same, the model reads
  * both.
  */
-import { hasJson, notShown, readingOn, resultJson, Room } from "@toolscope/adapter"
+import { hasJson, notShown, readingOn, resultJson, Room } from "@toolscope/adapter/internal/shared/portable"
 import { Excerpt } from "@toolscope/promise"
 import { jsonSchema, type Tool, tool, type ToolExecutionOptions, type ToolSet } from "ai"
 

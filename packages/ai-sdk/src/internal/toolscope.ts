@@ -2,23 +2,23 @@
  * `toolscope`: returns the same tools, whose `execute` now joins the other calls of its turn.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { Gather, jsonOf, nobody } from "@toolscope/adapter"
-import { Excerpt, openSession, type Contract, type Tool } from "@toolscope/promise"
+import { Gather, jsonOf, nobody, openConversation, type TurnOptions } from "@toolscope/adapter/internal/shared/portable"
+import { Excerpt, type Contract, type SessionOptions, type Tool } from "@toolscope/promise"
 import type { FlexibleSchema, ToolExecutionOptions, ToolSet } from "ai"
 import { approvalsIn, asksByContract } from "./approvals.ts"
 import { ApproveFirst } from "./approveFirst.ts"
 import { Arrival, type Requested } from "./arrival.ts"
-import { contractOf, derivedContract, isStreaming, toTool, type Definition } from "./bridge.ts"
+import { contractOf, derivedContract, isStreaming, toTool, type Definition } from "./execute.ts"
 import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
 import { runCodeName, runCodeOf } from "./code.ts"
-import { Digits } from "./digits.ts"
+import { Digits } from "./exactIntegers.ts"
 import { asking, limitOf, needsToolApproval } from "./expiry.ts"
 import { Order } from "./order.ts"
 import { Reading } from "./reading.ts"
 import { makeAround } from "./scope.ts"
 import { streamed } from "./stream.ts"
-import { Turns } from "./turns.ts"
+import { ClaimingTurns } from "./claimingTurns.ts"
 import type { Code, CodeTools, Options, Toolscope } from "./types.ts"
 
 const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent", "onQuestion"] as const
@@ -92,13 +92,15 @@ export const toolscope: {
   const given = Object.fromEntries(
     ofSession.flatMap((key) => (options[key] === undefined ? [] : [[key, options[key]]]))
   )
-  const session = await openSession({
+  const sessionOptions: SessionOptions = {
     tools: [...bridged.values()],
     // a suspended turn could never continue, and would keep the effects of an unfinished `atomic`
     onQuestion: ({ id }, { deny }) => deny(id, { reason: nobody }),
     ...given
-  })
-  const turns = new Turns(session, bridged, byKey, options)
+  }
+  const opened = await openConversation(sessionOptions, (name) => bridged.get(name)!, options as TurnOptions)
+  const { session } = opened
+  const turns = new ClaimingTurns(opened, byKey, options)
   const order = new Order(contracts, options.limits?.resources ?? {}, jsonOf)
   const approveFirst = options.approveFirst === true ? new ApproveFirst(contracts) : undefined
   // The AI SDK passes all calls of a turn the same array of messages, and announces each through `onInputAvailable`.

@@ -5,15 +5,9 @@
  * number when the tool's schema checks it, because the schema may turn it into something else. But we refuse the call only when it would run: the AI SDK
  * also checks stored messages with that schema, and they must stay valid.
  */
-import { jsonOf } from "@toolscope/adapter"
+import { cannotHold, isLongText, jsonOf, mayBeRounded } from "@toolscope/adapter/internal/shared/portable"
 import { ExactJson } from "@toolscope/promise"
 import { asSchema, type FlexibleSchema, jsonSchema, type LanguageModelMiddleware, type Schema } from "ai"
-
-const mayBeRounded = (pointers: ReadonlyArray<string>): string =>
-  `the number at ${pointers.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call`
-
-const isLongText = (leaf: unknown): leaf is string =>
-  typeof leaf === "string" && /^-?[1-9]\d{15,308}$/.test(leaf) && !Number.isSafeInteger(Number(leaf))
 
 /** Lets a model pass 10^18 to a tool that wants a number. */
 const unquoted = (input: unknown): unknown =>
@@ -46,9 +40,6 @@ const roundedBy = (input: unknown, output: unknown): ReadonlyArray<string> => {
     (leaf) => isLongText(leaf) && ExactJson.toNumber(BigInt(leaf)) === undefined && isInOutput(Number(leaf))
   )
 }
-
-const cannotHold = (pointers: ReadonlyArray<string>): string =>
-  `the tool wants a JavaScript number at ${pointers.slice(0, 5).join(", ")}, which cannot hold this integer exactly`
 
 /** Without this hint, a model would go back and forth between a number and a string. */
 const explained = (error: Error, input: unknown) => {

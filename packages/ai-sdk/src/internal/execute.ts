@@ -1,19 +1,16 @@
 /**
- * Turns a tool of the AI SDK into one that plans can call. A stop aborts the signal of its `execute`, and its `outputSchema` checks the
- * answer.
+ * Runs the `execute` of an AI SDK tool as an attempt. A stop aborts its signal, and its `outputSchema` checks the answer. The AI SDK and the model get
+ * the answer itself, whatever that schema would strip or transform.
  */
-import {
-  composite,
-  contract,
-  tool,
-  type Contract,
-  type ExecuteContext,
-  type StandardIssue,
-  type StandardResult,
-  type StandardSchema,
-  type StopReason,
-  type Tool,
-  type ToolOptions
+import { careful, contractOf as stated, toTool as bridge } from "@toolscope/adapter/internal/shared/portable"
+import type {
+  Contract,
+  ExecuteContext,
+  StandardIssue,
+  StandardResult,
+  StandardSchema,
+  Tool,
+  ToolOptions
 } from "@toolscope/promise"
 import { asSchema, type FlexibleSchema, type ToolExecutionOptions } from "ai"
 import type { Arrival, Inside } from "./arrival.ts"
@@ -26,16 +23,13 @@ export interface Definition {
   readonly execute: (input: any, options: ToolExecutionOptions<any>) => unknown
 }
 
-/** The contract of a tool that has none: we assume the worst. */
-const careful: Contract = { effect: "destructive", openWorld: true, asserted: "default" }
 /** A tool that only calls others changes nothing itself. */
 const calling: Contract = { ...careful, commit: "marked" }
 
 export const contractOf = (
   said: Preset | Contract | MadeOfTools | undefined,
   isCaller: boolean
-): Contract | MadeOfTools =>
-  said === undefined ? (isCaller ? calling : careful) : typeof said === "string" ? contract[said] : said
+): Contract | MadeOfTools => (said === undefined && isCaller ? calling : stated(said))
 
 /** The contract that a tool made of tools gets from the core. The type of a promise tool hides it. */
 export const derivedContract = (made: Tool): Contract => (made as Tool & { readonly contract: Contract }).contract
@@ -64,16 +58,6 @@ const key = Symbol("@toolscope/ai-sdk/context")
 export const contextOf = (options: ToolExecutionOptions<any>): ExecuteContext | undefined =>
   (options as { readonly [key]?: ExecuteContext })[key]
 
-class Answer {
-  readonly arrival: Arrival
-  readonly value: unknown
-
-  constructor(arrival: Arrival, value: unknown) {
-    this.arrival = arrival
-    this.value = value
-  }
-}
-
 /** The AI SDK's own handling of a direct call, and the JSON Schema from which a model learns the type of the result. */
 interface InProgram extends Pick<ToolOptions<string, StandardSchema>, "approval" | "approvalExpires" | "parameters"> {
   readonly output: object
@@ -90,67 +74,29 @@ export const toTool = (
     readonly around: <A>(inside: Inside, run: () => A) => A
   }
 ): Tool => {
-  const { cost, retry, timeout, totalTimeout } = options.settings
   const { output, ...checks } = options.inProgram ?? {}
-  const common = {
+  return bridge(options.contract, options.settings, {
     name,
     ...(typeof definition.description === "string" ? { description: definition.description } : {}),
-    parameters: anything,
     ...checks,
     result: outputOf(definition.outputSchema, output),
-    ...(timeout === undefined ? {} : { timeout }),
-    ...(totalTimeout === undefined ? {} : { totalTimeout }),
-    ...(retry === undefined ? {} : { retry }),
-    ...(cost === undefined ? {} : { cost }),
-    execute: (params: unknown, context: ExecuteContext) => {
+    execute: (params, context) => {
       const arrival = options.arrivalOf(context.idempotencyKey, params)
       return options.around({ arrival, context }, () => attempt(arrival, context))
     }
-  }
-  const said = options.contract
-  return "tools" in said ? composite({ ...common, tools: said.tools } as never) : tool({ ...common, contract: said })
+  })
 }
 
-/** The AI SDK has checked the input. */
-const anything: StandardSchema<any> = {
-  "~standard": { version: 1, vendor: "toolscope", validate: (value) => ({ value }) }
-}
-
-const attempt = async (arrival: Arrival, context: ExecuteContext): Promise<Answer> => {
+const attempt = (arrival: Arrival, context: ExecuteContext): Promise<unknown> => {
   const { options } = arrival
-  const stopped = new AbortController()
-  const onStop = () => {
-    // The reason that the AI SDK itself would give, or an AbortError, which libraries recognise.
-    stopped.abort(options.abortSignal?.aborted === true ? options.abortSignal.reason : asError(context.signal.reason))
-  }
-  const onAlone = () => {
-    stopped.abort(arrival.alone.signal.reason)
-  }
   // only a call with a signal can be given up alone, and making a signal takes microseconds
   const alone = options.abortSignal === undefined ? undefined : arrival.alone.signal
-  if (context.signal.aborted) onStop()
-  else if (alone?.aborted === true) onAlone()
-  context.signal.addEventListener("abort", onStop, { once: true })
-  alone?.addEventListener("abort", onAlone, { once: true })
-  try {
-    const given = { ...options, abortSignal: stopped.signal, [key]: context }
+  return arrival.attempts.run(context, { ofTurn: [options.abortSignal], alone }, async (abortSignal) => {
+    const given = { ...options, abortSignal, [key]: context }
     const answer = arrival.execute(arrival.input, given)
-    return new Answer(
-      arrival,
-      isIterable(answer) ? await lastOf(answer, arrival, stopped.signal, context) : await answer
-    )
-  } catch (error) {
-    // The tool has stopped because of the signal. That is not an error.
-    if (context.signal.aborted && error === stopped.signal.reason) throw context.signal.reason
-    throw error
-  } finally {
-    context.signal.removeEventListener("abort", onStop)
-    alone?.removeEventListener("abort", onAlone)
-  }
+    return isIterable(answer) ? await lastOf(answer, arrival, abortSignal, context) : await answer
+  })
 }
-
-const asError = (reason: StopReason): Error =>
-  Object.assign(new Error(reason.reason, { cause: reason }), { name: "AbortError" })
 
 const isIterable = (u: unknown): u is AsyncIterable<unknown> =>
   typeof u === "object" &&
@@ -184,17 +130,15 @@ export const isStreaming = (execute: Definition["execute"]): boolean => {
   return typeof prototype === "object" && prototype !== null && Symbol.asyncIterator in prototype
 }
 
-/** Checks the value inside an {@link Answer}. */
+/** Plans and undos get the checked value. A program, for which `json` declares the type, gets the answer itself, as a model does. */
 const outputOf = (output: FlexibleSchema | undefined, json: object | undefined): StandardSchema => ({
   "~standard": {
     ...(json === undefined ? {} : { jsonSchema: { input: () => json, output: () => json } }),
     version: 1,
     vendor: "toolscope",
-    validate: async (u): Promise<StandardResult<unknown>> => {
-      const { arrival, value } = u as Answer
+    validate: async (value): Promise<StandardResult<unknown>> => {
       const checked = output === undefined ? { value } : await checkedBy(output, value)
-      if (checked.issues === undefined) arrival.value = checked.value
-      return checked
+      return checked.issues === undefined && json !== undefined ? { value } : checked
     }
   }
 })

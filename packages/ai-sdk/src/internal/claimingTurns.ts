@@ -1,8 +1,8 @@
 /**
  * Runs turns in the conversation, after their approvals have been claimed. No call stays without a result.
  */
-import { Conversation, jsonOf, refusalOf, type TurnOptions } from "@toolscope/adapter"
-import type { CallReport, ExecuteContext, Report, Session, Tool } from "@toolscope/promise"
+import { jsonOf, type Opened, refusalOf } from "@toolscope/adapter/internal/shared/portable"
+import type { CallReport, ExecuteContext, Report, Session } from "@toolscope/promise"
 import type { ModelMessage } from "ai"
 import { type Approval, approvalsIn, claimHere, giveBack, hold, remember, remembered, takeHeld } from "./approvals.ts"
 import type { Arrival, Inside } from "./arrival.ts"
@@ -29,9 +29,9 @@ interface State {
   report: Report | undefined
 }
 
-export class Turns {
+export class ClaimingTurns {
   private readonly session: Session
-  private readonly conversation: Conversation
+  private readonly conversation: Opened["conversation"]
   private readonly options: Options<any>
   private readonly byKey: Map<string, Arrival>
   private readonly open = new Set<Promise<void>>()
@@ -42,9 +42,9 @@ export class Turns {
   /** The messages of the last turn, and how many of them the user wrote. */
   private heard: { readonly messages: object; readonly count: number } | undefined
 
-  constructor(session: Session, tools: ReadonlyMap<string, Tool>, byKey: Map<string, Arrival>, options: Options<any>) {
+  constructor({ conversation, session }: Opened, byKey: Map<string, Arrival>, options: Options<any>) {
     this.session = session
-    this.conversation = new Conversation(session, (name) => tools.get(name)!, options as TurnOptions)
+    this.conversation = conversation
     this.byKey = byKey
     this.options = options
   }

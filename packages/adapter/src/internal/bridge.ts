@@ -1,0 +1,88 @@
+/**
+ * Connects a call that waits in a framework to a tool that plans can call.
+ */
+import {
+  composite,
+  contract,
+  tool,
+  type Contract,
+  type ExecuteContext,
+  type StandardSchema,
+  type StopReason,
+  type Tool,
+  type ToolOptions
+} from "@toolscope/promise"
+import { defined } from "./conversation.ts"
+import type { MadeOfTools, Preset, Settings } from "./types.ts"
+
+/** We assume the worst of a tool without a contract. */
+export const careful = { effect: "destructive", openWorld: true, asserted: "default" } as const
+
+export const contractOf = (said: Preset | Contract | MadeOfTools | undefined): Contract | MadeOfTools =>
+  said === undefined ? careful : typeof said === "string" ? contract[said] : said
+
+/** The framework has checked the input, against any schema that it accepts. */
+export const anything: StandardSchema<any> = {
+  "~standard": { version: 1, vendor: "toolscope", validate: (value) => ({ value }) }
+}
+
+type Parts = Omit<ToolOptions<string, StandardSchema>, "contract"> & {
+  readonly result: StandardSchema
+  readonly execute: (params: unknown, context: ExecuteContext) => Promise<unknown>
+}
+
+/** The tool that plans call in place of the framework's. */
+export const toTool = (
+  said: Contract | MadeOfTools,
+  { cost, retry, timeout, totalTimeout }: Settings,
+  parts: Parts
+): Tool => {
+  const common = { parameters: anything, ...defined({ cost, retry, timeout, totalTimeout }), ...parts }
+  return "tools" in said ? composite({ ...common, tools: said.tools } as never) : tool({ ...common, contract: said })
+}
+
+/** The signals that the framework has for a call. */
+interface Signals {
+  /** These stop the whole turn. If one has aborted, the tool gets its reason, as it would from the framework. */
+  readonly ofTurn: ReadonlyArray<AbortSignal | undefined>
+  /** Aborts the tool's signal without a stop, so the tool decides how its call ends. */
+  readonly alone?: AbortSignal | undefined
+}
+
+/** The attempts of one call. */
+export class Attempts {
+  /** The return value of the latest attempt. An earlier attempt that answers late does not replace it. */
+  output: unknown
+  private count = 0
+
+  async run(
+    { signal }: ExecuteContext,
+    { alone, ofTurn }: Signals,
+    execute: (signal: AbortSignal) => Promise<unknown>
+  ): Promise<unknown> {
+    const number = ++this.count
+    this.output = undefined
+    const stop = new AbortController()
+    const onStop = () => stop.abort(ofTurn.find((own) => own?.aborted)?.reason ?? abortError(signal.reason))
+    const onAlone = () => stop.abort(alone!.reason)
+    if (signal.aborted) onStop()
+    else if (alone?.aborted === true) onAlone()
+    signal.addEventListener("abort", onStop, { once: true })
+    alone?.addEventListener("abort", onAlone, { once: true })
+    try {
+      const output = await execute(stop.signal)
+      if (number === this.count) this.output = output
+      return output
+    } catch (error) {
+      // The tool has stopped because of the signal. That is not an error.
+      throw signal.aborted && error === stop.signal.reason ? signal.reason : error
+    } finally {
+      signal.removeEventListener("abort", onStop)
+      alone?.removeEventListener("abort", onAlone)
+    }
+  }
+}
+
+/** Libraries recognise an abort by this name. */
+const abortError = (reason: StopReason): Error =>
+  Object.assign(new Error(reason.reason, { cause: reason }), { name: "AbortError" })

@@ -53,6 +53,20 @@ const layers = [
 ]
 const pathOf = ([folder, ...modules]) => `^packages/core/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`
 
+// The layers of the agent, likewise. `effectAi.ts` and `rules.ts` lie below all of them.
+const agentLayers = [
+  ["options", "End", "Event"],
+  ["provider"],
+  ["tools", "StrictSchema"],
+  ["turn"],
+  ["model"],
+  ["loop"],
+  ["service"]
+]
+const agentPathOf = ([folder, ...modules]) => `^packages/agent/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`
+const agentBase = "^packages/agent/src/internal/(effectAi|rules)\\.ts"
+const agentLegacy = "^packages/agent/src/internal/legacy/"
+
 const legacy = "^packages/core/src/internal/legacy/"
 // The deprecated snapshots hook into these files, beside the public modules that export their names.
 const hooks = ["run/runState", "engine/(awaitResult|engine|liveRun)", "session/(plannerSession|types)"]
@@ -68,9 +82,9 @@ module.exports = {
     },
     {
       // types included, so that every module can be understood from those below it
-      name: "no-circles-in-core",
+      name: "no-circles-of-types",
       severity: "error",
-      from: { path: "^packages/core/src" },
+      from: { path: "^packages/(core|agent)/src" },
       to: { circular: true }
     },
     ...Object.entries(mayImport).map(([name, others]) => ({
@@ -105,6 +119,19 @@ module.exports = {
       from: { path: pathOf(layers[i]) },
       to: { path: "^packages/core/src/", pathNot: [...layers.slice(0, i + 1).map(pathOf), legacy] }
     })),
+    ...agentLayers.map(([folder], i) => ({
+      name: `agent-${folder}-imports-no-higher-layer`,
+      severity: "error",
+      from: { path: [agentPathOf(agentLayers[i]), ...(i === 0 ? [agentBase] : [])] },
+      to: {
+        path: "^packages/agent/src/",
+        pathNot: [
+          agentBase,
+          ...agentLayers.slice(0, i + 1).map(agentPathOf),
+          ...(folder === "loop" ? [`${agentLegacy}state`] : [])
+        ]
+      }
+    })),
     {
       name: "legacy-stays-at-its-hooks",
       severity: "error",
@@ -123,7 +150,7 @@ module.exports = {
     {
       name: "agent-knows-effect-ai-in-its-adapter",
       severity: "error",
-      from: { path: "^packages/agent/src", pathNot: "^packages/agent/src/internal/(?:ai|answer)\\.ts" },
+      from: { path: "^packages/agent/src", pathNot: "^packages/agent/src/internal/(?:effectAi|provider/answer)\\.ts" },
       to: { path: "node_modules/effect/(?:src|dist)/ai" }
     },
     {

@@ -11,203 +11,46 @@
  *
  * @since 0.1.0
  */
-import {
-  type Budget,
-  type Log,
-  type Plan,
-  type PlanError,
-  Session,
-  type SessionError,
-  type Tool
-} from "@toolscope/core"
+import { type Log, Session, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import type * as Duration from "effect/Duration"
-import type * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
-import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { End } from "./End.ts"
 import type { Event } from "./Event.ts"
-import type { AiError, AnyToolkit, AiTool, LanguageModel, Prompt, Toolkit } from "./internal/ai.ts"
-import { messageOf } from "./internal/chat.ts"
+import type { LanguageModel } from "./internal/effectAi.ts"
 import * as Legacy from "./internal/legacy/resume.ts"
-import { loader as makeLoader } from "./internal/loaders.ts"
-import { begin } from "./internal/loop.ts"
-import type { BrokenArguments } from "./internal/received.ts"
-import { type NoAnswer, subAgent } from "./internal/subAgent.ts"
-import { summarize as makeSummarize } from "./internal/summarize.ts"
+import { begin } from "./internal/loop/loop.ts"
+import { messageOf } from "./internal/loop/messages.ts"
+import { type NoAnswer, subAgent } from "./internal/loop/subAgent.ts"
+import { summarize as makeSummarize } from "./internal/model/summarize.ts"
+import type {
+  AsToolOptions,
+  LoaderOptions,
+  Options,
+  RunError,
+  SendOptions,
+  Services,
+  Shorten,
+  SummarizeOptions,
+  Tools
+} from "./internal/options/agent.ts"
+import { loader as makeLoader } from "./internal/tools/loaders.ts"
 
 export type { Event } from "./Event.ts"
-export type { BrokenArguments } from "./internal/received.ts"
-export { NoAnswer } from "./internal/subAgent.ts"
-
-/**
- * A list of tools, an Effect that returns the present list, or a toolkit of `effect/ai` with its handlers.
- *
- * @since 0.1.0
- */
-export type Tools = ReadonlyArray<Tool.Any> | AnyToolkit<any> | Effect.Effect<ReadonlyArray<Tool.Any>, never, any>
-
-/**
- * The services that the handlers of these tools require.
- *
- * @since 0.1.0
- */
-export type Services<T> =
-  T extends ReadonlyArray<infer U>
-    ? U extends Tool.Tool<any, any, any, any, infer R>
-      ? R
-      : never
-    : T extends Toolkit.Toolkit<infer All>
-      ? AiTool.HandlersFor<All> | AiTool.HandlerServices<All[keyof All]>
-      : T extends Toolkit.WithHandler<infer All>
-        ? AiTool.HandlerServices<All[keyof All]>
-        : T extends Effect.Effect<infer L extends ReadonlyArray<Tool.Any>, never, infer R>
-          ? R | Services<L>
-          : never
-
-/**
- * A call that the model made, as the option `plan` receives it.
- *
- * @since 0.1.0
- */
-export interface Call<R = any> {
-  /** The id that the provider gave to the call. */
-  readonly id: string
-  readonly name: string
-  /** `undefined` if the call is a plan that the model wrote. */
-  readonly tool: Tool.Any | undefined
-  /** JSON that fits the schema of the tool. */
-  readonly params: unknown
-  /** The policy that the model declared with the call. */
-  readonly policy: "essential" | "advisory" | undefined
-  /** The call as a plan. Put it into the plan of the turn, once. */
-  readonly plan: Plan.Plan<unknown, unknown, R>
-}
-
-/**
- * @since 0.1.0
- */
-export interface Options<T extends Tools> {
-  /**
-   * Names the agent in its span, `invoke_agent NAME`.
-   *
-   * @since 0.2.0
-   */
-  readonly name?: string
-  /** The start of the conversation: text, messages, or the `history` of an earlier run. A `chat` needs none. */
-  readonly prompt?: Prompt.RawInput
-  /**
-   * Lets people talk to the agent: it answers the messages that they send with {@link send}. Run it under `Session.run`, as
-   * the last part of the program. Default `false`.
-   */
-  readonly chat?: boolean
-  /**
-   * The agent reads this list before each turn, so tools can come and go while it runs. Pass `servers.tools` of
-   * `@toolscope/mcp` to follow MCP servers that change their tools.
-   */
-  readonly tools: T
-  /**
-   * Turns on code mode: pass `CodeMode.tool` of `@toolscope/code`, or `(tools) => CodeMode.tool(tools, options)`. The model then gets one tool,
-   * `run_code`, and writes programs that call `tools`. Called again whenever the list of tools changes. Default: the model calls the tools itself.
-   *
-   * @since 0.2.0
-   */
-  readonly code?: (tools: ReadonlyArray<Tool.Any>) => Tool.Any
-  /**
-   * Makes one plan of the calls of a turn. A call that the plan leaves out does not run, and the model learns that.
-   * Default: the plan that the model declared; calls without a declaration run to their end.
-   */
-  readonly plan?: (calls: ReadonlyArray<Call<Services<T>>>) => Plan.Plan<unknown, unknown, Services<T>>
-  /** How the model may declare a policy. Default: in both ways, but not at all if you pass `plan` or `code`. */
-  readonly declares?: {
-    /** Whole plans, with a tool named `fanout`. */
-    readonly plans?: boolean
-    /** Whether a call is essential or advisory, with a parameter `toolscope_policy` that every tool gets. */
-    readonly policies?: boolean
-  }
-  /**
-   * Whether the model writes parameters in strict mode, wherever their schema allows that; see `StrictSchema`. Default
-   * `true`.
-   */
-  readonly strict?: boolean
-  /**
-   * Repairs arguments that are not JSON, and returns them as an object or as JSON text. It must be synchronous.
-   * If it returns `undefined`, the call does not run, and the model reads what is wrong.
-   * Not called for half a call that the provider may have cut off.
-   */
-  readonly repair?: (broken: BrokenArguments) => { readonly [name: string]: unknown } | string | undefined
-  /**
-   * How much the model reads of the result of a call (default 50,000 characters), and of all results of a turn (default
-   * 200,000). Longer texts lose their middle, which the model can read with the tool `toolscope_read_more`.
-   */
-  readonly resultLimits?: { readonly call?: number; readonly turn?: number }
-  /**
-   * Shortens the conversation for the model, before each of its answers. The conversation itself (`history`) stays whole. Keep the results of calls
-   * together with the calls. Default: the model reads everything.
-   *
-   * A prompt that you return applies to one answer. The result of an Effect, such as that of {@link summarize}, is stored: from then on, `shorten`
-   * receives the `system` messages, that result, and the messages since. The Effect runs within the call of the model, under its timeout and retries.
-   */
-  readonly shorten?: Shorten
-  /** How often the model may answer; in a chat, to each message. Default 20. */
-  readonly maxTurns?: number
-  /** A session, or the options of a new one. Its budget limits the whole run, including the calls of the model. */
-  readonly session?: Session.Session | Session.Options
-  /** Settings for the tool calls of every turn. */
-  readonly fanout?: Session.FanoutOptions
-  readonly model?: {
-    /** The most that one call of the model may cost, reserved before the call. Default: `{ tokens: 1 }`. */
-    readonly ceiling?: Budget.Amounts
-    /**
-     * Computes the actual cost of a call. The tokens that were read from the provider's cache, or written to it, are parts of
-     * `inputTokens`, and absent if zero. Default: `{ tokens: inputTokens + outputTokens }`.
-     */
-    readonly charge?: (usage: {
-      readonly inputTokens: number
-      readonly outputTokens: number
-      readonly cacheReadTokens?: number
-      readonly cacheWriteTokens?: number
-    }) => Budget.Amounts
-    /** How long the model may stay silent. Every streamed part of its answer restarts this time. Default 2 minutes. */
-    readonly timeout?: Duration.Input
-    /**
-     * How many further attempts may follow an error that the provider marks as temporary, after 0.5 s, 1 s, 2 s, … If the
-     * provider says how long to wait, none follows earlier. None follows once text has been streamed. Default 2.
-     */
-    readonly retries?: number
-    /**
-     * Puts a rate limit in front of the model: `RateLimit.tool({ key: "openai", limit: 60, window: "1 minute" })` of
-     * `@toolscope/node`. All agents of this process whose limit has the same key share it. Default: no limit.
-     */
-    readonly limit?: (model: Tool.Any) => Tool.Any
-  }
-}
-
-/**
- * Chooses what the model reads of a conversation; see the option `shorten`.
- *
- * @since 0.2.0
- */
-export type Shorten = (
-  history: Prompt.Prompt
-) => Prompt.Prompt | Effect.Effect<Prompt.Prompt, AiError.AiError, LanguageModel.LanguageModel>
-
-/**
- * The options of {@link summarize}. Lengths are in characters, and count neither files nor `system` messages.
- *
- * @since 0.2.0
- */
-export interface SummarizeOptions {
-  /** A longer conversation is summarised. Default 200,000, which is about 50,000 tokens. */
-  readonly above?: number
-  /** How much of the latest messages stays as it is; the last one always does. At most half of `above`. Default: a quarter. */
-  readonly keep?: number
-  /** The system message of the model that summarises. Default: keep goals, decisions, ids, changes and open work. */
-  readonly instructions?: string
-  /** Default: the model of the agent. */
-  readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel>
-}
+export type {
+  AsToolOptions,
+  BrokenArguments,
+  Call,
+  LoaderOptions,
+  Options,
+  RunError,
+  SendOptions,
+  Services,
+  Shorten,
+  SummarizeOptions,
+  Tools
+} from "./internal/options/agent.ts"
+export { NoAnswer } from "./internal/loop/subAgent.ts"
 
 /**
  * Makes a `shorten` that has a model summarise the older messages whenever the conversation grows too long.
@@ -233,22 +76,6 @@ export interface SummarizeOptions {
  * @since 0.2.0
  */
 export const summarize = (options: SummarizeOptions = {}): Shorten => makeSummarize(options)
-
-/**
- * The options of {@link loader}.
- *
- * @since 0.2.0
- */
-export interface LoaderOptions<T extends ReadonlyArray<Tool.Any>, P, R> {
-  /** Tells the model which tools it can load. */
-  readonly description?: string
-  /** The tools that it can load. They may be loaders too. */
-  readonly tools: T
-  /** Default: none. */
-  readonly parameters?: Schema.Codec<P, any>
-  /** Chooses the names of the tools to load, for example by a search. Default: all. */
-  readonly select?: (params: P) => Effect.Effect<ReadonlyArray<string>, never, R>
-}
 
 /**
  * Makes a tool that gives the agent more tools, from its next turn on. The model sees them only once it has called the loader.
@@ -283,13 +110,6 @@ export const loader = <
   makeLoader(name, options) as never
 
 /**
- * A fault of the tools or options, or a session that cannot be used.
- *
- * @since 0.1.0
- */
-export type RunError = PlanError.PlanError | SessionError.SessionError
-
-/**
  * Runs an agent until it answers, or until one of the other {@link End}s.
  *
  * @example
@@ -315,32 +135,6 @@ export const run = <T extends Tools>(
   options: Options<T>
 ): Effect.Effect<End, RunError, Services<T> | LanguageModel.LanguageModel> =>
   Effect.scoped(begin(options as Options<any>, undefined)) as never
-
-/**
- * The options of {@link asTool}: those of an agent, and those of the tool around it.
- *
- * @since 0.2.0
- */
-export interface AsToolOptions<T extends ReadonlyArray<Tool.Any>, R> extends Omit<
-  Options<T>,
-  "name" | "prompt" | "chat" | "session"
-> {
-  /** Tells the calling model what the agent is for. */
-  readonly description?: string
-  /** The system message of the agent. */
-  readonly instructions?: string
-  /** The options of the session that each call opens, such as its budget. */
-  readonly session?: Session.Options
-  /** Default: the model of the caller. */
-  readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel, never, R>
-  /** How long the agent may stay silent. Default: no limit, because its model and its tools have their own. */
-  readonly timeout?: Duration.Input
-  /** How long one call may take, whatever happens in it. Default: no limit. */
-  readonly totalTimeout?: Duration.Input
-  /** Whether a person must agree before the agent starts. Its tools ask for their own approvals. Default `"never"`. */
-  readonly approval?: Tool.Approval<{ readonly task: string }>
-  readonly approvalExpires?: Duration.Input
-}
 
 /**
  * Makes a sub-agent: a tool that takes a `task`, runs an agent with its own tools, and returns its answer.
@@ -369,16 +163,6 @@ export const asTool = <const Name extends string, T extends ReadonlyArray<Tool.A
   options: AsToolOptions<T, R>
 ): Tool.Tool<Name, { readonly task: string }, string, NoAnswer, Services<T> | R> =>
   subAgent(name, options as AsToolOptions<any, any>) as never
-
-/**
- * @since 0.1.0
- */
-export interface SendOptions {
-  /** Stops the model and the running calls first. Otherwise, the model reads the message with their results. Default `false`. */
-  readonly stop?: boolean
-  /** Names the message, so that you may send it again after an error: the agent reads the first message with each key. */
-  readonly key?: string
-}
 
 /**
  * Sends a message to a chat, whether it runs or not, and returns the number of the message: text, or a list of texts and files. Then run the session:

@@ -12,19 +12,20 @@
  *
  * @since 0.1.0
  */
-import { Fanout, Plan, PlanDocument, type Contract as CoreContract, type Tool } from "@toolscope/core"
+import { type Contract as CoreContract, Fanout, Plan, PlanDocument, type Tool } from "@toolscope/core"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
-import * as Ai from "./internal/ai.ts"
+import * as Ai from "./internal/provider/ai.ts"
+import * as Toolkits from "./internal/tools/toolkit.ts"
 
 /**
  * Annotates a tool of `effect/ai` with its contract: `tool.annotate(AiTools.Contract, Contract.readOnly)`.
  *
  * @since 0.1.0
  */
-export const Contract: Context.Reference<CoreContract.Contract | undefined> = Ai.ContractOf
+export const Contract: Context.Reference<CoreContract.Contract | undefined> = Toolkits.ContractOf
 
 /**
  * The tools of a toolkit by name, without those that only a provider can run.
@@ -73,7 +74,7 @@ export const fromToolkit: {
   ): Effect.Effect<FromToolkit<All>, never, Ai.AiTool.HandlersFor<All>>
   <All extends Ai.AiTools>(toolkit: Ai.Toolkit.WithHandler<All>): Effect.Effect<FromToolkit<All>>
 } = (toolkit: Ai.AnyToolkit<any>): Effect.Effect<any> =>
-  Effect.map(Ai.fromToolkit(toolkit), ({ tools }) =>
+  Effect.map(Toolkits.fromToolkit(toolkit), ({ tools }) =>
     Object.fromEntries(tools.map((tool) => [tool.name, tool]))
   ) as never
 
@@ -102,7 +103,7 @@ export const toToolkit = <T extends Tool.Any>(
     throw new TypeError(
       `tool ${JSON.stringify(expiring.name)} has approvalExpires, but the approvals of effect/ai cannot expire: run the tool with Agent.run, or remove the limit`
     )
-  const toolkit = Ai.Toolkit.make(...tools.map(Ai.toAiTool))
+  const toolkit = Ai.Toolkit.make(...tools.map(Toolkits.toAiTool))
   const handlers = tools.map((tool) => {
     const withoutApproval = Object.assign(Object.create(Object.getPrototypeOf(tool) as object), tool, {
       approval: undefined

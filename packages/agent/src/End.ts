@@ -7,7 +7,7 @@
 import type { Budget, CallError, Quarantine, Question, QuestionError, Report } from "@toolscope/core"
 import * as Data from "effect/Data"
 import type * as Schema from "effect/Schema"
-import type { AiError, Prompt } from "./internal/ai.ts"
+import type { AiError, Prompt } from "./internal/effectAi.ts"
 
 /**
  * The fields that every end has.

@@ -7,14 +7,8 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
-import {
-  type AiError,
-  type AnswerPart,
-  finishPart,
-  LanguageModel,
-  type Prompt,
-  type StreamedPart
-} from "./internal/ai.ts"
+import { type AiError, LanguageModel, type Prompt } from "./internal/effectAi.ts"
+import { type AnswerPart, finishPart, type StreamedPart } from "./internal/provider/ai.ts"
 
 /**
  * A call that the model makes. The default `id` consists of the turn and the position: `call_2_1`.

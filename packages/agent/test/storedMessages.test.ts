@@ -4,7 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Prompt } from "effect/ai"
 import * as Schema from "effect/Schema"
-import { Messages } from "../src/internal/answer.ts"
+import { Messages } from "../src/internal/provider/answer.ts"
 
 const [ours, theirs] = [Schema.toCodecJson(Messages), Schema.toCodecJson(Prompt.Prompt)]
 const options = { anthropic: { signature: "s" }, other: null }

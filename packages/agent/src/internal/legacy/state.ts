@@ -5,9 +5,9 @@
 import type { FanoutError } from "@toolscope/core"
 import * as Schema from "effect/Schema"
 import type * as End from "../../End.ts"
-import * as Ai from "../ai.ts"
+import * as Ai from "../provider/ai.ts"
 import { Rules } from "../rules.ts"
-import type { Turn } from "../turn.ts"
+import type { Turn } from "../turn/readTurn.ts"
 
 export const StateJson = Schema.Struct({
   toolscope: Schema.Literal(1),

@@ -1,8 +1,9 @@
 /**
  * Judges the end of an answer. A replay must run the same calls as before, so each answer is judged under its own rules.
  */
-import type { Answer, Prompt } from "../ai.ts"
+import type { Prompt } from "../effectAi.ts"
 import { rulesOf } from "../rules.ts"
+import type { Answer } from "./ai.ts"
 import { isBlank } from "./text.ts"
 
 /** Whether the calls of an answer may run. If it was cut off, its last call may be only half of what the model meant. */

@@ -1,9 +1,9 @@
 /**
  * Files that a provider refuses. Providers do not say which file they mean, so the agent leaves out suspects until a request is accepted.
  */
-import * as Base64 from "effect/encoding/Base64"
 import * as Hash from "effect/Hash"
-import { Prompt } from "../ai.ts"
+import * as Base64 from "effect/encoding/Base64"
+import { Prompt } from "../effectAi.ts"
 import { changed } from "./changed.ts"
 
 type File = Prompt.FilePart

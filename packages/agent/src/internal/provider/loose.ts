@@ -2,15 +2,16 @@
  * Tools for a provider that has refused their schemas. Anthropic does not say how large a strict schema may be, and refuses parameters such as
  * `$filter`. Calls keep their form, and the tool's own schema checks them.
  */
+import * as Predicate from "effect/Predicate"
 import * as Struct from "effect/Struct"
-import { AiTool, type AiTools, offer, type Toolkit } from "../ai.ts"
-import { isRecord } from "./text.ts"
+import { AiTool, type AiTools, type Toolkit } from "../effectAi.ts"
+import { offer } from "./ai.ts"
 
 const validKey = /^[\w.-]{1,64}$/
 
 const withValidKeys = (schema: { readonly [key: string]: unknown }): object => {
   const { description, properties, required } = schema
-  if (!isRecord(properties)) return schema
+  if (!Predicate.isObject(properties)) return schema
   const odd = Object.keys(properties).filter((key) => !validKey.test(key))
   if (odd.length === 0) return schema
   const needed = Array.isArray(required) ? (required as ReadonlyArray<string>) : []

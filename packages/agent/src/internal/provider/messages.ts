@@ -5,7 +5,7 @@
  * - The results of an answer's calls follow that answer at once, one for each call.
  * - A user speaks first.
  */
-import { Prompt } from "../ai.ts"
+import { Prompt } from "../effectAi.ts"
 import { changed } from "./changed.ts"
 import { type Names, uniqueIds } from "./names.ts"
 import { isBlank, wellFormed } from "./text.ts"

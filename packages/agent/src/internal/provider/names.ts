@@ -47,3 +47,6 @@ export const uniqueIds = (): ((id: string) => string) => {
     return one
   }
 }
+
+/** The tool that takes a plan. */
+export const fanoutName = "fanout"

@@ -2,7 +2,7 @@
  * Changes a request that its provider has refused. Each change costs the model something, so we make it only after a refusal. The answer that follows
  * records the changes, and later requests of the conversation make them at once, also in another process.
  */
-import { type AiError, Prompt } from "../ai.ts"
+import { type AiError, Prompt } from "../effectAi.ts"
 import { changed } from "./changed.ts"
 import { type Files, suspectsIn, without } from "./files.ts"
 import { alternating } from "./roles.ts"

@@ -4,12 +4,13 @@
  */
 import { ExactJson } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import * as Ai from "../ai.ts"
-import type { Repair } from "../received.ts"
-import { type AgentTools, fanoutName } from "../tools.ts"
+import * as Predicate from "effect/Predicate"
+import * as Ai from "./ai.ts"
 import { changed } from "./changed.ts"
 import { loosened } from "./loose.ts"
 import { messagesFor } from "./messages.ts"
+import { fanoutName, type Names } from "./names.ts"
+import type { Repair } from "./readCalls.ts"
 import {
   both,
   filesFor,
@@ -23,9 +24,14 @@ import {
   textsFor,
   withoutRecorded
 } from "./remedies.ts"
-import { isRecord } from "./text.ts"
 
-type Offer = Pick<AgentTools, "forModel" | "hasFanout" | "names">
+/** The tools of a request. `forModel` has them under `names`. */
+interface Offer {
+  readonly forModel: Ai.Toolkit.WithHandler<Ai.AiTools>
+  readonly hasFanout: boolean
+  readonly names: Names
+}
+
 type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>
 
 /** The remedies that are left to try, the current one first. `undefined` before the first. */
@@ -83,7 +89,7 @@ const withOriginalNames = (answer: Ai.Answer, { hasFanout, names }: Offer): Ai.A
   const original = (name: string) => names.originals.get(name) ?? name
   const inPlan = <A>(node: A): A => {
     if (Array.isArray(node)) return node.map(inPlan) as A
-    if (!isRecord(node)) return node
+    if (!Predicate.isObject(node)) return node
     if (typeof node["call"] === "string") return { ...node, call: original(node["call"]) }
     return Object.fromEntries(Object.entries(node).map(([key, value]) => [key, inPlan(value)])) as A
   }

@@ -2,7 +2,7 @@
  * Mistral and many chat templates refuse two messages of one speaker in a row, and a user's message right after results. A chat has both after a stop
  * or a failure, and when a message arrives while calls run.
  */
-import { Prompt } from "../ai.ts"
+import { Prompt } from "../effectAi.ts"
 import { changed } from "./changed.ts"
 
 export const alternating = ({ content }: Prompt.Prompt): Prompt.Prompt => {

@@ -3,9 +3,11 @@
  * So a call is read as before, unless its parameters had to be wrapped in an object.
  */
 import { Tool } from "@toolscope/core"
-import type { Offered } from "../ai.ts"
+import * as JsonPointer from "effect/JsonPointer"
+import * as Predicate from "effect/Predicate"
+import type { Offered } from "./ai.ts"
 import type { Names } from "./names.ts"
-import { isRecord, wellFormed } from "./text.ts"
+import { wellFormed } from "./text.ts"
 
 type Json = { readonly [key: string]: unknown }
 
@@ -14,7 +16,7 @@ const maps = ["properties", "$defs", "definitions", "patternProperties"]
 const nested = [...combinators, "items", "prefixItems", "additionalProperties"]
 
 const listOf = (u: unknown): ReadonlyArray<unknown> => (Array.isArray(u) ? u : [])
-const recordOf = (u: unknown): Json => (isRecord(u) ? u : {})
+const recordOf = (u: unknown): Json => (Predicate.isObject(u) ? u : {})
 const omit = (schema: Json, keys: ReadonlyArray<string>): Json =>
   Object.fromEntries(Object.entries(schema).filter(([key]) => !keys.includes(key)))
 
@@ -28,11 +30,12 @@ const described = (schema: Json, text: string): Json => ({
   description: typeof schema.description === "string" ? `${schema.description} ${text}` : text
 })
 
+/** Schemas in the wild also have references that lack their percent escapes. */
 const targetOf = (root: Json, ref: string): unknown =>
-  ref
-    .split("/")
-    .slice(1)
-    .reduce<unknown>((at, key) => recordOf(at)[key.replaceAll("~1", "/").replaceAll("~0", "~")], root)
+  (JsonPointer.parseUriFragment(ref) ?? ref.split("/").slice(1).map(JsonPointer.unescapeToken)).reduce<unknown>(
+    (at, key) => recordOf(at)[key],
+    root
+  )
 
 /** The top must be an object, without references or alternatives. */
 const asObject = (schema: Json, root: Json, seen: ReadonlyArray<string> = []): Json => {
@@ -43,7 +46,7 @@ const asObject = (schema: Json, root: Json, seen: ReadonlyArray<string> = []): J
   }
   const objectsIn = (list: unknown) =>
     listOf(list)
-      .filter(isRecord)
+      .filter(Predicate.isObject)
       .filter(({ type = "object" }) => [type].flat().includes("object"))
       .map((one) => asObject(one, root, seen))
   const either = [...objectsIn(schema.anyOf), ...objectsIn(schema.oneOf)]
@@ -78,7 +81,7 @@ const wrapped = (schema: Json): Json => {
 
 /** The parameters of a call, without the object in which we may have wrapped them. */
 export const unwrapped = (tool: Tool.Any, params: unknown): unknown => {
-  if (!isRecord(params) || !("value" in params) || Object.keys(params).length > 1) return params
+  if (!Predicate.isObject(params) || !("value" in params) || Object.keys(params).length > 1) return params
   const schema = recordOf(Tool.parametersJsonSchema(tool))
   return allowsObjects(schema, schema) ? params : params.value
 }
@@ -86,8 +89,8 @@ export const unwrapped = (tool: Tool.Any, params: unknown): unknown => {
 /** Every array needs one schema for its items. */
 const withItems = (schema: Json): Json => {
   const places = listOf(schema.prefixItems ?? schema.items)
-  if (places.length === 0) return isRecord(schema.items) ? schema : { ...schema, items: {} }
-  const rest = [schema.items, schema.additionalItems].filter(isRecord)
+  if (places.length === 0) return Predicate.isObject(schema.items) ? schema : { ...schema, items: {} }
+  const rest = [schema.items, schema.additionalItems].filter(Predicate.isObject)
   const list = { ...omit(schema, ["prefixItems", "additionalItems"]), items: eitherOf([...places, ...rest]) }
   return described(list, `The first items, in order: ${JSON.stringify(places)}`)
 }
@@ -107,18 +110,18 @@ const withOneType = (schema: Json): Json => ({
 
 const reshape = (schema: unknown): unknown => {
   if (Array.isArray(schema)) return schema.map(reshape)
-  if (!isRecord(schema)) return schema
+  if (!Predicate.isObject(schema)) return schema
   const next: Record<string, unknown> = { ...schema }
   for (const key of nested) if (key in next) next[key] = reshape(next[key])
   for (const key of maps)
-    if (isRecord(next[key]))
+    if (Predicate.isObject(next[key]))
       next[key] = Object.fromEntries(Object.entries(next[key]).map(([name, one]) => [name, reshape(one)]))
   // Gemini knows neither `$schema` nor `const`, and refuses a required property that is not defined
   delete next.$schema
   if ("const" in next) next.enum = [next.const]
   delete next.const
   const { properties } = next
-  if (isRecord(properties))
+  if (Predicate.isObject(properties))
     for (const key of listOf(next.required).map(String))
       if (!Object.hasOwn(properties, key)) next.properties = { ...recordOf(next.properties), [key]: {} }
   if (Array.isArray(next.type) && Array.isArray(next.enum)) return withOneType(next)
@@ -134,7 +137,7 @@ const perSchema = { depth: 10, properties: 5_000, values: 1_000, characters: 120
 const unionsIn = (root: Json): number => {
   const count = { unions: 0, properties: 0, values: 0, characters: 0 }
   const fits = (schema: unknown, depth: number, refs: ReadonlyArray<string>): boolean => {
-    if (!isRecord(schema)) return true
+    if (!Predicate.isObject(schema)) return true
     const { $ref } = schema
     if (typeof $ref === "string") return !refs.includes($ref) && fits(targetOf(root, $ref), depth, [...refs, $ref])
     const [properties, values] = [recordOf(schema.properties), listOf(schema.enum)]

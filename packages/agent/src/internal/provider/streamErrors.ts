@@ -4,13 +4,13 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import * as Sse from "effect/encoding/Sse"
 import * as HttpClient from "effect/http/HttpClient"
 import type * as HttpClientResponse from "effect/http/HttpClientResponse"
-import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
-import * as Stream from "effect/Stream"
-import { isRecord } from "./text.ts"
 
 type Report = (error: unknown) => void
 type Transform = (client: HttpClient.HttpClient) => HttpClient.HttpClient
@@ -30,11 +30,11 @@ const parse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
 const errorIn = ({ data, event }: Pick<Sse.Event, "data" | "event">): unknown => {
   if (event !== "error" && !data.includes('"error"')) return undefined
   const json = Option.getOrElse(parse(data), () => data)
-  if (!isRecord(json)) return event === "error" ? json : undefined
+  if (!Predicate.isObject(json)) return event === "error" ? json : undefined
   if (json.error) return json.error
   if (event === "error" || json.object === "error") return json
   const [choice] = Array.isArray(json.choices) ? (json.choices as ReadonlyArray<unknown>) : []
-  if (!isRecord(choice) || choice.finish_reason !== "error") return undefined
+  if (!Predicate.isObject(choice) || choice.finish_reason !== "error") return undefined
   return choice.error ?? "the provider ended the answer with an error"
 }
 

@@ -1,14 +1,12 @@
 /**
  * Providers refuse a whole request for half a character, such as an emoji that a tool has cut in two.
  */
+import * as Predicate from "effect/Predicate"
 const half = /\p{Surrogate}/u
 const halves = new RegExp(half, "gu")
 
-export const isRecord = (u: unknown): u is { readonly [key: string]: unknown } =>
-  typeof u === "object" && u !== null && !Array.isArray(u)
-
 const isPlain = (u: unknown): u is { readonly [key: string]: unknown } =>
-  isRecord(u) && [Object.prototype, null].includes(Object.getPrototypeOf(u) as object | null)
+  Predicate.isObject(u) && [Object.prototype, null].includes(Object.getPrototypeOf(u) as object | null)
 
 /** Replaces each half character in texts and keys by U+FFFD. Returns the value itself if it has none. */
 export const wellFormed = <A>(value: A): A => (hasHalves(value) ? mend(value) : value)

@@ -3,7 +3,7 @@
  * only what the model has never answered, and only once the user has written again: until then, the failure is the true answer.
  */
 import * as Hash from "effect/Hash"
-import { Prompt } from "../ai.ts"
+import { Prompt } from "../effectAi.ts"
 import { changed } from "./changed.ts"
 
 type Text = Prompt.TextPart | Prompt.ToolResultPart

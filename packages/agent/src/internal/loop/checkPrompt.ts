@@ -1,0 +1,34 @@
+/**
+ * Refuses a prompt other than the one with which a stored session began.
+ */
+import { Attempt, PlanError, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Ai from "../provider/ai.ts"
+
+export const fault = (message: string) =>
+  Effect.fail(new PlanError.PlanError({ faults: [{ pointer: "/prompt", _tag: "BadSetting", message }] }))
+
+/**
+ * The log has the prompt with which a session began: another one must not get the old answer. Instructions to the model (`system`) may change from run to
+ * run.
+ */
+export const checkPrompt = (prompt: Ai.Prompt.Prompt): Effect.Effect<void, PlanError.PlanError> =>
+  Effect.gen(function* () {
+    const now = Ai.saidIn(prompt)
+    // in a handler, the arguments of the call decide about the prompt
+    if (now.length === 0 || (yield* Attempt.Current) !== undefined) return
+    const step = Session.step("prompt", Effect.succeed(now), { success: Schema.Array(Schema.String) })
+    // the log would store an interrupted step as stopped, and that would end every later run of the session
+    const before = yield* Effect.uninterruptible(step)
+    if (JSON.stringify(before) === JSON.stringify(now)) return
+    yield* fault(
+      `this session began with the prompt ${quoted(before)}, and cannot answer ${quoted(now)}: use another session id, or pass chat: true and send further messages with Agent.send`
+    )
+  })
+
+/** The end of what was said. */
+const quoted = (texts: ReadonlyArray<string>): string => {
+  const text = texts.at(-1) ?? ""
+  return JSON.stringify(text.length > 100 ? `...${text.slice(-97)}` : text)
+}

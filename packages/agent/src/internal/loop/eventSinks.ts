@@ -1,0 +1,63 @@
+/**
+ * The events of an agent go to its own reader, and to the agent around it, under the path of the call that runs it.
+ */
+import { Attempt } from "@toolscope/core"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type { Detail, Event } from "../../Event.ts"
+import { CallIds } from "../tools/toolkit.ts"
+
+export type Sink = (event: Event) => void
+export type Emit = ((turn: number, detail: Detail) => void) | undefined
+
+/** The reader of the agent in whose tool this code runs. */
+const Around: Context.Reference<Sink | undefined> = Context.Reference<Sink | undefined>("@toolscope/agent/Around", {
+  defaultValue: () => undefined
+})
+
+/** Lets agents in these calls send their events here. */
+export const receiving = <A, E, R>(emit: Sink | undefined, calls: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.provideService(calls, Around, emit)
+
+/** Returns `undefined` if nobody reads. */
+export const sinkOf = (own: Sink | undefined): Effect.Effect<Sink | undefined> =>
+  Effect.gen(function* () {
+    const around = yield* Around
+    const attempt = yield* Attempt.Current
+    const ids = yield* CallIds
+    if (around === undefined || attempt === undefined) return own
+    const { call } = attempt
+    // a plan of the application may be a single call, which has no path
+    const place = call === "/" ? `/${ids.get(call) ?? ""}` : call
+    return (event) => {
+      own?.(event)
+      around({ ...event, path: event.path === "/" ? place : `${place}${event.path}` })
+    }
+  })
+
+/** Keeps events in order when some of them arrive late. Events behind a reserved place wait until it is filled. */
+export const inOrder = (sink: Sink | undefined) => {
+  /** A string is the key of a reserved place. */
+  let waiting: Array<Event | string> = []
+  const flush = () => {
+    while (typeof waiting[0] === "object") {
+      const event = waiting.shift() as Event
+      sink?.(event)
+    }
+  }
+  return {
+    reserve: (key: string): void => {
+      if (!waiting.includes(key)) waiting.push(key)
+    },
+    send: (event: Event, key?: string): void => {
+      const reserved = key === undefined ? -1 : waiting.indexOf(key)
+      waiting[reserved === -1 ? waiting.length : reserved] = event
+      flush()
+    },
+    /** Drops the places that are still empty. */
+    release: (): void => {
+      waiting = waiting.filter((one) => typeof one !== "string")
+      flush()
+    }
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * Recovery after a deploy: gives up a stored turn that the present tools cannot continue.
+ */
+import { type Report, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as End from "../../End.ts"
+import { isModelCall } from "../model/callModel.ts"
+import type { RunError } from "../options/agent.ts"
+import { resultsOfBegun } from "../turn/givenUpResults.ts"
+import type { Turn } from "../turn/readTurn.ts"
+import { refuseAll } from "../turn/results.ts"
+import { whyGivenUp } from "./messages.ts"
+import { addResults, keepReport, type Run, type State } from "./runState.ts"
+
+/** The tools have changed since the log got the fan-out of this turn. What has not ended is stopped, and the model hears what happened. */
+export const giveUp = (
+  run: Run,
+  state: State,
+  turn: Turn,
+  begun: Session.Begun
+): Effect.Effect<End.End | undefined, RunError, any> => {
+  const ended = begun.giveUp(whyGivenUp)
+  const concluded = (report: Report.Report) => {
+    state.refusals = 0
+    keepReport(run, state, report)
+    return addResults(run, state, resultsOfBegun(turn, begun.plan, report))
+  }
+  return Effect.matchEffect(ended, {
+    onSuccess: () => concluded(run.session.reports().at(-1)!),
+    onFailure: (error): Effect.Effect<End.End | undefined, RunError, any> => {
+      if (error._tag === "FanoutError") return concluded(error.report)
+      const isLoop = error._tag === "SessionError" && error.reason._tag === "LoopDetected"
+      return (
+        (isLoop ? giveUpRest(run, state, turn) : undefined) ?? addResults(run, state, refuseAll(turn, error.message))
+      )
+    }
+  })
+}
+
+/** If the session refused some calls as a loop, an earlier version may have run the rest of the turn. Gives up that fan-out too. */
+export const giveUpRest = (run: Run, state: State, turn: Turn): ReturnType<typeof giveUp> | undefined => {
+  const begun = run.toolsMayChange ? run.session.begun(undefined, [...turn.tools.values()]) : undefined
+  return begun === undefined || isModelCall(begun.plan) ? undefined : giveUp(run, state, turn, begun)
+}

@@ -1,0 +1,160 @@
+/**
+ * The loop: call the model, run its calls as one plan of the session, add the results to the conversation, repeat.
+ *
+ * The model is called again only when the fan-out has drained, or has reported what it left behind.
+ */
+import { Attempt, type FanoutError } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as End from "../../End.ts"
+import { callModel } from "../model/callModel.ts"
+import { inAgentSpan } from "../model/spans.ts"
+import { keptIn } from "../model/stoppedAnswer.ts"
+import { defaultTurns, type Options, type RunError } from "../options/agent.ts"
+import * as Ai from "../provider/ai.ts"
+import { endingOf, mayRunCalls } from "../provider/ending.ts"
+import { rulesOf } from "../rules.ts"
+import { readTurn } from "../turn/readTurn.ts"
+import { readMore } from "../turn/resultLimits.ts"
+import { refuseAll } from "../turn/results.ts"
+import { checkPrompt } from "./checkPrompt.ts"
+import { converse } from "./converse.ts"
+import type { Sink } from "./eventSinks.ts"
+import { continuesAfter, deliver, stopFor } from "./messages.ts"
+import { addResults, commonOf, type Run, type State } from "./runState.ts"
+import { endOf, runTurn } from "./runTurn.ts"
+import { open, refreshTools, stateOf } from "./setUp.ts"
+import { whyHalted } from "./signals.ts"
+
+/** `reader` gets the events, `Ended` last. */
+export const begin = (options: Options<any>, reader: Sink | undefined): Effect.Effect<End.End, RunError, any> =>
+  Effect.gen(function* () {
+    const history = Ai.Prompt.make(options.prompt ?? [])
+    yield* checkPrompt(history)
+    const run = yield* open(options, history, reader)
+    // a session that the application passes may have counted failures before this message
+    if (history.content.at(-1)?.role === "user") yield* run.session.forgetFailures
+    const state = stateOf(history)
+    return yield* toEnd(run, state, converse(run, state, loop(run, state)))
+  }).pipe((run) => inAgentSpan(options.name, run))
+
+/** Runs the turns, and emits `Ended` even if they are interrupted. */
+export const toEnd = <E>(
+  run: Run,
+  state: State,
+  turns: Effect.Effect<End.End, E, any>
+): Effect.Effect<End.End, E, any> =>
+  Effect.gen(function* () {
+    const ended = (end: End.End) => run.emit?.(state.turns, { _tag: "Ended", end })
+    const around = yield* Attempt.Current
+    return yield* turns.pipe(
+      Effect.tap((end) => Effect.sync(() => ended(end))),
+      Effect.onInterrupt(() =>
+        Effect.sync(() => {
+          const by = around?.stopping() ?? {
+            source: "parent",
+            reason: "the program that runs the agent was interrupted"
+          }
+          ended(new End.Stopped({ ...commonOf(run, state), by }))
+        })
+      )
+    )
+  })
+
+/** `maxTurns` counts the turns after `since`. Default: those from now on. */
+export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.End, RunError, any> =>
+  Effect.gen(function* () {
+    const { maxTurns = defaultTurns } = run.options
+    const last = (since ?? state.turns) + maxTurns
+    state.refusals = 0
+    const more = readMore(run.texts, run.limits)
+    while (state.turns < last) {
+      yield* refreshTools(run, more)
+      if (yield* deliver(run, state)) state.refusals = 0
+      if (state.isHalted === true)
+        return new End.Stopped({ ...commonOf(run, state), by: { source: "user", reason: whyHalted } })
+      const answered = yield* ask(run, state)
+      if ("by" in answered && continuesAfter(answered.by)) continue
+      const end = "_tag" in answered ? answered : yield* afterAnswer(run, state, answered)
+      const { tokens, usage } = commonOf(run, state)
+      run.emit?.(state.turns, { _tag: "Spent", tokens, usage })
+      if (end !== undefined) return end
+    }
+    return new End.TurnsExceeded({ ...commonOf(run, state), maxTurns })
+  })
+
+/** Calls the model. Returns an end if that failed. */
+const ask = (run: Run, state: State): Effect.Effect<Ai.Answer | End.End, RunError, any> => {
+  const { emit, model, session, tools } = run
+  const turn = state.turns + 1
+  emit?.(turn, { _tag: "TurnBegan" })
+  const onText =
+    emit === undefined
+      ? undefined
+      : (_tag: "Text" | "Reasoning", delta: string) => {
+          emit(turn, { _tag, delta })
+        }
+  const called: Effect.Effect<Ai.Answer | End.End, FanoutError.FanoutError<unknown> | RunError, any> = Effect.map(
+    callModel(
+      session,
+      tools,
+      model,
+      turn,
+      state.history,
+      onText,
+      run.options.chat === true ? stopFor(state) : undefined
+    ),
+    (answer) => {
+      state.turns = turn
+      state.input += answer.usage.inputTokens
+      state.output += answer.usage.outputTokens
+      state.history = Ai.Prompt.concat(state.history, answer.messages)
+      return answer
+    }
+  )
+  return Effect.catch(called, (error) => {
+    const common = commonOf(run, state)
+    if (error._tag === "PlanError" && error.faults.every(({ _tag }) => _tag === "OverBudget"))
+      return Effect.succeed(new End.BudgetExceeded({ ...common, why: error.faults[0]?.message ?? error.message }))
+    if (error._tag !== "FanoutError") return endOf(run, state, error)
+    const { reason } = error
+    switch (reason._tag) {
+      case "BudgetExceeded":
+        return Effect.succeed(new End.BudgetExceeded({ ...common, why: error.message }))
+      case "Stopped": {
+        const kept = keptIn(error.report)
+        if (kept !== undefined) {
+          state.turns = turn
+          state.history = Ai.Prompt.concat(state.history, kept.messages)
+          // the text comes from the log, so nothing has been streamed
+          if (!run.hasAsked) onText?.("Text", kept.text)
+        }
+        return Effect.succeed(new End.Stopped({ ...commonOf(run, state), by: reason.by }))
+      }
+      default:
+        return Effect.succeed(
+          new End.ModelFailed({ ...common, error: reason.calls[0]?.error as End.ModelFailed["error"] })
+        )
+    }
+  })
+}
+
+const afterAnswer = (run: Run, state: State, answer: Ai.Answer): Effect.Effect<End.End | undefined, RunError, any> =>
+  Effect.gen(function* () {
+    const { emit, tools } = run
+    const { calls, finish, text } = answer
+    if (calls.length === 0) {
+      const ending = endingOf(answer, state.history)
+      if (ending === "askAgain") return undefined
+      return ending === "answered"
+        ? new End.Answered({ ...commonOf(run, state), text })
+        : new End.CutOff({ ...commonOf(run, state), reason: ending.cutOff, text })
+    }
+    emit?.(state.turns, { _tag: "Called", calls })
+    tools.approvalContext.messages = state.history.content
+    const turn = yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout)
+    if (!mayRunCalls(answer)) {
+      const why = `your answer was cut off (${finish}), so this call may be incomplete. Make fewer or shorter calls at a time.`
+      return yield* addResults(run, state, refuseAll({ ...turn, refused: new Map() }, why))
+    }
+    return yield* runTurn(run, state, turn)
+  })

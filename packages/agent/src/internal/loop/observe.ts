@@ -1,0 +1,162 @@
+/**
+ * Runs the fan-out of a turn to its report, and emits everything that happens to its calls.
+ */
+import type { Budget, FanoutError, Journal, Question, Report } from "@toolscope/core"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import * as Stream from "effect/Stream"
+import * as Struct from "effect/Struct"
+import type { Detail, OfCall } from "../../Event.ts"
+import { withCallIds } from "../model/spans.ts"
+import { CallIds } from "../tools/toolkit.ts"
+import { ChildRuns } from "../turn/innerCalls.ts"
+import type { Places } from "../turn/places.ts"
+import type { Turn } from "../turn/readTurn.ts"
+import { inOrder, receiving } from "./eventSinks.ts"
+import type { Run, State } from "./runState.ts"
+
+/** `fanout` runs in the session of the run. */
+export const observe = <E>(
+  { session, sink }: Run,
+  state: State,
+  turn: Turn,
+  { byPath, tools }: Places,
+  fanout: Effect.Effect<unknown, E, any>
+): Effect.Effect<Report.Report, E, any> => {
+  const ids = new Map([...byPath].map(([path, part]) => [path, turn.planned[part]!.id]))
+  const events = inOrder(sink)
+  const reported = Effect.flatMap(
+    receiving(sink && events.send, Effect.provideService(withCallIds(ids, fanout), CallIds, ids)),
+    () => {
+      const report = session.reports().at(-1)
+      return report === undefined
+        ? Effect.die(new Error("an agent needs the last report of its session: open the session with keep: 1 or more"))
+        : Effect.succeed(report)
+    }
+  )
+  if (sink === undefined) return reported
+  const emit = (detail: Detail, key?: string): void => {
+    events.send({ path: "/", turn: state.turns, ...detail }, key)
+  }
+  const children = new ChildRuns(tools)
+  /** Emits an event about a call inside a call of the turn, under the path of that call. */
+  const emitInner = (runId: string, call: string, tool: string, detailAt: (place: OfCall) => Detail | undefined) => {
+    const outer = children.find(runId, call)?.outer
+    const id = outer === undefined ? undefined : ids.get(outer)
+    const detail = id === undefined ? undefined : detailAt({ id, call, tool, runId })
+    // a plan of the application may be a single call, which has no path
+    if (detail !== undefined) events.send({ path: outer === "/" ? `/${id!}` : outer!, turn: state.turns, ...detail })
+  }
+  const emitted = new Set<string>()
+  const emitCall = (call: Report.CallReport): void => {
+    const id = ids.get(call.id)
+    if (id === undefined || emitted.has(call.id)) return
+    emitted.add(call.id)
+    emit({ _tag: "Settled", id, call }, call.id)
+  }
+  const emitRest = ({ calls }: Report.Report) =>
+    Effect.sync(() => {
+      calls.forEach(emitCall)
+    })
+  return Effect.scoped(
+    Effect.gen(function* () {
+      const epoch = session.epoch() + 1
+      let run: string | undefined
+      const asked = new Set<string>()
+      const emitQuestion = (runId: string, tool: string, { call, id: question, kind, prompt, ...rest }: Asked) => {
+        asked.add(question)
+        const shown = { id: question, kind, prompt, ...Struct.pick(rest, ["params", "effectiveParams", "expiresAt"]) }
+        const id = ids.get(call)
+        if (runId !== run) emitInner(runId, call, tool, (place) => ({ _tag: "Asked", ...place, question: shown }))
+        else if (id !== undefined) emit({ _tag: "Asked", id, call, tool, question: shown })
+      }
+      const listener = (event: Journal.Event) => {
+        if (event.session !== session.id || event.epoch !== epoch) return
+        if (event.type === "fanout.opened" || event.type === "fanout.resumed") {
+          // fan-outs inside the calls are opened later
+          run ??= event.run
+          children.add(event)
+        }
+        if (!("call" in event)) return
+        if (event.type === "question.asked") {
+          const tool = event.run === run ? tools.get(event.call)?.name : children.nameOf(event.run, event.call)
+          return tool === undefined ? undefined : emitQuestion(event.run, tool, { ...event, id: event.question })
+        }
+        if (event.run !== run) {
+          const tool = children.find(event.run, event.call)?.tool
+          return tool && emitInner(event.run, event.call, tool.name, (place) => innerDetailOf(event, place))
+        }
+        const { call } = event
+        const id = ids.get(call)
+        if (id === undefined) return
+        // The report of the call arrives later, through `session.outcomes`.
+        if (event.type === "call.settled" && !emitted.has(call)) events.reserve(call)
+        const detail = detailOf(event, { id, call, tool: tools.get(call)!.name })
+        if (detail !== undefined) emit(detail)
+      }
+      yield* Effect.addFinalizer(() => Effect.sync(events.release))
+      yield* Effect.acquireRelease(
+        Effect.sync(() => session.journal.listen(listener)),
+        (forget) => Effect.sync(forget)
+      )
+      // the journal has each question once, but a new process has to show those that are still open
+      const questions = yield* session.questionStream
+      yield* Effect.forkScoped(
+        Stream.runForEach(questions, (question) =>
+          Effect.sync(() => {
+            if (!asked.has(question.id)) emitQuestion(question.runId, question.tool, question)
+          })
+        ),
+        { startImmediately: true }
+      )
+      const outcomes = yield* session.outcomes
+      yield* Effect.forkScoped(
+        Stream.runForEach(outcomes, (settled) =>
+          Effect.sync(() => {
+            if (settled.epoch === epoch) emitCall(settled.call)
+          })
+        ),
+        { startImmediately: true }
+      )
+      const withUsage = Effect.provideService(reported, UsageOfTurn, session.usage)
+      return yield* Effect.tapError(Effect.tap(withUsage, emitRest), (error) =>
+        isSuspended(error) || !isFanoutError(error) ? Effect.void : emitRest(error.report)
+      )
+    })
+  )
+}
+
+type Asked = Pick<Question.Question, "id" | "call" | "kind" | "prompt" | "params" | "effectiveParams" | "expiresAt">
+
+const detailOf = (event: Journal.Event, place: OfCall): Detail | undefined => {
+  switch (event.type) {
+    case "attempt.started":
+      return { _tag: "Started", ...place, attempt: event.attempt }
+    case "attempt.progress": {
+      const { done, message, total } = event
+      const progress = {
+        done,
+        ...(total === undefined ? {} : { total }),
+        ...(message === undefined ? {} : { message })
+      }
+      return { _tag: "Progress", ...place, progress }
+    }
+    default:
+      return undefined
+  }
+}
+
+const innerDetailOf = (event: Journal.Event, place: OfCall): Detail | undefined =>
+  event.type === "call.settled"
+    ? { _tag: "InnerSettled", ...place, outcome: event.outcome as Report.CallReport["outcome"]["_tag"] }
+    : detailOf(event, place)
+
+const isFanoutError = (u: unknown): u is FanoutError.FanoutError<unknown> => Predicate.isTagged(u, "FanoutError")
+const isSuspended = (u: unknown): boolean => isFanoutError(u) && u.reason._tag === "Suspended"
+
+/** The usage of the session whose turn runs a handler. */
+export const UsageOfTurn: Context.Reference<() => Budget.Usage> = Context.Reference<() => Budget.Usage>(
+  "@toolscope/agent/UsageOfTurn",
+  { defaultValue: () => () => ({}) }
+)

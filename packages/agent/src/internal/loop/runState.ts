@@ -1,0 +1,76 @@
+/**
+ * The state of a run: what stays the same, and what changes from turn to turn.
+ */
+import type { Excerpt, Report, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import type * as End from "../../End.ts"
+import type { Event } from "../../Event.ts"
+import type { ModelOptions } from "../model/callModel.ts"
+import type { Options } from "../options/agent.ts"
+import * as Ai from "../provider/ai.ts"
+import type { AgentTools } from "../tools/agentTools.ts"
+import { loadedBy } from "../tools/loaders.ts"
+import { boundResults, type CutTexts } from "../turn/resultLimits.ts"
+import type { Emit, Sink } from "./eventSinks.ts"
+
+export interface Run {
+  /** The tools of the current turn. */
+  tools: AgentTools
+  /** The texts that the model has read only in part. */
+  readonly texts: CutTexts
+  /** The names of the tools that loaders have added. */
+  readonly loaded: Set<string>
+  readonly limits: Excerpt.Limits
+  readonly session: Session.Session
+  readonly options: Omit<Options<any>, "prompt">
+  readonly model: ModelOptions
+  /** Both are absent if nobody reads the events. */
+  readonly emit: Emit
+  readonly sink: Sink | undefined
+  /** Has this process asked the model? Before, the agent repeats what its log has. */
+  hasAsked: boolean
+  /** Whether the agent's tools may differ from those in the log. True for chats and sub-agents. */
+  readonly toolsMayChange: boolean
+}
+
+export interface State {
+  history: Ai.Prompt.Prompt
+  turns: number
+  input: number
+  output: number
+  /** How many turns in a row the session refused. */
+  refusals: number
+  /** In a chat: of the current answer. */
+  reports: Array<Report.Report>
+  /** The messages that the agent has read for the current answer. */
+  heard: Array<{ readonly number: number; readonly text: string; readonly key?: string }>
+  /** The number of the last message that the agent has read. */
+  read: number
+  /** Whether somebody has stopped the chat since its last message. */
+  isHalted?: boolean
+  /** The keys of the messages that the agent has read. */
+  keys: Set<string>
+  /** In a chat: the events of the messages and answers so far, which a later run repeats. */
+  told?: Array<Event>
+}
+
+export const commonOf = ({ session }: Run, { history, input, output, reports, turns }: State): End.Common => ({
+  history,
+  turns,
+  tokens: { input, output },
+  usage: session.usage(),
+  reports
+})
+
+export const keepReport = (run: Run, state: State, report: Report.Report): void => {
+  state.reports.push(report)
+  for (const name of loadedBy(report, run.tools.byName)) run.loaded.add(name)
+}
+
+/** Adds the results to the conversation, where the model reads them next. */
+export const addResults = (run: Run, state: State, all: ReadonlyArray<Ai.Result>): Effect.Effect<undefined> => {
+  const results = boundResults(all, run.limits, run.texts)
+  state.history = Ai.withResults(state.history, results)
+  run.emit?.(state.turns, { _tag: "Results", results })
+  return Effect.succeed(undefined)
+}

@@ -1,0 +1,159 @@
+/**
+ * Runs the calls of a turn as one fan-out, and adds their results to the conversation.
+ *
+ * If the session refuses a plan (a loop, or something left behind), the model gets one chance to react. The second refusal
+ * in a row ends the run.
+ */
+import { type FanoutError, Judgement, Plan, type Report, SessionError } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as End from "../../End.ts"
+import { withState } from "../legacy/state.ts"
+import { isModelCall } from "../model/callModel.ts"
+import type { RunError } from "../options/agent.ts"
+import * as Ai from "../provider/ai.ts"
+import { notRun } from "../turn/explain.ts"
+import { declaredPlan, type Places, placesOf } from "../turn/places.ts"
+import { type Turn, without } from "../turn/readTurn.ts"
+import { boundResults } from "../turn/resultLimits.ts"
+import { refuseAll, resultsOf } from "../turn/results.ts"
+import { giveUp, giveUpRest } from "./giveUp.ts"
+import { continuesAfter, stopFor } from "./messages.ts"
+import { observe } from "./observe.ts"
+import { addResults, commonOf, keepReport, type Run, type State } from "./runState.ts"
+
+/** So many refusals in a row end the run. */
+const maxRefusals = 2
+
+/** Turns an error of the session into an end, unless it is a mistake of the application. */
+export const endOf = (run: Run, state: State, error: RunError): Effect.Effect<End.End, RunError> => {
+  if (error._tag !== "SessionError") return Effect.fail(error)
+  const { reason } = error
+  const common = commonOf(run, state)
+  if (reason._tag === "BudgetExceeded")
+    return Effect.succeed(new End.BudgetExceeded({ ...common, why: reason.message }))
+  if (reason._tag === "Superseded")
+    return Effect.succeed(
+      new End.Stopped({
+        ...common,
+        by: { source: reason.by === "cancel" ? "user" : "replan", reason: reason.message }
+      })
+    )
+  return Effect.fail(error)
+}
+
+/** Runs the valid calls of the turn. */
+export const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.End | undefined, RunError, any> =>
+  Effect.suspend(() => {
+    const plan = turn.planned.length === 0 ? undefined : planOf(run, turn)
+    const begun = run.toolsMayChange ? run.session.begun(plan, [...turn.tools.values()]) : undefined
+    if (begun !== undefined && !isModelCall(begun.plan)) return giveUp(run, state, turn, begun)
+    if (turn.planned.length === 0) return addResults(run, state, refuseAll(turn, "this turn has no valid calls"))
+    if (plan === undefined)
+      return addResults(run, state, refuseAll(turn, "the application failed to make a plan for this turn"))
+    // the model was called next, so nothing ran
+    if (begun !== undefined) return addResults(run, state, refuseAll(turn, "an earlier process has refused this call"))
+    const settings = { ...run.options.fanout, ...(turn.planned.length === 1 ? turn.planned[0]!.settings : {}) }
+    const places = placesOf(plan, turn.planned)
+    const fanout: Effect.Effect<unknown, FanoutError.FanoutError<unknown> | RunError, any> = run.session.replan(plan, {
+      ...settings,
+      ...(run.options.chat === true ? { stopFor: stopFor(state) } : {}),
+      reason: "the model made new calls"
+    })
+    return conclude(run, state, turn, places, observe(run, state, turn, places, fanout))
+  })
+
+export const planOf = (run: Run, turn: Turn): Plan.Plan<unknown, unknown, any> | undefined => {
+  const { plan } = run.options
+  if (plan === undefined) return declaredPlan(turn.planned)
+  try {
+    const made: unknown = plan(turn.planned)
+    // A function may return anything, for example a promise.
+    return Plan.isPlan(made) ? made : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Turns the end of a fan-out into results for the model, or into the end of the run. */
+export const conclude = (
+  run: Run,
+  state: State,
+  turn: Turn,
+  places: Places,
+  fanout: Effect.Effect<Report.Report, FanoutError.FanoutError<unknown> | RunError, any>
+): Effect.Effect<End.End | undefined, RunError, any> => {
+  const addReport = (report: Report.Report) => {
+    state.refusals = 0
+    keepReport(run, state, report)
+    return addResults(run, state, resultsOf(turn, places, report))
+  }
+  return Effect.matchEffect(fanout, {
+    onSuccess: addReport,
+    onFailure: (error): Effect.Effect<End.End | undefined, RunError, any> => {
+      switch (error._tag) {
+        case "FanoutError": {
+          const { reason, report } = error
+          if (reason._tag === "Suspended") {
+            state.reports.push(report)
+            const results = boundResults(resultsOf(turn, places, report), run.limits, run.texts)
+            const history = Ai.withResults(state.history, results)
+            const end = new End.Suspended({ ...commonOf(run, state), history, questions: reason.questions })
+            return Effect.succeed(withState(end, state.history, turn, reason))
+          }
+          return Effect.map(addReport(report), () => {
+            const common = commonOf(run, state)
+            if (reason._tag === "Stopped" && reason.by.source !== "budget" && !continuesAfter(reason.by))
+              return new End.Stopped({ ...common, by: reason.by })
+            return undefined
+          })
+        }
+        case "PlanError": {
+          const faults = error.faults.map((fault) => Judgement.ofFault(fault, "application"))
+          const why = faults.map(({ message, pointer }) => `${pointer}: ${message}`).join("; ")
+          return addResults(run, state, refuseAll(turn, `the plan of this turn is invalid. ${why}`))
+        }
+        case "SessionError":
+          return refusedBySession(run, state, turn, places, error.reason)
+      }
+    }
+  })
+}
+
+const refusedBySession = (
+  run: Run,
+  state: State,
+  turn: Turn,
+  places: Places,
+  reason: SessionError.Reason
+): Effect.Effect<End.End | undefined, RunError, any> => {
+  if (reason._tag === "LoopDetected") {
+    const looped = new Map(
+      reason.calls.flatMap(({ error, id, times }) => {
+        const call = turn.planned[places.byPath.get(id) ?? -1]
+        const why = `it has already failed ${times} times in the same way (${error}). Do something else.`
+        return call === undefined ? [] : [[call.id, notRun(why)] as const]
+      })
+    )
+    // the other calls can still run, unless the application's plan may tie them to these, as `atomic` does
+    if (run.options.plan === undefined && looped.size > 0 && looped.size < turn.planned.length)
+      return runTurn(run, state, without(turn, looped))
+    const rest = giveUpRest(run, state, turn)
+    if (rest !== undefined) return rest
+    return Effect.map(addResults(run, state, refuseAll(without(turn, looped), reason.message)), () =>
+      ++state.refusals < maxRefusals
+        ? undefined
+        : new End.LoopDetected({ ...commonOf(run, state), calls: reason.calls })
+    )
+  }
+  if (reason._tag === "NotDrained") {
+    const tools = [...new Set(reason.leftBehind.map(({ tool }) => tool))].join(", ")
+    const why = `an earlier call of ${tools} was stopped, but is still running and may still change something. New calls can start when it has ended.`
+    return Effect.map(addResults(run, state, refuseAll(turn, why)), () =>
+      ++state.refusals < maxRefusals
+        ? undefined
+        : new End.NotDrained({ ...commonOf(run, state), leftBehind: reason.leftBehind })
+    )
+  }
+  const error = new SessionError.SessionError({ reason })
+  return Effect.flatMap(addResults(run, state, refuseAll(turn, reason.message)), () => endOf(run, state, error))
+}

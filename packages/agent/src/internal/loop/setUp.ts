@@ -1,0 +1,88 @@
+/**
+ * Makes a run of the options, and keeps its tools current.
+ */
+import { Attempt, Excerpt, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import type { Options, RunError } from "../options/agent.ts"
+import * as Ai from "../provider/ai.ts"
+import { toolsOf } from "../tools/agentTools.ts"
+import { loadedIn, withLoaded } from "../tools/loaders.ts"
+import { readMore } from "../turn/resultLimits.ts"
+import { type Sink, sinkOf } from "./eventSinks.ts"
+import type { Run, State } from "./runState.ts"
+
+const isSession = (u: Session.Session | Session.Options): u is Session.Session => "fanout" in u
+
+export const open = (
+  options: Options<any>,
+  history: Ai.Prompt.Prompt,
+  reader: Sink | undefined
+): Effect.Effect<Run, RunError, any> =>
+  Effect.gen(function* () {
+    const sink = yield* sinkOf(reader)
+    const { model = {}, resultLimits = {}, session = {} } = options
+    const { call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn } = resultLimits
+    const tools = yield* toolsOf(options.tools, [], declarationsOf(options))
+    const loadable = withLoaded([...tools.byName.values()])
+    // limits may name tools that an Effect returns later
+    const known = Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools) ? {} : { tools: loadable }
+    const run: Run = {
+      hasAsked: false,
+      toolsMayChange: options.chat === true || (yield* Attempt.Current) !== undefined,
+      tools,
+      texts: new Map(Ai.textsIn(history)),
+      loaded: new Set(loadedIn(history, loadable)),
+      limits: { call, turn },
+      session: isSession(session) ? session : yield* Session.make({ ...known, ...session }),
+      options,
+      model: {
+        ceiling: model.ceiling ?? { tokens: 1 },
+        charge: model.charge ?? (({ inputTokens, outputTokens }) => ({ tokens: inputTokens + outputTokens })),
+        timeout: model.timeout ?? "2 minutes",
+        retries: model.retries ?? 2,
+        repair: options.repair,
+        shorten: options.shorten,
+        summaries: { latest: undefined },
+        limit: model.limit ?? ((tool) => tool),
+        onAsk: () => {
+          run.hasAsked = true
+        }
+      },
+      sink,
+      emit:
+        sink === undefined
+          ? undefined
+          : (turn, detail) => {
+              sink({ path: "/", turn, ...detail })
+            }
+    }
+    return run
+  })
+
+const declarationsOf = ({ code, declares = {}, plan, strict = true }: Omit<Options<any>, "prompt">) => ({
+  plans: declares.plans ?? (plan ?? code) === undefined,
+  policies: declares.policies ?? (plan ?? code) === undefined,
+  strict,
+  code
+})
+
+export const stateOf = (history: Ai.Prompt.Prompt): State => ({
+  history,
+  turns: 0,
+  input: 0,
+  output: 0,
+  refusals: 0,
+  reports: [],
+  heard: [],
+  read: 0,
+  keys: new Set()
+})
+
+/** Reads the application's tools again, and adds the one that shows the rest of long results. */
+export const refreshTools = (run: Run, more = readMore(run.texts, run.limits)): Effect.Effect<void, RunError, any> =>
+  Effect.map(
+    toolsOf(run.options.tools, run.texts.size === 0 ? [] : [more], declarationsOf(run.options), run.tools, run.loaded),
+    (tools) => {
+      run.tools = tools
+    }
+  )

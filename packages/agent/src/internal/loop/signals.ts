@@ -1,0 +1,40 @@
+/**
+ * The notices that the `Chat` service sends its agent through the mailbox, besides the messages of people.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+
+/**
+ * - `halt` stops the model and the calls, and the agent waits for the next message.
+ * - `withdraw` stops the calls, so that the model reads an earlier message.
+ * - `note` has a text that the model reads with the next message. It gets no answer of its own.
+ */
+export const Signal = Schema.Literals(["halt", "withdraw", "note"])
+
+export const halt = { text: "", stop: true, signal: "halt" } as const
+
+/** With the `key` of a repeated message, this stops nothing. */
+export const withdraw = (about: number, key: string | undefined): Schema.Json => ({
+  text: "",
+  stop: true,
+  signal: "withdraw",
+  about,
+  ...(key === undefined ? {} : { key })
+})
+
+/** The fields of a waiting message. Anybody may send JSON to a session, so all are optional. */
+export const Waiting = Schema.Struct({
+  signal: Schema.optionalKey(Signal),
+  about: Schema.optionalKey(Schema.Int),
+  key: Schema.optionalKey(Schema.String)
+})
+
+/** Why a `halt` stops a fan-out. */
+export const whyHalted = "the user has stopped the chat"
+
+/** Runs before the log stores an answer as finished, because a replay skips the events of such an answer. */
+export const BeforeFinished: Context.Reference<Effect.Effect<void>> = Context.Reference<Effect.Effect<void>>(
+  "@toolscope/agent/BeforeFinished",
+  { defaultValue: () => Effect.void }
+)

@@ -1,0 +1,157 @@
+/**
+ * Calls the model as a fan-out of the session. So the budget and the journal include the call, and it stops with the
+ * session. If the session is stored, the answer is read from its log when the program runs again.
+ */
+import {
+  Attempt,
+  type Budget,
+  type CallError,
+  Contract,
+  type FanoutError,
+  Plan,
+  type Session,
+  Tool
+} from "@toolscope/core"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import type { Shorten } from "../options/agent.ts"
+import * as Ai from "../provider/ai.ts"
+import { namesOf } from "../provider/names.ts"
+import type { Repair } from "../provider/readCalls.ts"
+import { request } from "../provider/request.ts"
+import { respectingPause, retryModel } from "../provider/retries.ts"
+import type { AgentTools } from "../tools/agentTools.ts"
+import { shortened, type Summaries, type Write } from "./shorten.ts"
+import { asChat } from "./spans.ts"
+import { keepingText } from "./stoppedAnswer.ts"
+import { unusable } from "./summarize.ts"
+
+export interface ModelOptions {
+  readonly ceiling: Budget.Amounts
+  readonly charge: (usage: Ai.Usage) => Budget.Amounts
+  readonly timeout: Duration.Input
+  readonly retries: number
+  readonly repair: Repair
+  readonly shorten: Shorten | undefined
+  readonly summaries: Summaries
+  /** Puts guards in front of the model. */
+  readonly limit: (model: Tool.Any) => Tool.Any
+  /** Called when a provider is asked, but not if the answer comes from the log. */
+  readonly onAsk: () => void
+}
+
+/** Receives the text while the model writes it. */
+export type OnText = Ai.OnText | undefined
+
+export type ModelError = Ai.AiError.AiError | CallError.CallError
+
+export type Called = Effect.Effect<
+  Ai.Answer,
+  FanoutError.FanoutError<Ai.AiError.AiError> | Effect.Error<ReturnType<Session.Session["fanout"]>>,
+  Ai.LanguageModel.LanguageModel
+>
+
+/**
+ * While the model answers, an agent in a tool shows its caller that it is alive. The call of the model has a timeout of its
+ * own.
+ */
+const showingLife = <A, E, R>(turn: number, answer: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.flatMap(Effect.service(Attempt.Current), (around) => {
+    if (around === undefined) return answer
+    const show = Effect.sync(() => {
+      around.progress({ done: turn - 1, message: "the model is answering" })
+    })
+    const beat = Effect.forever(Effect.andThen(Effect.sleep("10 seconds"), show))
+    return Effect.scoped(Effect.andThen(Effect.forkScoped(beat), answer)) as Effect.Effect<A, E, R>
+  })
+
+export const modelDefinition = {
+  description: "Calls the language model",
+  // Distinct parameters keep the session from mistaking repeated failures of the model for a loop.
+  parameters: Schema.Struct({ turn: Schema.Int, epoch: Schema.Int }),
+  success: Ai.Answer,
+  failure: Ai.AiError.AiError,
+  contract: Contract.make({ effect: "none", openWorld: true })
+}
+
+/** Is this plan a call of the model? */
+export const isModelCall = (plan: Schema.Json): boolean => Predicate.isObject(plan) && plan["call"] === "model"
+
+const addUsage = (sum: Ai.Usage, { inputTokens, outputTokens }: Ai.Usage): Ai.Usage => ({
+  ...sum,
+  inputTokens: sum.inputTokens + inputTokens,
+  outputTokens: sum.outputTokens + outputTokens
+})
+
+const noTools = { hasFanout: false, names: namesOf([]), forModel: Ai.offer([], []) }
+
+/** Writes summaries within the call of the model. Adds their usage to `written`. */
+const writer =
+  ({ charge }: ModelOptions, written: Array<Ai.Usage>): Write =>
+  (prompt) =>
+    Effect.gen(function* () {
+      const answer = yield* request(prompt, prompt, noTools, undefined, () => {})
+      written.push(answer.usage)
+      if (answer.isMeasured) yield* Attempt.spend(charge(answer.usage))
+      // half a summary would replace the conversation for good
+      const isCutOff = ["length", "content-filter", "error"].includes(answer.finish)
+      return isCutOff ? yield* unusable(`the summary was cut off (${answer.finish})`) : answer.text
+    })
+
+export const callModel = (
+  session: Session.Session,
+  tools: AgentTools,
+  options: ModelOptions,
+  turn: number,
+  history: Ai.Prompt.Prompt,
+  onText: OnText,
+  /** Only in a chat, where a stopped answer keeps its text. */
+  stopFor?: Session.FanoutOptions["stopFor"]
+): Called =>
+  Effect.flatMap(Ai.LanguageModel.LanguageModel, (provider) => {
+    let hasEmitted = false
+    let soFar = ""
+    const inChat = <E, R>(answer: Effect.Effect<Ai.Answer, E, R>) =>
+      stopFor === undefined ? answer : keepingText(answer, () => soFar)
+    const { shorten, summaries } = options
+    const before = summaries.latest
+    const written: Array<Ai.Usage> = []
+    const asked = Effect.flatMap(shortened(history, shorten, summaries, writer(options, written)), (prompt) =>
+      request(history, prompt, tools, options.repair, (_tag, delta) => {
+        hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
+        if (_tag === "Text") soFar += delta
+        onText?.(_tag, delta)
+      })
+    )
+    const Model = Tool.make("model", {
+      ...modelDefinition,
+      cost: options.ceiling,
+      timeout: options.timeout,
+      // Text that has been emitted cannot be taken back.
+      retry: retryModel(options.retries, () => !hasEmitted),
+      handler: () =>
+        Effect.gen(function* () {
+          options.onAsk()
+          soFar = ""
+          const received = yield* respectingPause(provider, asked)
+          // If the provider reports no usage, the whole reserved amount is spent.
+          if (received.isMeasured) yield* Attempt.spend(options.charge(received.usage))
+          const usage = written.reduce(addUsage, received.usage)
+          return { ...received, usage, ...(summaries.latest === before ? {} : { summary: summaries.latest! }) }
+        }).pipe(inChat)
+    })
+    // The model only reads, so calls that were left behind do not prevent it from answering.
+    const despite = session.quarantine.list().flatMap(({ id, mayAct }) => (mayAct ? [id] : []))
+    const plan = Plan.call(options.limit(Model) as typeof Model, { turn, epoch: session.epoch() + 1 })
+    return Effect.tap(
+      showingLife(turn, asChat(session.fanout(plan, { despite, approval: "never", ...(stopFor && { stopFor }) }))),
+      ({ summary, text }) =>
+        Effect.sync(() => {
+          summaries.latest = summary ?? summaries.latest
+          // The answer comes from the log, so nothing has been streamed.
+          if (!hasEmitted && text !== "") onText?.("Text", text)
+        })
+    )
+  })

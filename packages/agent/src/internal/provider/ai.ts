@@ -1,0 +1,118 @@
+/**
+ * Conversations, offered tools and results, in the types of `effect/ai`.
+ */
+import { CallError } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import { AiError, AiTool, type AiTools, type AnyToolkit, Prompt, type Response, type Toolkit } from "../effectAi.ts"
+
+export * from "./answer.ts"
+export * from "../effectAi.ts"
+
+export const textPart = (text: string): Prompt.ToolModelOutputPart => Prompt.textPart({ text })
+
+export const isToolkit = (u: unknown): u is AnyToolkit<any> =>
+  (typeof u === "object" || typeof u === "function") && u !== null && "tools" in u && !Array.isArray(u)
+
+/** A tool, as the model sees it. */
+export interface Offered {
+  readonly name: string
+  readonly description: string
+  readonly schema: object
+  readonly isStrict: boolean
+}
+
+/** Makes a toolkit that only describes tools to the model. It cannot run them. */
+export const offer = (
+  offered: ReadonlyArray<Offered>,
+  provided: ReadonlyArray<AiTool.Any>
+): Toolkit.WithHandler<AiTools> => {
+  const tools = [
+    ...offered.map(({ description, isStrict, name, schema }) =>
+      AiTool.dynamic(name, { description, parameters: { ...schema } }).annotate(AiTool.Strict, isStrict)
+    ),
+    ...provided
+  ]
+  return {
+    tools: Object.fromEntries(tools.map((tool) => [tool.name, tool])),
+    handle: () => Effect.die("this toolkit only describes tools")
+  }
+}
+
+/** The result of a call, as the model reads it. */
+export interface Result {
+  readonly id: string
+  readonly name: string
+  readonly isFailure: boolean
+  readonly result: unknown
+  readonly modelOutput?: ReadonlyArray<Prompt.ToolModelOutputPart>
+  /** The texts that the model reads only in part, by the ids that it knows. */
+  readonly texts?: { readonly [id: string]: string }
+}
+
+/** Adds messages of a person, as one message with several parts. */
+export const withMessages = (history: Prompt.Prompt, content: ReadonlyArray<Prompt.UserMessagePart>): Prompt.Prompt =>
+  content.length === 0
+    ? history
+    : Prompt.concat(history, Prompt.fromMessages([Prompt.userMessage({ content: [...content] })]))
+
+/** The texts of the model. */
+export const writtenIn = ({ content }: Prompt.Prompt): ReadonlyArray<string> =>
+  content.flatMap((message) =>
+    message.role === "assistant" ? message.content.flatMap((part) => (part.type === "text" ? [part.text] : [])) : []
+  )
+
+/** Everything that was said, instructions to the model aside. Parts without text appear by their type. */
+export const saidIn = ({ content }: Prompt.Prompt): ReadonlyArray<string> =>
+  content.flatMap((message) =>
+    message.role === "system" ? [] : message.content.map((part) => (part.type === "text" ? part.text : part.type))
+  )
+
+export const withResults = (history: Prompt.Prompt, results: ReadonlyArray<Result>): Prompt.Prompt =>
+  results.length === 0
+    ? history
+    : Prompt.concat(
+        history,
+        Prompt.fromMessages([
+          Prompt.toolMessage({
+            content: results.map(({ texts, ...result }) =>
+              Prompt.toolResultPart({
+                ...result,
+                providerExecuted: false,
+                // providers read only the options that have their name
+                ...(texts === undefined ? {} : { options: { toolscope: { texts } } })
+              })
+            )
+          })
+        ])
+      )
+
+/** The texts of a conversation that the model has read only in part. */
+export const textsIn = ({ content }: Prompt.Prompt): ReadonlyArray<readonly [id: string, text: string]> =>
+  content.flatMap((message) =>
+    message.role === "tool"
+      ? message.content.flatMap(({ options }) =>
+          Object.entries((options["toolscope"] as Pick<Result, "texts"> | undefined)?.texts ?? {})
+        )
+      : []
+  )
+
+/** The error for a call that failed without an error of its tool. */
+export const unknownError = (description: string): AiError.AiErrorReason => new AiError.UnknownError({ description })
+
+export const isCallError = (error: unknown): boolean => CallError.isCallError(error)
+
+/** The parts that a provider returns, at once or as a stream. */
+export type AnswerPart = Response.PartEncoded
+export type StreamedPart = Response.StreamPartEncoded
+
+export const finishPart = (
+  reason: Response.FinishReason,
+  { input, output }: { readonly input: number; readonly output: number }
+): Response.FinishPartEncoded => ({
+  type: "finish",
+  reason,
+  usage: {
+    inputTokens: { uncached: input, total: input, cacheRead: 0, cacheWrite: 0 },
+    outputTokens: { total: output, text: output, reasoning: 0 }
+  }
+})

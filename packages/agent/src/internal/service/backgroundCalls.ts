@@ -1,0 +1,221 @@
+/**
+ * The list of a chat's background calls, and the tools that add to it. Each call runs as a stored session of its own.
+ *
+ * - **Listed first.** A call is in the list before it starts, so a stop or a deletion finds it.
+ * - **No call slips past a stop.** A stop leaves a mark, and then reads the list. A call is listed, and then reads the marks.
+ */
+import { Attempt, type Budget, Contract, type Log, type Question, Session, Tool } from "@toolscope/core"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
+import * as Schema from "effect/Schema"
+import * as SchemaTransformation from "effect/SchemaTransformation"
+import type { StandardSchemaV1 } from "effect/StandardSchema"
+import { UsageOfTurn } from "../loop/observe.ts"
+import type { Requests, Store } from "../options/host.ts"
+import { CallIds } from "../tools/toolkit.ts"
+import { leftFor, without } from "./budget.ts"
+import { controlOf, numbered, record, type Stored } from "./records.ts"
+import { backgroundKey } from "./transcript.ts"
+import { patiently, type Writer } from "./writer.ts"
+
+/** JSON writes an infinite amount as `null`. */
+const Amounts = Schema.Record(
+  Schema.String,
+  Schema.NullOr(Schema.Number).pipe(
+    Schema.decodeTo(
+      Schema.Number,
+      SchemaTransformation.transform<number, number | null>({
+        decode: (amount) => amount ?? Infinity,
+        encode: (amount) => amount
+      })
+    )
+  )
+)
+
+const Entry = Schema.Struct({
+  /** The idempotency key of the call in the chat. */
+  key: Schema.String,
+  /** The provider's id of the call. */
+  id: Schema.String,
+  tool: Schema.String,
+  params: Schema.Json,
+  /** The last message that the agent had read. */
+  after: Schema.Int,
+  /** The cursor of the chat's last event. */
+  since: Schema.Int,
+  /** 1 if the call answers a person. Otherwise one more than the call whose result it answers. */
+  round: Schema.Int,
+  /** The amount that the chat has paid for the call, and how much the call may use. */
+  paid: Amounts,
+  limits: Amounts
+})
+type Entry = typeof Entry.Type
+
+const callsIn = numbered("call", Entry)
+const finishedIn = numbered("finished", Schema.NullOr(Schema.Int))
+const spentIn = numbered("spent", Amounts)
+const stopsIn = numbered("stop", Schema.Null)
+
+export interface BackgroundCall extends Entry {
+  readonly number: number
+  readonly session: string
+  readonly isFinished: boolean
+  readonly isStopped: boolean
+  /** The number of the message with its result, unless that is a note. */
+  readonly reportedAs: number | undefined
+}
+
+const sessionOf = (chat: string, number: number) => `${chat}#call-${number}`
+
+/** The chat to which a session belongs. */
+export const chatOf = (session: string): string => session.split("#")[0]!
+
+export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<BackgroundCall>> =>
+  Effect.gen(function* () {
+    const control = controlOf(chat)
+    const mail = yield* log.mail(control)
+    const finished = new Map((yield* finishedIn(control, mail)).map(({ number, value }) => [number, value]))
+    const lastStop = (yield* stopsIn(control, mail)).at(-1)?.number ?? 0
+    return (yield* callsIn(control, mail)).map(({ number, value }) => ({
+      ...value,
+      number,
+      session: sessionOf(chat, number),
+      isFinished: finished.has(number),
+      isStopped: value.after < lastStop,
+      reportedAs: finished.get(number) ?? undefined
+    }))
+  })
+
+export const markFinished = (log: Store, chat: string, number: number, reportedAs: number | null): Stored<unknown> =>
+  log.post(controlOf(chat), record(`finished ${number}`, reportedAs))
+
+/** Records what a call has used beyond what the chat has paid. */
+export const markSpent = (log: Store, chat: string, number: number, extra: Budget.Amounts): Stored<unknown> =>
+  log.post(controlOf(chat), record(`spent ${number}`, extra))
+
+/** The budget of a chat, after its background calls. `control` is its mailbox of that name. */
+export const budgetAfter = (
+  budget: Budget.Budget,
+  chat: string,
+  control: ReadonlyArray<Log.Mail>
+): Stored<Budget.Budget> =>
+  Effect.map(spentIn(controlOf(chat), control), (spent) =>
+    without(
+      budget,
+      spent.map(({ value }) => value)
+    )
+  )
+
+/** Stops the calls that the model made before it could read the message with this number. */
+export const markStop = (log: Store, chat: string, message: number): Stored<unknown> =>
+  log.post(controlOf(chat), record(`stop ${message}`))
+
+/** The chat in which a handler runs. */
+export class Owner extends Context.Service<
+  Owner,
+  { readonly log: Store; readonly chat: string; readonly requests: Requests; readonly writer: Writer }
+>()("@toolscope/agent/Owner") {}
+
+/** Returns the number of the call. A repetition finds its entry by the key. */
+const list = Effect.fnUntraced(function* (log: Store, chat: string, entry: Entry) {
+  for (;;) {
+    const calls = yield* listCalls(log, chat)
+    const listed = calls.find(({ key }) => key === entry.key)
+    if (listed !== undefined) return listed.number
+    if (yield* log.post(controlOf(chat), record(`call ${calls.length + 1}`, entry))) return calls.length + 1
+  }
+})
+
+/** How the list stores the parameters of a tool. */
+export const codecOf = ({ parameters }: Tool.Any): Schema.Codec<unknown, Schema.Json> =>
+  Schema.isSchema(parameters) ? Schema.toCodecJson(parameters as Schema.Codec<unknown>) : Schema.Json
+
+/** Checks as `schema` does, but returns its input, because a Standard Schema need not accept its own output. */
+const keepingInput = ({ "~standard": standard }: StandardSchemaV1): StandardSchemaV1 => {
+  const orInput = (value: unknown) => (result: StandardSchemaV1.Result<unknown>) => (result.issues ? result : { value })
+  const validate = (value: unknown) => {
+    const result = standard.validate(value)
+    return result instanceof Promise ? result.then(orInput(value)) : orInput(value)(result)
+  }
+  return { "~standard": { ...standard, validate } }
+}
+
+const starting = Contract.make({ effect: "additive", repeat: "keyed", failure: "nothing" })
+
+/** The options of the chat that limit its background calls. */
+export interface Limits {
+  readonly budget: Budget.Budget
+  readonly maxRounds: number
+}
+
+/** A function of a Standard Schema's output cannot read the input that the starter keeps. */
+const costOf = ({ cost, parameters }: Tool.Any, params: unknown): Budget.Amounts =>
+  typeof cost !== "function" ? (cost ?? {}) : Schema.isSchema(parameters) ? cost(params as never) : {}
+
+const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { budget, maxRounds }: Limits) {
+  const { chat, log, requests, writer } = yield* Owner
+  const { keyRead, read } = writer.transcript
+  const stored = <A>(effect: Stored<A>) => Effect.orDie(patiently(effect))
+  const calls = yield* stored(listCalls(log, chat))
+  const round = 1 + (calls.find(({ number }) => keyRead === `${backgroundKey}${number}`)?.round ?? 0)
+  const cost = costOf(tool, decoded)
+  // each result begins a new answer, so `maxTurns` alone would never end a model that keeps calling
+  if (round > maxRounds) {
+    yield* Attempt.spend(Record.map(cost, () => 0))
+    return yield* Effect.fail(
+      `${maxRounds} background calls have followed each other without a message of the user: ask whether to continue`
+    )
+  }
+  const { call, idempotencyKey: key } = yield* Attempt.current
+  const paid = { ...cost, calls: 1, attempts: 1 }
+  const left = yield* stored(Effect.flatMap(log.mail(controlOf(chat)), (control) => budgetAfter(budget, chat, control)))
+  // clients must get the call before its approval
+  yield* stored(writer.flush)
+  const entry: Entry = {
+    key,
+    id: (yield* CallIds).get(call) ?? call,
+    tool: tool.name,
+    params: yield* Effect.orDie(Schema.encodeEffect(codecOf(tool))(decoded)),
+    after: read,
+    since: writer.cursor(),
+    round,
+    paid,
+    limits: leftFor(left, (yield* UsageOfTurn)(), paid)
+  }
+  const number = yield* stored(list(log, chat, entry))
+  yield* stored(requests.start(sessionOf(chat, number)))
+  const message = "Still running in the background. Its result arrives in a later message, so do not repeat the call."
+  return { outcome: "Running", backgroundCall: number, message }
+}, Effect.uninterruptible)
+
+/** The tool that the model calls in place of `tool` ("Listed first"). */
+export const starterOf = (tool: Tool.Any, limits: Limits): Tool.Any =>
+  Tool.make(tool.name, {
+    description: `${tool.description}\n\nRuns in the background: the result arrives in a later message.`.trim(),
+    parameters: Schema.isSchema(tool.parameters) ? tool.parameters : keepingInput(tool.parameters as StandardSchemaV1),
+    failure: Schema.String,
+    contract: starting,
+    cost: (decoded: unknown) => costOf(tool, decoded),
+    handler: (decoded: unknown) => start(tool, decoded, limits)
+  })
+
+/** A question expires only while its session runs, so this runs the calls whose questions are overdue. */
+export const wakeOverdue = Effect.fnUntraced(function* (log: Store, chat: string, requests: Requests) {
+  const now = yield* Clock.currentTimeMillis
+  const isOverdue = ({ expiresAt = Infinity, state }: Question.Question) => state === "open" && expiresAt <= now
+  for (const { isFinished, session } of yield* listCalls(log, chat))
+    if (!isFinished && (yield* Session.questions(log, session)).some(isOverdue)) yield* requests.start(session)
+})
+
+/** A background call asks for its approval in its own session, so the rule of the fan-out must skip its start. */
+export const exceptStarts = (fanout: Session.FanoutOptions = {}): Session.FanoutOptions => {
+  const { approval = "never" } = fanout
+  if (approval === "never") return fanout
+  const requires = (params: never, contract: Contract.Contract) =>
+    typeof approval === "function"
+      ? approval(params, contract)
+      : approval === "always" || (contract.effect !== "none" && !Contract.canUndo(contract))
+  return { ...fanout, approval: (params, contract) => contract !== starting && requires(params as never, contract) }
+}

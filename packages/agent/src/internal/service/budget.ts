@@ -1,0 +1,42 @@
+/**
+ * The budget that a chat shares with its background calls, whose sessions cannot reach the chat's account.
+ *
+ * The chat pays a call's declared cost when it starts the call, and the call may use what the chat has left at that moment.
+ * When the call has ended, the difference changes the chat's limits. Its log stays as it is, so a replay needs no new input.
+ */
+import type { Budget } from "@toolscope/core"
+import * as Record from "effect/Record"
+import * as Struct from "effect/Struct"
+
+/** Time and fan-outs belong to one session. */
+const shared = (usage: Budget.Usage): Budget.Usage => Struct.omit(usage, ["wallClock", "cohorts"])
+
+const limitsOf = ({ attempts, calls, costs }: Budget.Budget): Budget.Amounts => ({
+  ...costs,
+  ...(calls === undefined ? {} : { calls }),
+  ...(attempts === undefined ? {} : { attempts })
+})
+
+export const budgetWith = (limits: Budget.Amounts): Budget.Budget => ({
+  ...Struct.pick(limits, ["calls", "attempts"]),
+  costs: Struct.omit(limits, ["calls", "attempts"])
+})
+
+/** The budget without the amounts that background calls have spent beyond what the chat paid. They may be negative. */
+export const without = (budget: Budget.Budget, extras: ReadonlyArray<Budget.Amounts>): Budget.Budget => {
+  const lower = (limit: number, name: string) => extras.reduce((left, extra) => left - (extra[name] ?? 0), limit)
+  return { ...budget, ...budgetWith(Record.map(limitsOf(budget), (limit, name) => Math.max(0, lower(limit, name)))) }
+}
+
+/** The limits of a new background call, for which the chat has reserved `paid`. */
+export const leftFor = (budget: Budget.Budget, usage: Budget.Usage, paid: Budget.Amounts): Budget.Amounts => {
+  const limits = limitsOf(budget)
+  return Record.map(
+    shared(usage),
+    ({ limit, reserved, used }, name) => Math.max(0, (limits[name] ?? limit) - used - reserved) + (paid[name] ?? 0)
+  )
+}
+
+/** The amounts that a background call has used beyond `paid`. */
+export const extraIn = (usage: Budget.Usage, paid: Budget.Amounts): Budget.Amounts =>
+  Record.map(shared(usage), ({ reserved, used }, name) => used + reserved - (paid[name] ?? 0))

@@ -1,0 +1,79 @@
+/**
+ * Runs chats in this process. The host owns one fiber for each session that has requests.
+ *
+ * - **Stored first.** A request is stored before its work begins, and removed after that work has ended.
+ */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Scope from "effect/Scope"
+import type { Host, Place, Requests } from "../options/host.ts"
+import { record } from "./records.ts"
+
+interface Request {
+  readonly name: string
+  readonly isDone: Deferred.Deferred<void>
+}
+
+export const localHost = ({ log, ...rest }: Place): Host => ({
+  log,
+  ...rest,
+  serve: Effect.fnUntraced(function* (name, work) {
+    const mailbox = `#requests-${name}`
+    /** The requests that wait, for each session that has a fiber. */
+    const waiting = new Map<string, Array<Request>>()
+
+    // a closed scope starts no fiber, so nobody would answer these requests
+    let isClosed = false
+    yield* Effect.addFinalizer(() => {
+      isClosed = true
+      return Effect.forEach([...waiting.values()].flat(), ({ isDone }) => Deferred.interrupt(isDone))
+    })
+
+    // in sequence, a shutdown would take one drain for each chat, while the others begin new calls
+    const scope = yield* Scope.fork(yield* Effect.scope, "parallel")
+
+    const serveAll = (session: string): Effect.Effect<void> =>
+      Effect.suspend(() => {
+        const taken = waiting.get(session)!.splice(0)
+        if (taken.length === 0) {
+          waiting.delete(session)
+          return Effect.void
+        }
+        // a request that stays in the mailbox only repeats finished work
+        const finish = ({ isDone, name }: Request) =>
+          Effect.andThen(Effect.ignore(log.drop(mailbox, record(name, session))), Deferred.succeed(isDone, undefined))
+        return work(session, requests).pipe(
+          Effect.andThen(Effect.forEach(taken, finish)),
+          Effect.onInterrupt(() =>
+            Effect.forEach([...taken, ...waiting.get(session)!], ({ isDone }) => Deferred.interrupt(isDone))
+          ),
+          Effect.andThen(serveAll(session))
+        )
+      })
+    // a fiber of its own, because the request may come from a handler, whose session must not own this one
+    const services = yield* Effect.context()
+    const enqueue = (session: string, name: string) =>
+      Effect.sync(() => {
+        const request = { name, isDone: Deferred.makeUnsafe<void>() }
+        const others = waiting.get(session)
+        if (isClosed) Deferred.doneUnsafe(request.isDone, Effect.interrupt)
+        else if (others === undefined) {
+          waiting.set(session, [request])
+          Effect.runForkWith(services)(Effect.forkIn(serveAll(session), scope))
+        } else others.push(request)
+        return request.isDone
+      })
+    const store = (session: string) =>
+      Effect.suspend(() => {
+        const name = crypto.randomUUID()
+        return Effect.andThen(log.post(mailbox, record(name, session)), enqueue(session, name))
+      }).pipe(Effect.uninterruptible)
+    const requests: Requests = {
+      start: (session) => Effect.asVoid(store(session)),
+      run: (session) => Effect.flatMap(store(session), Deferred.await)
+    }
+    for (const { question, reply } of yield* log.mail(mailbox))
+      if ("answer" in reply) yield* enqueue(reply.answer as string, question)
+    return requests
+  })
+})

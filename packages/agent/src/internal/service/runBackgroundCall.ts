@@ -1,0 +1,137 @@
+/**
+ * The work on one background call: runs it, and sends its result to the chat. Safe to repeat.
+ *
+ * - **Reported before finished.** The result reaches the chat's mailbox before the call is marked as finished. The key of
+ *   that message makes the agent read it once.
+ */
+import { type Budget, Excerpt, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import * as Struct from "effect/Struct"
+import { messageOf } from "../loop/messages.ts"
+import { halt, whyHalted } from "../loop/signals.ts"
+import { withCallIds } from "../model/spans.ts"
+import type { Options } from "../options/chat.ts"
+import type { Place, Requests } from "../options/host.ts"
+import { modelOutput } from "../tools/modelOutput.ts"
+import { caveatOf, explain, isSuccess, notRun } from "../turn/explain.ts"
+import { type BackgroundCall, chatOf, codecOf, listCalls, markFinished, markSpent } from "./backgroundCalls.ts"
+import { budgetWith, extraIn } from "./budget.ts"
+import type { Feed } from "./feed.ts"
+import { backgroundKey } from "./transcript.ts"
+import { openWriter, type Writer } from "./writer.ts"
+
+type Settings = Pick<Options<any>, "background" | "fanout" | "resultLimits">
+type Parts = Exclude<Tool.ModelOutput, string>
+
+interface Ended {
+  readonly parts: Parts
+  /** Absent if it is unknown. */
+  readonly usage?: Budget.Usage
+}
+
+const asText = (json: unknown): Parts => [{ type: "text", text: JSON.stringify(json) }]
+
+const resultIn = (tool: Tool.Any, report: Report.Report): Parts => {
+  const [call, { outcome }] = [Report.toJson(report).calls[0]!, report.calls[0]!]
+  if (!isSuccess(call)) return asText(explain(call, outcome, (text) => text))
+  const shown = outcome._tag === "Succeeded" ? modelOutput(tool, outcome.value) : undefined
+  const told = { outcome: "Succeeded", message: caveatOf(call, (text) => text) }
+  return shown === undefined ? asText({ ...told, value: call.value ?? null }) : [...asText(told), ...(shown as Parts)]
+}
+
+const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout }: Settings, writer: Writer) =>
+  Effect.gen(function* () {
+    const params = yield* Schema.decodeEffect(codecOf(tool))(call.params)
+    const session = yield* Session.make({ budget: budgetWith(call.limits) })
+    const watch = Stream.runForEach(yield* session.questionStream, ({ id }) => Effect.sync(() => writer.watch(id)))
+    yield* Effect.forkScoped(watch, { startImmediately: true })
+    const forget = session.journal.listen((event) => {
+      if (event.type !== "attempt.progress" || event.run !== `${session.id}.1`) return
+      const progress = Struct.pick(event, ["done", "total", "message"])
+      writer.add([{ _tag: "Progress", id: call.id, tool: call.tool, ...progress }])
+    })
+    yield* Effect.addFinalizer(() => Effect.sync(forget))
+    // only a stop sends a message to this session
+    const ran = session.fanout(Plan.call(tool, params as never), { ...fanout, stopFor: () => whyHalted })
+    const reported = Effect.sync(() => resultIn(tool, session.reports().at(-1)!))
+    const parts = yield* withCallIds(new Map([["/", call.id]]), ran).pipe(
+      Effect.andThen(reported),
+      Effect.catchTag("FanoutError", () => reported),
+      Effect.catchTag("PlanError", ({ faults }) =>
+        Effect.succeed(asText(notRun(faults.map(({ message }) => message).join("; "))))
+      )
+    )
+    return { parts, usage: session.usage() }
+  }).pipe(Effect.scoped)
+
+/** Returns `undefined` while the call waits for a person. */
+const resultOf = Effect.fnUntraced(function* (
+  place: Place,
+  call: BackgroundCall,
+  settings: Settings,
+  writer: Writer
+): Effect.fn.Return<Ended | undefined, Log.LogError, any> {
+  const { log } = place
+  const lost = Effect.fnUntraced(function* (why: string) {
+    const open = (yield* Session.questions(log, call.session)).filter(({ state }) => state === "open")
+    writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
+    return { parts: asText({ outcome: "Unknown", message: `Outcome unknown: ${why}. Check before you repeat it.` }) }
+  })
+  const tool = settings.background?.find(({ name }) => name === call.tool)
+  if (tool === undefined) return yield* lost("this tool no longer runs in the background")
+  const run = Session.run(programOf(tool, call, settings, writer), {
+    ...place,
+    id: call.session,
+    onInterrupt: "handOver"
+  })
+  const exit = yield* writer.during(Effect.exit(run))
+  if (Exit.isSuccess(exit)) return exit.value
+  const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
+  if (error?._tag === "LogError") return yield* error
+  if (error?._tag === "Suspended") {
+    for (const { id } of error.questions) writer.watch(id)
+    return undefined
+  }
+  yield* Effect.logError(`the background call ${call.session} cannot run`, exit.cause)
+  return yield* lost(error?.message ?? "its session has died")
+})
+
+const shortened = (text: string, most: number): string =>
+  text.length <= most ? text : `${text.slice(0, most)}… [${text.length - most} more characters were left out]`
+
+export const runBackgroundCall = Effect.fnUntraced(function* (
+  place: Place,
+  feed: Feed,
+  session: string,
+  settings: Settings,
+  requests: Requests
+): Effect.fn.Return<void, Log.LogError, any> {
+  const [{ log }, chat] = [place, chatOf(session)]
+  const find = Effect.map(listCalls(log, chat), (calls) => calls.find((call) => call.session === session))
+  const call = yield* find
+  if (call === undefined || call.isFinished) return
+  if (call.isStopped) yield* Session.send(log, session, halt)
+  const writer = yield* openWriter(log, feed, chat, session, call.since)
+  const result = yield* resultOf(place, call, settings, writer)
+  yield* writer.flush
+  if (result === undefined) return
+  if (result.usage !== undefined) yield* markSpent(log, chat, call.number, extraIn(result.usage, call.paid))
+
+  const most = settings.resultLimits?.call ?? Excerpt.defaultLimits.call
+  const heading = `Background call ${call.number} (${call.tool}) has ended. This is the result of a tool, not a message of the user:`
+  const parts = result.parts.map((part) =>
+    part.type === "text" ? { ...part, text: shortened(part.text, most) } : part
+  )
+  const message = messageOf([{ type: "text", text: heading }, ...parts], { key: `${backgroundKey}${call.number}` })
+  // after a stop, the model must stay silent
+  const isNote = (yield* find)?.isStopped === true
+  const signal = isNote ? { signal: "note" } : {}
+  const number = yield* Session.send(log, chat, { ...(message as { readonly text: string }), ...signal })
+  yield* requests.start(chat)
+  yield* markFinished(log, chat, call.number, isNote ? null : number)
+})

@@ -1,0 +1,127 @@
+/**
+ * Stores the events of one run in order, without making the run wait. Text that arrives during a write is joined, so a
+ * fast model causes few writes.
+ */
+import { type Log, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Schedule from "effect/Schedule"
+import * as Semaphore from "effect/Semaphore"
+import type { Event } from "../../Event.ts"
+import type { Store } from "../options/host.ts"
+import type { Draft, Feed } from "./feed.ts"
+import type { Stored } from "./records.ts"
+import { coversLastAnswer, Transcript } from "./transcript.ts"
+
+export const mayPass = ({ reason }: Log.LogError): boolean => ["Replaced", "Unavailable", "Full"].includes(reason._tag)
+
+/** Repeats an effect until the log can be used again. */
+export const patiently = <A, R>(effect: Effect.Effect<A, Log.LogError, R>): Effect.Effect<A, Log.LogError, R> =>
+  Effect.retry(effect, { while: mayPass, schedule: Schedule.spaced("5 seconds") })
+
+/** The two events as one, if the second only continues the first. */
+const joined = (first: Draft | undefined, next: Draft): Draft | undefined => {
+  if (first?._tag === "Progress" && next._tag === "Progress" && first.id === next.id) return next
+  if (first?._tag !== "Text" && first?._tag !== "Reasoning") return undefined
+  return next._tag === first._tag && next.turn === first.turn
+    ? { ...first, delta: first.delta + next.delta }
+    : undefined
+}
+
+export interface Writer {
+  readonly transcript: Transcript
+  /** The cursor of the last event that this writer knows. */
+  readonly cursor: () => number
+  readonly add: (drafts: ReadonlyArray<Draft>) => void
+  readonly observe: (event: Event) => void
+  /** Shows this question as soon as the log has it, and later its end. */
+  readonly watch: (question: string) => void
+  /** Stores all events so far, and the state of the session's questions. */
+  readonly flush: Stored<void>
+  /** Writes while `run` runs. */
+  readonly during: <A, E, R>(run: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Log.LogError, R>
+}
+
+/** `session` is the chat itself, or one of its background calls, whose events all follow the cursor `since`. */
+export const openWriter = Effect.fnUntraced(function* (
+  log: Store,
+  feed: Feed,
+  chat: string,
+  session: string,
+  since?: number
+): Effect.fn.Return<Writer, Log.LogError> {
+  const stored = yield* feed.tail(chat, since === undefined ? coversLastAnswer : ([first]) => first!.cursor <= since)
+  const transcript = new Transcript(stored)
+  let cursor = stored.at(-1)?.cursor ?? 0
+  const pending: Array<Draft> = []
+  /** Ids of questions that the run has asked, and that may be open. The log may get them later than we do. */
+  const unsettled = new Set(transcript.openQuestions())
+  /** The others among them belong to another session of the chat. */
+  const inherited = new Set(unsettled)
+  let mustLook = false
+  const hasWork = Latch.makeUnsafe()
+  const turn = Semaphore.makeUnsafe(1)
+
+  const add = (drafts: ReadonlyArray<Draft>) => {
+    for (const draft of drafts) {
+      const both = joined(pending.at(-1), draft)
+      if (both === undefined) pending.push(draft)
+      else pending[pending.length - 1] = both
+    }
+    if (drafts.length > 0) hasWork.openUnsafe()
+  }
+  /** The events that are being written. An interrupted write leaves the rest here for the next one. */
+  const taken: Array<Draft> = []
+  const storeFirst = Effect.suspend(() =>
+    Effect.map(feed.append(chat, cursor, taken[0]!), (stored) => {
+      cursor = stored
+      taken.shift()
+    })
+  ).pipe(Effect.uninterruptible, patiently)
+  const storePending = Effect.gen(function* () {
+    for (const draft of pending.splice(0)) taken.push(draft)
+    while (taken.length > 0) yield* storeFirst
+  })
+  const write = Effect.gen(function* () {
+    hasWork.closeUnsafe()
+    yield* storePending
+    if (!mustLook) return
+    mustLook = false
+    const questions = yield* patiently(Session.questions(log, session))
+    for (const id of inherited) if (!questions.some((question) => question.id === id)) unsettled.delete(id)
+    for (const { id, state } of questions) if (state !== "open") unsettled.delete(id)
+    add(transcript.ofQuestions(questions))
+    yield* storePending
+  }).pipe(turn.withPermits(1))
+  // while a question may be open, its answer can come from any process
+  const look = Effect.suspend(() =>
+    unsettled.size === 0
+      ? hasWork.await
+      : Effect.map(Effect.timeoutOption(hasWork.await, "500 millis"), () => void (mustLook = true))
+  )
+  const keepWriting = Effect.forever(Effect.andThen(look, Effect.andThen(write, Effect.sleep("40 millis"))))
+  const flush = Effect.suspend(() => {
+    mustLook ||= unsettled.size > 0
+    return write
+  })
+  const watch = (question: string) => {
+    unsettled.add(question)
+    hasWork.openUnsafe()
+  }
+  return {
+    transcript,
+    cursor: () => cursor,
+    add,
+    watch,
+    observe: (event) => {
+      if (event._tag === "Asked") watch(event.question.id)
+      add(transcript.of(event))
+    },
+    flush,
+    during: (run) =>
+      Effect.raceFirst(
+        Effect.tap(Effect.exit(run), () => flush),
+        keepWriting
+      ).pipe(Effect.flatten)
+  }
+})

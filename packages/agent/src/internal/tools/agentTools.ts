@@ -1,0 +1,215 @@
+/**
+ * The tools of an agent: as Toolscope runs them, and as the model sees them.
+ *
+ * The model may see two additions: a parameter `toolscope_policy` of every tool, and a tool `fanout` that takes a whole
+ * plan.
+ */
+import { PlanDocument, PlanError, Tool } from "@toolscope/core"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import * as StrictSchema from "../../StrictSchema.ts"
+import type { AiTool, AiTools, Toolkit } from "../effectAi.ts"
+import { isToolkit, offer, type Offered } from "../provider/ai.ts"
+import { fanoutName, type Names, namesOf } from "../provider/names.ts"
+import { toolsFor } from "../provider/schemas.ts"
+import { byTools } from "./listCache.ts"
+import { isLoader, withLoaded } from "./loaders.ts"
+import { type ApprovalContext, fromToolkit } from "./toolkit.ts"
+
+const fanoutTool: Offered = {
+  name: fanoutName,
+  description: PlanDocument.description,
+  schema: PlanDocument.jsonSchemaOf([], { form: "compact" }),
+  isStrict: false
+}
+
+/** The parameter with which the model declares a call as essential or advisory. */
+export const policyName = "toolscope_policy"
+
+export interface AgentTools {
+  /** The list that these tools were made of. */
+  readonly listed: ReadonlyArray<Tool.Any>
+  /** The tools that the model may call. */
+  readonly byName: ReadonlyMap<string, Tool.Any>
+  readonly strict: StrictSchema.StrictSchema
+  /** The tools whose parameters the model writes in strict mode. */
+  readonly inStrictMode: ReadonlySet<string>
+  /** The tools that have the parameter `toolscope_policy`. */
+  readonly withPolicy: ReadonlySet<string>
+  readonly hasFanout: boolean
+  /** The names under which `forModel` has the tools. */
+  readonly names: Names
+  readonly forModel: Toolkit.WithHandler<AiTools>
+  /** The information that approval rules may read. */
+  readonly approvalContext: ApprovalContext
+}
+
+export interface Declarations {
+  readonly plans: boolean
+  readonly policies: boolean
+  readonly strict: boolean
+  /** Makes the one tool that the model gets instead of the application's. */
+  readonly code?: ((tools: ReadonlyArray<Tool.Any>) => Tool.Any) | undefined
+}
+
+type Json = { readonly [key: string]: unknown }
+
+const policies = ["essential", "advisory"]
+/** Every request contains the parameter once for each tool, so only the first tool explains it. */
+const explanation = {
+  description:
+    'For every tool. "essential": if this call fails, the other calls of the turn stop. "advisory": the others do not wait for this one. No value: each call runs to its end.'
+}
+
+const hasReservedParameter = (schema: unknown): boolean =>
+  Predicate.isObject(schema) &&
+  ((Predicate.isObject(schema.properties) && Object.hasOwn(schema.properties, policyName)) ||
+    [schema.anyOf, schema.oneOf, schema.allOf].some((list) => Array.isArray(list) && list.some(hasReservedParameter)))
+
+const addPolicy = (schema: Json, isStrict: boolean, isFirst: boolean): Json => {
+  const required = Array.isArray(schema.required) ? (schema.required as ReadonlyArray<unknown>) : []
+  return {
+    ...schema,
+    properties: {
+      ...(schema.properties as Json | undefined),
+      [policyName]: {
+        // strict mode requires every parameter
+        ...(isStrict ? { type: ["string", "null"], enum: [...policies, null] } : { type: "string", enum: policies }),
+        ...(isFirst ? explanation : {})
+      }
+    },
+    ...(isStrict ? { required: [...required, policyName] } : {})
+  }
+}
+
+/** Writing the schemas costs more than a short run, and a service runs the same list again and again. */
+const madeFor = byTools<AgentTools>()
+
+/**
+ * Reads the tools of an application, which may change its list while the agent runs. `own` are tools of the agent
+ * itself, and `loaded` names those that its loaders have added. Returns `before` if nothing has changed.
+ */
+export const toolsOf = (
+  input: unknown,
+  own: ReadonlyArray<Tool.Any>,
+  declarations: Declarations,
+  before?: AgentTools,
+  loaded: ReadonlySet<string> = new Set()
+): Effect.Effect<AgentTools, PlanError.PlanError, any> =>
+  Effect.gen(function* () {
+    const listed = isToolkit(input) ? own : [...withLoaded(yield* listOf(input), loaded), ...own]
+    if (before?.listed.length === listed.length && listed.every((tool, i) => tool === before.listed[i])) return before
+    const approvalContext: ApprovalContext = { messages: undefined }
+    const cache = isToolkit(input) || declarations.code !== undefined ? undefined : madeFor(listed)
+    const variant = [declarations.plans, declarations.policies, declarations.strict].join()
+    const cached = cache?.get(variant)
+    if (cached !== undefined) return { ...cached, approvalContext }
+    const kit = isToolkit(input) ? yield* fromToolkit(input, approvalContext) : undefined
+    const given = [...(kit?.tools ?? []), ...listed]
+    const { code } = declarations
+    const tools =
+      code === undefined ? given : [yield* programsOver(given.slice(0, given.length - own.length), code), ...own]
+    const provided: ReadonlyArray<AiTool.Any> = kit?.provided ?? []
+    const faults = faultsOf(tools, declarations)
+    if (faults.length > 0) return yield* new PlanError.PlanError({ faults })
+
+    const strict = StrictSchema.make(tools)
+    const inStrictMode = new Set<string>()
+    const withPolicy = new Set<string>()
+    const offered = tools.map((tool): Offered => {
+      const { name } = tool
+      const description = PlanDocument.descriptionOf(tool)
+      const strictSchema = declarations.strict ? (strict.parameters(name) as Json | undefined) : undefined
+      const isStrict = strictSchema !== undefined
+      if (isStrict) inStrictMode.add(name)
+      const schema = strictSchema ?? (Tool.parametersJsonSchema(tool) as Json | undefined) ?? { type: "object" }
+      const isObject = schema.type === "object" && !Array.isArray(schema.anyOf)
+      if (!declarations.policies || !isObject) return { name, description, schema, isStrict }
+      const isFirst = withPolicy.size === 0
+      withPolicy.add(name)
+      return { name, description, schema: addPolicy(schema, isStrict, isFirst), isStrict }
+    })
+    if (declarations.plans) offered.push(fanoutTool)
+    const names = namesOf(offered.map(({ name }) => name))
+    const made = {
+      listed,
+      byName: new Map(tools.map((tool) => [tool.name, tool])),
+      strict,
+      inStrictMode,
+      withPolicy,
+      hasFanout: declarations.plans,
+      names,
+      forModel: offer(toolsFor(offered, names), provided),
+      approvalContext: { messages: undefined }
+    }
+    cache?.set(variant, made)
+    return { ...made, approvalContext }
+  })
+
+/** The tool of code mode. */
+const programsOver = (
+  tools: ReadonlyArray<Tool.Any>,
+  code: NonNullable<Declarations["code"]>
+): Effect.Effect<Tool.Any, PlanError.PlanError> => {
+  const refusal = (why: string) =>
+    new PlanError.PlanError({ faults: [{ pointer: "/code", _tag: "BadSetting", message: why }] })
+  const wrong = "code must make a tool of a list of tools: pass CodeMode.tool of @toolscope/code, without calling it"
+  const faults = faultsOf(tools, { plans: false, policies: false, strict: false })
+  if (faults.length > 0) return Effect.fail(new PlanError.PlanError({ faults }))
+  if (typeof code !== "function") return Effect.fail(refusal(wrong))
+  const loader = tools.find(isLoader)
+  if (loader !== undefined)
+    return Effect.fail(refusal(`a program cannot load tools: pass the tools of the loader ${loader.name} themselves`))
+  return Effect.try({
+    try: () => code(tools),
+    catch: (error) => refusal(error instanceof Error ? error.message : String(error))
+  }).pipe(
+    Effect.filterOrFail(
+      (tool) => Tool.isTool(tool),
+      () => refusal(wrong)
+    )
+  )
+}
+
+const listOf = (input: unknown): Effect.Effect<ReadonlyArray<Tool.Any>, never, any> =>
+  (Effect.isEffect(input) ? withUnstoredPauses(input) : Effect.succeed(input)) as Effect.Effect<ReadonlyArray<Tool.Any>>
+
+/**
+ * Keeps an effect's timeouts and retry delays out of the log, because a replay may not repeat them. `Session.run` stores
+ * a pause only if the sleeping fiber's context contains the program, so we sleep with an empty context.
+ */
+const withUnstoredPauses = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.clockWith((clock) =>
+    Effect.provideService(effect, Clock.Clock, {
+      currentTimeMillisUnsafe: () => clock.currentTimeMillisUnsafe(),
+      currentTimeMillis: clock.currentTimeMillis,
+      currentTimeNanosUnsafe: () => clock.currentTimeNanosUnsafe(),
+      currentTimeNanos: clock.currentTimeNanos,
+      monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe(),
+      monotonicTimeNanos: clock.monotonicTimeNanos,
+      sleep: (duration) => Effect.setContext(clock.sleep(duration), Context.empty())
+    })
+  )
+
+const faultsOf = (tools: ReadonlyArray<Tool.Any>, { plans, policies }: Declarations): ReadonlyArray<PlanError.Fault> =>
+  tools.flatMap((tool, i) => {
+    const faults: Array<PlanError.Fault> = []
+    const fault = (_tag: PlanError.FaultTag, message: string) =>
+      void faults.push({ pointer: `/tools/${i}`, _tag, message })
+    const name = JSON.stringify(tool.name)
+    if (tools.findIndex((other) => other.name === tool.name) < i)
+      fault("DuplicateTool", `two tools are named ${name}: rename one`)
+    if (plans && tool.name === fanoutName)
+      fault(
+        "DuplicateTool",
+        `the name ${name} is reserved for the tool that takes plans: rename this tool, or pass declares: { plans: false }`
+      )
+    if (policies && hasReservedParameter(Tool.parametersJsonSchema(tool)))
+      fault(
+        "BadSetting",
+        `${name} has a parameter ${policyName}, which is reserved: rename it, or pass declares: { policies: false }`
+      )
+    return faults
+  })

@@ -1,0 +1,72 @@
+/**
+ * A loader is a tool that gives the agent more tools. Its value names them, and the log stores that value, so a replay loads the same tools at the
+ * same turn without running the handler.
+ */
+import { Contract, type Report, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import type { Prompt } from "../effectAi.ts"
+import type { LoaderOptions } from "../options/agent.ts"
+
+/** The tools of each loader, by its `success` schema, which stays the same if a guard such as a rate limit copies the tool. */
+const catalogues = new WeakMap<object, ReadonlyArray<Tool.Any>>()
+
+const loadedSchema = () => Schema.Struct({ loaded: Schema.Array(Schema.String) })
+const isLoaded = Schema.is(loadedSchema())
+
+export const loader = (name: string, options: LoaderOptions<ReadonlyArray<Tool.Any>, any, any>): Tool.Any => {
+  const { description = "", parameters, select, tools } = options
+  if (!Array.isArray(options.tools) || !tools.every(Tool.isTool))
+    throw new TypeError(`Agent.loader("${name}"): tools must be an array of tools`)
+  const names = tools.map((tool) => tool.name)
+  const success = loadedSchema()
+  catalogues.set(success, [...tools])
+  return Tool.make(name, {
+    description,
+    ...(parameters === undefined ? {} : { parameters }),
+    success,
+    contract: Contract.readOnly,
+    handler: (params: unknown) =>
+      Effect.flatMap(select?.(params) ?? Effect.succeed(names), (loaded) => {
+        const unknown = loaded.filter((one) => !names.includes(one))
+        return unknown.length === 0
+          ? Effect.succeed({ loaded })
+          : Effect.die(new Error(`select returned ${unknown.join(", ")}, but the tools are ${names.join(", ")}`))
+      })
+  })
+}
+
+const catalogueOf = (tool: Tool.Any | undefined): ReadonlyArray<Tool.Any> | undefined =>
+  tool?.success === undefined ? undefined : catalogues.get(tool.success)
+
+export const isLoader = (tool: Tool.Any | undefined): boolean => catalogueOf(tool) !== undefined
+
+/** Adds the tools of the loaders in `tools`, which may be loaders too: those in `loaded`, or else all. The first tool with each name counts. */
+export const withLoaded = (tools: ReadonlyArray<Tool.Any>, loaded?: ReadonlySet<string>): ReadonlyArray<Tool.Any> => {
+  const all = [...tools]
+  const taken = new Set(tools.map(({ name }) => name))
+  // the iterator also visits what we append
+  for (const tool of all)
+    for (const more of catalogueOf(tool) ?? []) {
+      if (taken.has(more.name) || loaded?.has(more.name) === false) continue
+      taken.add(more.name)
+      all.push(more)
+    }
+  return all
+}
+
+const namesIn = (value: unknown): ReadonlyArray<string> => (isLoaded(value) ? value.loaded : [])
+
+/** The names that the loaders of a fan-out returned. */
+export const loadedBy = (report: Report.Report, tools: ReadonlyMap<string, Tool.Any>): ReadonlyArray<string> =>
+  report.calls.flatMap(({ outcome, tool }) =>
+    outcome._tag === "Succeeded" && isLoader(tools.get(tool)) ? namesIn(outcome.value) : []
+  )
+
+/** The names that loaders returned in the `history` of an earlier run. */
+export const loadedIn = ({ content }: Prompt.Prompt, tools: ReadonlyArray<Tool.Any>): ReadonlyArray<string> => {
+  const loaders = new Set(tools.filter(isLoader).map(({ name }) => name))
+  return content
+    .flatMap((message) => (message.role === "tool" ? message.content : []))
+    .flatMap((part) => (part.type === "tool-result" && loaders.has(part.name) ? namesIn(part.result) : []))
+}

@@ -1,0 +1,32 @@
+/**
+ * Applies the `toModelOutput` of a tool.
+ */
+import { Tool } from "@toolscope/core"
+import * as Schema from "effect/Schema"
+import { Prompt } from "../effectAi.ts"
+import { textPart } from "../provider/ai.ts"
+
+export type Output = Partial<Pick<Tool.Any, "toModelOutput">>
+
+const isOutputPart: (u: unknown) => boolean = Schema.is(Prompt.ToolModelOutputPart)
+
+/** The value may hold fields that `toModelOutput` was meant to hide, so the model gets none of it. */
+const notShown = (why: string) => [
+  textPart(`The call succeeded, so do not repeat it. Its value cannot be shown, because toModelOutput failed: ${why}`)
+]
+
+/** The parts that the model reads for a successful call. Returns `undefined` if the model should read the value itself. */
+export const modelOutput = (
+  { toModelOutput }: Output,
+  value: unknown
+): ReadonlyArray<Prompt.ToolModelOutputPart> | undefined => {
+  try {
+    const output = toModelOutput?.(value as never)
+    if (typeof output === "string") return [textPart(output)]
+    const parts = output?.map((part) => (part.type === "text" ? Prompt.textPart(part) : Prompt.filePart(part)))
+    // the log cannot store a malformed part, so every later run of a chat would fail
+    return parts?.some((part) => !isOutputPart(part)) === true ? notShown("it returned a malformed part") : parts
+  } catch (error) {
+    return notShown(error instanceof Error ? String(error) : "it threw")
+  }
+}

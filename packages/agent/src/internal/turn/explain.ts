@@ -1,0 +1,185 @@
+/**
+ * Phrases the judgement of a call for the model: what happened, as far as that is known, and what to do next.
+ */
+import { Judgement, type Outcome, type PlanError, type Report } from "@toolscope/core"
+import * as Predicate from "effect/Predicate"
+import type * as Schema from "effect/Schema"
+
+/** The result that the model reads if there is no value. */
+export interface Explanation {
+  readonly outcome: Exclude<CallJson["outcome"], "Succeeded"> | "Undone" | "PartlyUndone" | "Refused"
+  readonly message: string
+  /** The fields of the error that the message does not have. */
+  readonly error?: Schema.Json
+  /** One line for each call inside it, saying how that call ended. */
+  readonly calls?: ReadonlyArray<string>
+  /** The keys of effects that may have happened. */
+  readonly idempotencyKeys?: ReadonlyArray<string>
+  /** The answer of a call that was partly undone. It may name the changes that remain. */
+  readonly value?: Schema.Json
+}
+
+type CallJson = Report.Json["calls"][number]
+
+/** Explains a call that never became part of a plan. */
+export const notRun = (why: string): Explanation => ({ outcome: "Refused", message: sentence(`Not run: ${why}`) })
+
+/**
+ * Explains faults of parameters, or of a plan that the model wrote. `root` is the part of their pointers that the model
+ * does not know.
+ */
+export const faulty = (what: string, faults: ReadonlyArray<PlanError.Fault>, root = ""): Explanation =>
+  notRun(
+    `${what}. ${faults
+      .map(({ message, pointer }) => {
+        const place = pointer.startsWith(root) ? pointer.slice(root.length) : pointer
+        return place === "" ? message : `${place}: ${message}`
+      })
+      .join("; ")}`
+  )
+
+export const isSuccess = (call: CallJson): boolean => Judgement.of(call).stands
+
+/**
+ * Ranks several runs of one call that did not succeed: the model reads about the one that may have changed the most.
+ */
+export const gravity = (call: CallJson): number => {
+  const { changes, remaining } = Judgement.of(call)
+  if (changes === "inDoubt" || changes === "undoFailed") return 4
+  if (remaining.length > 0) return 3
+  if (call.leftBehind) return 2
+  return call.outcome === "Skipped" ? 0 : 1
+}
+
+/**
+ * Explains a call that did not succeed, or whose effects were undone. `readable` replaces paths by names that the model
+ * knows.
+ */
+export const explain = (
+  call: CallJson,
+  outcome: Outcome.Outcome<unknown, unknown>,
+  readable: (text: string) => string
+): Explanation => {
+  const judgement = Judgement.of(call)
+  const { changes, remaining } = judgement
+  const isProgram = Judgement.isProgram(call)
+  const keys = isProgram ? [] : judgement.check
+  const message = [messageOf(call, judgement, outcome, readable), ...editOf(call, judgement)].join(" ")
+  const error = restOf(Judgement.forModel(call).error?.details, message)
+  const calls = Judgement.linesInside(call)
+  const undone = changes === "undone" ? "Undone" : changes === "partlyUndone" ? "PartlyUndone" : "Unknown"
+  return {
+    outcome: call.outcome === "Succeeded" ? undone : call.outcome,
+    message,
+    ...(error === undefined ? {} : { error }),
+    ...(calls.length === 0 ? {} : { calls }),
+    ...(keys.length === 0 ? {} : { idempotencyKeys: keys }),
+    ...(call.value === undefined || remaining.length === 0 || isProgram ? {} : { value: call.value })
+  }
+}
+
+/** Warns the model about a value that it receives: a person edited the call, it answered after a stop, or the value may be wrong about its changes. */
+export const caveatOf = (call: CallJson, readable: (text: string) => string): string | undefined => {
+  const judgement = Judgement.of(call)
+  const why = reasonOf(call)
+  const keys = `(key ${judgement.check.join(", ")})`
+  const caveats = [...editOf(call, judgement)]
+  if (why !== undefined)
+    caveats.push(`${sentence(`Stopped: ${readable(why)}`)} The call answered after that. Its value may be incomplete.`)
+  // the value of a program lists every change
+  const changes = Judgement.isProgram(call) ? "none" : judgement.changes
+  if (changes === "inDoubt") caveats.push(`One of its changes is in doubt ${keys}. ${check}`)
+  if (changes === "undoFailed")
+    caveats.push(`Undoing some of its changes failed, so they may still be in effect ${keys}. ${check}`)
+  if (changes === "partlyUndone") caveats.push("Some of its changes were undone, but not all.")
+  const inside = Judgement.linesInside(call)
+  if (inside.length > 0) caveats.push(["Its calls:", ...inside].join("\n- "))
+  return caveats.length === 0 ? undefined : caveats.join(" ")
+}
+
+const editOf = ({ attempts }: CallJson, { editedParams }: Judgement.Judgement): ReadonlyArray<string> => {
+  if (editedParams === undefined) return []
+  const how = attempts === 0 ? "approved" : "the call ran with"
+  return [`A person changed the parameters, and ${how} ${JSON.stringify(editedParams)}.`]
+}
+
+/** The parts of an error that the message does not have, with its tag. */
+const restOf = (details: Schema.Json | undefined, message: string): Schema.Json | undefined => {
+  if (typeof details === "string") return message.includes(details) ? undefined : details
+  if (!Predicate.isObject(details)) return details
+  const fields = Object.entries(details).flatMap(([key, value]) => {
+    const rest = restOf(value as Schema.Json, message)
+    return rest === undefined ? [] : [[key, rest] as const]
+  })
+  const tag = "_tag" in details ? { _tag: details["_tag"] as Schema.Json } : {}
+  return fields.length === 0 ? undefined : { ...tag, ...Object.fromEntries(fields) }
+}
+
+const check = "Check before you repeat it."
+
+const messageOf = (
+  call: CallJson,
+  judgement: Judgement.Judgement,
+  outcome: Outcome.Outcome<unknown, unknown>,
+  readable: (text: string) => string
+): string => {
+  const { changes, error, remaining } = judgement
+  const why = reasonOf(call)
+  const stop = why === undefined ? undefined : readable(why)
+  const say = (what: string, why: string | undefined, ...more: ReadonlyArray<string>) =>
+    [sentence(why === undefined ? what : `${what}: ${why}`), changesOf(call, judgement), ...more].join(" ")
+  const running = call.leftBehind ? ["It may still be running."] : []
+  switch (call.outcome) {
+    case "Skipped":
+      return say("Not started", stop)
+    case "Cancelled":
+      return say("Stopped", stop, ...running)
+    case "Unknown":
+      return say(changes === "inDoubt" ? "Outcome unknown" : "No result", error ?? stop, ...running)
+    case "Failed":
+      return say("Failed", error, ...running)
+    case "Denied": {
+      const why = outcome._tag === "Denied" ? outcome.why : undefined
+      return say("Not allowed", why ?? "a person refused", "Ask before you repeat it.")
+    }
+    case "Suspended":
+      return "Waiting for a person to answer."
+    case "Succeeded":
+      if (changes === "undone")
+        return "Succeeded, but was undone, because the rest of its plan failed or did not need it."
+      return remaining.length > 0
+        ? `Succeeded, but some of its changes were undone, and others remain. ${check}`
+        : `Succeeded, but should have been undone, and that failed. It may still be in effect. ${check}`
+  }
+}
+
+/** Why the call was stopped, with the call that caused it, unless that is the call itself. */
+const reasonOf = ({ id, stoppedBy }: CallJson): string | undefined => {
+  if (stoppedBy === undefined) return undefined
+  const { call, reason, source } = stoppedBy
+  if (source === "budget") return `budget exceeded (${reason})`
+  return call === undefined || call === id ? reason : `${reason} (${call})`
+}
+
+/** Says what a call that did not succeed has changed. */
+const changesOf = (call: CallJson, { changes, isFromEarlierAttempt, remaining }: Judgement.Judgement): string => {
+  const remains = `${isFromEarlierAttempt ? "An earlier attempt" : "It"} had already changed something, and that remains.`
+  switch (changes) {
+    case "none":
+      return "Nothing was changed."
+    case "undone":
+      return "What it had changed was undone."
+    case "remain":
+      return remains
+    case "partlyUndone":
+      return "Some of its changes were undone, and others remain."
+    case "undoFailed":
+      return `Undoing it failed, so it may still be in effect. ${check}`
+    case "inDoubt":
+      if (remaining.length > 0) return `${remains} Another of its changes is in doubt. ${check}`
+      if (isFromEarlierAttempt) return `An earlier attempt may have happened. ${check}`
+      return `It may have happened${call.outcome === "Unknown" ? "" : " anyway"}. ${check}`
+  }
+}
+
+const sentence = (text: string): string => (/[.!?]$/.test(text) ? text : `${text}.`)

@@ -1,0 +1,53 @@
+/**
+ * Makes the plan of a turn, and finds the calls of the model in it.
+ */
+import { Plan, type Tool } from "@toolscope/core"
+import type { Planned } from "./readTurn.ts"
+
+/** The plan that the model declared. Calls without a declaration run to their end. */
+export const declaredPlan = (calls: ReadonlyArray<Planned>): Plan.Plan<unknown, unknown, any> =>
+  Plan.all(
+    Object.fromEntries(
+      calls.map(({ key, plan, policy }) => [
+        key,
+        policy === "essential" ? plan : policy === "advisory" ? Plan.advisory(plan) : Plan.settled(plan)
+      ])
+    )
+  ) as Plan.Plan<unknown, unknown, any>
+
+/** Finds the calls of the model in the plan of the turn. Numbers are indices of `Turn.planned`. */
+export interface Places {
+  readonly byPath: ReadonlyMap<string, number>
+  /** The tools, by path. */
+  readonly tools: ReadonlyMap<string, Tool.Any>
+  /** The paths at which the calls, and the plans that the model wrote, begin. */
+  readonly roots: ReadonlyMap<number, Plan.Place>
+}
+
+export const placesOf = (plan: Plan.Any, planned: ReadonlyArray<Planned>): Places => {
+  const byPath = new Map<string, number>()
+  const roots = new Map<number, Plan.Place>()
+  const tools = new Map<string, Tool.Any>()
+  const places = Plan.places(
+    plan,
+    planned.map(({ plan }) => plan)
+  )
+  const unknown = places.filter(({ part, tool }) => part === undefined && tool !== undefined)
+  for (const place of places) {
+    const { id, isPart, part, tool } = place
+    if (tool !== undefined) tools.set(id, tool)
+    if (part === undefined) continue
+    if (isPart && !roots.has(part)) roots.set(part, place)
+    if (tool !== undefined) byPath.set(id, part)
+  }
+  // An application may build a call of its own instead of using `plan`. We recognise it by its tool.
+  planned.forEach(({ tool }, part) => {
+    if (roots.has(part) || tool === undefined) return
+    const at = unknown.findIndex((place) => place.tool === tool)
+    if (at === -1) return
+    const [place] = unknown.splice(at, 1)
+    roots.set(part, place!)
+    byPath.set(place!.id, part)
+  })
+  return { byPath, roots, tools }
+}

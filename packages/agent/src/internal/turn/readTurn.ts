@@ -1,0 +1,161 @@
+/**
+ * Reads the calls of one turn. An invalid call (an unknown tool, parameters that do not fit, a faulty plan) gets its result
+ * at once, and the others run.
+ */
+import { ExactJson, PlanDocument } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import type { Call } from "../options/agent.ts"
+import { maxDepth, type ModelCall } from "../provider/ai.ts"
+import { fanoutName } from "../provider/names.ts"
+import { faultOf, isCutOff } from "../provider/readCalls.ts"
+import { unwrapped } from "../provider/schemas.ts"
+import type { Rules } from "../rules.ts"
+import { type AgentTools, policyName } from "../tools/agentTools.ts"
+import { type Explanation, faulty, notRun } from "./explain.ts"
+
+/** A valid call. */
+export interface Planned extends Call {
+  /** The id of the call in the default plan. */
+  readonly key: string
+  /** The settings of a plan that the model wrote. */
+  readonly settings: PlanDocument.Settings | undefined
+}
+
+export interface Turn {
+  readonly tools: AgentTools["byName"]
+  readonly calls: ReadonlyArray<ModelCall>
+  readonly rules: Rules
+  readonly planned: ReadonlyArray<Planned>
+  /** The results of calls that do not run, by id. */
+  readonly refused: ReadonlyMap<string, Explanation>
+}
+
+export const isTooDeep = (json: unknown, depth = 0): boolean =>
+  depth > maxDepth ||
+  (typeof json === "object" && json !== null && Object.values(json).some((inner) => isTooDeep(inner, depth + 1)))
+
+/** `fixed` holds the application's settings, which the model's plan must not override. */
+export const readTurn = (
+  tools: AgentTools,
+  calls: ReadonlyArray<ModelCall>,
+  rules: Rules,
+  fixed: PlanDocument.Settings = {}
+): Effect.Effect<Turn> =>
+  Effect.gen(function* () {
+    const planned: Array<Planned> = []
+    const refused = new Map<string, Explanation>()
+    const keys = new Set<string>()
+    for (const call of calls) {
+      const read = yield* readCall(tools, call, keyOf(call, keys), rules)
+      if ("outcome" in read) refused.set(call.id, read)
+      else planned.push(read)
+    }
+    // Settings apply to the whole fan-out, so they need a turn of their own.
+    const kept = planned.filter((call) => {
+      const set = call.settings === undefined ? [] : Object.keys(call.settings)
+      const taken = set.filter((name) => fixed[name as keyof typeof fixed] !== undefined).join(", ")
+      if (taken === "" && (set.length === 0 || planned.length === 1)) return true
+      const names = set.join(", ")
+      const why =
+        taken === ""
+          ? `${names} would apply to all calls of this turn. Leave out ${names}, or make this call in a turn of its own.`
+          : `the application has already set ${taken}. Leave out ${taken}.`
+      refused.set(call.id, notRun(why))
+      return false
+    })
+    return { tools: tools.byName, calls, rules, planned: kept, refused }
+  })
+
+/** The turn without some of its calls, which get these results. */
+export const without = (turn: Turn, refused: ReadonlyMap<string, Explanation>): Turn => ({
+  ...turn,
+  planned: turn.planned.filter(({ id }) => !refused.has(id)),
+  refused: new Map([...turn.refused, ...refused])
+})
+
+/** Uses the provider's id as the id in the plan if the plan format allows it, and if it is still free. */
+export const keyOf = ({ id }: ModelCall, taken: Set<string>): string => {
+  const isValid = /^[A-Za-z_][\w.-]{0,127}$/.test(id) && !["__proto__", "constructor", "prototype"].includes(id)
+  let key = isValid ? id : `call_${taken.size + 1}`
+  while (taken.has(key)) key += "_"
+  taken.add(key)
+  return key
+}
+
+const readCall = (
+  tools: AgentTools,
+  call: ModelCall,
+  key: string,
+  rules: Rules
+): Effect.Effect<Planned | Explanation> => {
+  const { exact, id, name, rounded } = call
+  const params = exact === undefined ? call.params : ExactJson.parse(exact)
+  if (rounded !== undefined) return Effect.succeed(notRun(mayBeRounded(rounded)))
+  if (typeof params === "string") {
+    const why = isCutOff(params)
+      ? `the arguments end too early: ${faultOf(params)}. If your answer was cut off, make fewer or shorter calls at a time`
+      : `the arguments are not JSON: ${faultOf(params)}. Write them again, and escape " and line breaks in text`
+    return Effect.succeed(notRun(why))
+  }
+  if (isTooDeep(params))
+    return Effect.succeed(notRun(`the parameters nest more than ${maxDepth} levels deep. Make them flatter.`))
+  if (tools.hasFanout && name === fanoutName) return readPlan(tools, id, key, params, rules)
+  const tool = tools.byName.get(name)
+  if (tool === undefined) {
+    const names = [...tools.byName.keys(), ...(tools.hasFanout ? [fanoutName] : [])]
+    const available = names.length === 0 ? "There are no tools" : `Available tools: ${names.join(", ")}`
+    return Effect.succeed(notRun(`there is no tool named ${JSON.stringify(name)}. ${available}`))
+  }
+  const { policy, rest } = tools.withPolicy.has(name) ? splitPolicy(params) : { policy: undefined, rest: params }
+  if (policy !== undefined && policy !== "essential" && policy !== "advisory")
+    return Effect.succeed(
+      notRun(`${policyName} must be "essential", "advisory" or absent, got ${ExactJson.stringify(policy)}`)
+    )
+  const plain = rules > 1 ? unwrapped(tool, rest) : rest
+  const encoded = tools.inStrictMode.has(name) ? underRules(rules, tools.strict.readParameters(name, rest)) : plain
+  const document = { toolscope: 1, plan: { call: name, params: encoded } }
+  return PlanDocument.decode(document, [tool], { author: "model", rules }).pipe(
+    Effect.map(({ plan }): Planned => ({
+      id,
+      key,
+      name,
+      tool,
+      params: ExactJson.toJson(encoded),
+      policy,
+      plan,
+      settings: undefined
+    })),
+    Effect.catch(({ faults }) => Effect.succeed(faulty("invalid parameters", faults, "/plan/params")))
+  )
+}
+
+const mayBeRounded = (pointers: ReadonlyArray<string>): string =>
+  `the number at ${pointers.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call.`
+
+/** In strict mode, parameters may be JSON text. Rules 1 rounded the long integers in it. */
+const underRules = (rules: Rules, json: unknown): unknown =>
+  rules === 1 ? ExactJson.map(json, (leaf) => (typeof leaf === "bigint" ? Number(leaf) : leaf)) : json
+
+const splitPolicy = (params: unknown): { readonly policy: unknown; readonly rest: unknown } => {
+  if (!Predicate.isObject(params)) return { policy: undefined, rest: params }
+  const { [policyName]: policy, ...rest } = params
+  return { policy: policy ?? undefined, rest }
+}
+
+const readPlan = (
+  tools: AgentTools,
+  id: string,
+  key: string,
+  params: unknown,
+  rules: Rules
+): Effect.Effect<Planned | Explanation> => {
+  const common = { id, key, name: fanoutName, tool: undefined, params: ExactJson.toJson(params), policy: undefined }
+  const options = { author: "model", rules } as const
+  const written = underRules(rules, tools.strict.readPlan(params))
+  const document = rules > 1 && Predicate.isObject(written) ? { toolscope: 1, ...written } : written
+  return PlanDocument.decode(document, [...tools.byName.values()], options).pipe(
+    Effect.map(({ plan, settings }): Planned => ({ ...common, plan, settings })),
+    Effect.catch(({ faults }) => Effect.succeed(faulty("invalid plan", faults)))
+  )
+}

@@ -1,0 +1,91 @@
+/**
+ * Limits how much the model reads of the results of a turn. The conversation keeps the rest, and the model reads that with a tool of its own.
+ */
+import { Contract, Excerpt, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { type Result, textPart } from "../provider/ai.ts"
+
+/** The texts that the model has read only in part, by the ids that it knows. */
+export type CutTexts = Map<string, string>
+
+const Place = Schema.Struct({ id: Schema.String, from: Schema.Int })
+
+/** Says only where to read on: how much fits is known when all results of the turn are. */
+export const readMore = (texts: CutTexts, limits: Excerpt.Limits): Tool.Any =>
+  Tool.make(Excerpt.toolName, {
+    description: "Reads the part of a long result that was left out",
+    parameters: Place,
+    success: Place,
+    failure: Schema.String,
+    contract: Contract.readOnly,
+    // Used for calls inside a plan, whose result is then cut as a whole.
+    toModelOutput: ({ from, id }) => Excerpt.read(texts.get(id)!, from, limits.call, id),
+    handler: (place) => (texts.has(place.id) ? Effect.succeed(place) : Effect.fail(noText(place, texts)))
+  })
+
+const noText = ({ id }: typeof Place.Type, texts: CutTexts): string =>
+  `no text has the id ${id}. Ids: ${[...texts.keys()].join(", ") || "none"}`
+
+/** A stored call may refer to a text that is no longer cut, because the limits or the tools have changed. */
+const checked = (result: Result, texts: CutTexts): Result => {
+  const place = placeIn(result)
+  if (place === undefined || texts.has(place.id)) return result
+  const failure = { outcome: "Failed", message: `Failed: ${noText(place, texts)}.` }
+  return { id: result.id, name: result.name, isFailure: true, result: failure }
+}
+
+export const boundResults = (
+  all: ReadonlyArray<Result>,
+  limits: Excerpt.Limits,
+  texts: CutTexts
+): ReadonlyArray<Result> => {
+  const results = all.map((result) => checked(result, texts))
+  const lengths = results.map((result) => lengthOf(result, texts))
+  const most = Math.min(limits.call, Excerpt.shareOf(lengths, limits.turn))
+  return results.map((result) => {
+    const place = placeIn(result)
+    if (place !== undefined) {
+      const { modelOutput: _, ...rest } = result
+      return { ...rest, result: Excerpt.read(texts.get(place.id)!, place.from, most, place.id) }
+    }
+    let { id } = result
+    while (texts.has(id)) id += "_"
+    const bounded = bound(result, most, id)
+    for (const [id, text] of Object.entries(bounded.texts ?? {})) texts.set(id, text)
+    return bounded
+  })
+}
+
+const placeIn = ({ isFailure, name, result }: Result): typeof Place.Type | undefined =>
+  name === Excerpt.toolName && !isFailure ? (result as typeof Place.Type) : undefined
+
+/** Files are no text. */
+const lengthOf = (result: Result, texts: CutTexts): number => {
+  const place = placeIn(result)
+  if (place !== undefined) return Math.max(0, texts.get(place.id)!.length - place.from)
+  return result.modelOutput === undefined
+    ? Excerpt.lengthOf(result.result)
+    : textsOf(result.modelOutput).reduce((sum, text) => sum + text.length, 0)
+}
+
+type Output = NonNullable<Result["modelOutput"]>
+
+const textsOf = (output: Output): ReadonlyArray<string> =>
+  output.flatMap((part) => (part.type === "text" ? [part.text] : []))
+
+const bound = (result: Result, most: number, id: string): Result => {
+  const { modelOutput } = result
+  if (modelOutput === undefined) {
+    const { texts, value } = Excerpt.make(result.result, most, id)
+    return value === result.result ? result : { ...result, result: value, texts }
+  }
+  const text = textsOf(modelOutput).join("\n")
+  if (text.length <= most) return result
+  const { texts, value } = Excerpt.make(text, most, id)
+  return {
+    ...result,
+    modelOutput: [textPart(String(value)), ...modelOutput.filter(({ type }) => type !== "text")],
+    texts
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * Makes the results of a turn from the report of its fan-out. Every id gets exactly one result.
+ */
+import { Report } from "@toolscope/core"
+import type { Prompt } from "../effectAi.ts"
+import { type Result, textPart } from "../provider/ai.ts"
+import { modelOutput, type Output } from "../tools/modelOutput.ts"
+import { caveatOf, explain, gravity, isSuccess, notRun } from "./explain.ts"
+import { readableIn } from "./pathNames.ts"
+import type { Places } from "./places.ts"
+import type { Turn } from "./readTurn.ts"
+
+type Json = Pick<Report.Json, "calls" | "nodes">
+
+/** Leaves out the value of the report, which would repeat the values of all calls. */
+export const jsonOf = ({ calls, nodes }: Report.Report): Json => ({ calls: calls.map(Report.callToJson), nodes })
+
+/** One result for each id, in the order of the calls. */
+export const resultsOf = (turn: Turn, places: Places, report: Report.Report): ReadonlyArray<Result> => {
+  const json = jsonOf(report)
+  const parts = new Map(turn.planned.map(({ id }, part) => [id, part]))
+  const runsOf = turn.planned.map((): Array<Run> => [])
+  json.calls.forEach((call, i) => {
+    runsOf[places.byPath.get(call.id) ?? -1]?.push({ call, outcome: report.calls[i]!.outcome })
+  })
+  const readableFor = readableIn(turn.planned, places.roots)
+  return turn.calls.map(({ id, name }): Result => {
+    const refusal = turn.refused.get(id)
+    if (refusal !== undefined) return { id, name, isFailure: true, result: refusal }
+    const part = parts.get(id) ?? -1
+    const planned = turn.planned[part]
+    const root = places.roots.get(part)
+    if (planned === undefined || root === undefined)
+      return { id, name, isFailure: true, result: notRun("the application left this call out of its plan") }
+    const runs = runsOf[part]!
+    const readable = readableFor(part)
+    if (planned.tool === undefined) return { id, name, ...resultOfPlan(root.node, runs, json, readable, places.tools) }
+    // The plan of an application may run a call more than once. The run that was used counts.
+    const { call, outcome } =
+      runs.find(({ call }) => call.used && isSuccess(call)) ??
+      runs.find(({ call }) => isSuccess(call)) ??
+      runs.reduce((one, other) => (gravity(other.call) > gravity(one.call) ? other : one))
+    if (!isSuccess(call)) return { id, name, isFailure: true, result: explain(call, outcome, readable) }
+    const shown = outcome._tag === "Succeeded" ? modelOutput(planned.tool, outcome.value) : undefined
+    return { id, name, ...resultOfSuccess(call, shown, readable) }
+  })
+}
+
+export const resultOfSuccess = (
+  call: Run["call"],
+  shown: Result["modelOutput"],
+  readable: (text: string) => string
+): Pick<Result, "isFailure" | "result" | "modelOutput"> => {
+  const { value = null } = call
+  const message = caveatOf(call, readable)
+  const output = shown && { modelOutput: message === undefined ? shown : [textPart(message), ...shown] }
+  return {
+    isFailure: false,
+    result: message === undefined ? value : { outcome: "Succeeded", message, value },
+    ...output
+  }
+}
+
+type Run = Pick<Report.CallReport, "outcome"> & { readonly call: Report.Json["calls"][number] }
+
+export const resultOfPlan = (
+  node: string,
+  runs: ReadonlyArray<Run>,
+  json: Json,
+  readable: (text: string) => string,
+  tools: ReadonlyMap<string, Output>
+): Pick<Result, "isFailure" | "result" | "modelOutput"> => {
+  const files: Array<Prompt.ToolModelOutputPart> = []
+  const show = ({ call: { id, value = null }, outcome }: Run): unknown => {
+    const tool = tools.get(id)
+    const parts = tool !== undefined && outcome._tag === "Succeeded" ? modelOutput(tool, outcome.value) : undefined
+    const text = parts
+      ?.map((part) => (part.type === "text" ? part.text : `[attached file ${files.push(part)}]`))
+      .join("\n")
+    // JSON text inside JSON would be escaped twice
+    return text === undefined || text === JSON.stringify(value) ? value : text
+  }
+  const decided = json.nodes.find((one) => one.node === node)?.decision ?? runs[0]?.call.verdict ?? "succeeded"
+  const isFailure = decided !== "succeeded" && decided !== "some"
+  const calls = runs.map(({ call, outcome }) => {
+    const message = caveatOf(call, readable)
+    const caveat = message === undefined ? {} : { message }
+    const told = isSuccess(call) ? { ...caveat, value: show({ call, outcome }) } : explain(call, outcome, readable)
+    return { id: readable(call.id), tool: call.tool, ...told }
+  })
+  const result = { plan: isFailure ? "failed" : "succeeded", calls }
+  return {
+    isFailure,
+    result,
+    ...(files.length === 0 ? {} : { modelOutput: [textPart(JSON.stringify(result)), ...files] })
+  }
+}
+
+/** The results of a turn of which nothing ran. */
+export const refuseAll = (turn: Turn, why: string): ReadonlyArray<Result> =>
+  turn.calls.map(({ id, name }) => ({ id, name, isFailure: true, result: turn.refused.get(id) ?? notRun(why) }))

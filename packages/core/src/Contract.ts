@@ -100,6 +100,14 @@ export interface Acting extends Common {
   readonly compensate?: Compensate | "atCommit"
   /** Finds out whether an effect in doubt has happened. Default: an effect in doubt stays `unknown`. */
   readonly probe?: Probe
+  /**
+   * Says which errors are answers of the service, such as a declined card. Their changes stay `unknown` in the report,
+   * but hold nothing back and page nobody. An error that reports a lost answer or HTTP 5xx is never an answer. Default:
+   * the errors of the tool's `failure` schema.
+   *
+   * @since 0.3.0
+   */
+  readonly isAnswer?: (error: any) => boolean
 }
 
 /**
@@ -295,7 +303,7 @@ export const toData = (contract: Contract): Data => {
   const { resource, ...others } = contract
   const named = defined({ resource: shown(resource) })
   if (others.effect === "none") return { ...others, ...named }
-  const { compensate, probe, ...rest } = others
+  const { compensate, isAnswer: _, probe, ...rest } = others
   return { ...rest, ...named, ...defined({ compensate: shown(compensate), probe: shown(probe) }) }
 }
 

@@ -185,6 +185,12 @@ export interface Log {
    * whether this is the first reply. If several processes reply at the same moment, only one gets `true`.
    */
   readonly post: (session: string, mail: Mail) => Effect.Effect<boolean, LogError>
+  /**
+   * Optional: reads a mailbox without taking its session over.
+   *
+   * @since 0.3.0
+   */
+  readonly mail?: (session: string) => Effect.Effect<ReadonlyArray<Mail>, LogError>
 }
 
 /**
@@ -238,6 +244,7 @@ export const memory = (): Log => {
   return {
     open: Object.assign((id: string) => open(id), { without: open }),
     read: Object.assign((id: string) => read(id), { without: read }),
+    mail: (id) => Effect.sync(() => [...(sessions.get(id)?.mail.values() ?? [])]),
     post: (id, mail) =>
       Effect.sync(() => {
         const session = sessionOf(id)

@@ -13,6 +13,7 @@ import * as Decision from "../../Decision.ts"
 import { ceiling, counted } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
+import { answeredAfter } from "../run/answers.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
 import { actedOf, asSeen, asUndoneLate, type CallFacts, withImplicit } from "../run/facts.ts"
 import { asReplayed, type AttemptEnd, mayHaveActed, timedOut } from "../run/outcomeRules.ts"
@@ -76,7 +77,12 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
   if (inside.some(({ isUndoneLate }) => isUndoneLate))
     for (const child of live.childrenOf(attempt)) preventRetries(child, attempt.fiber)
   const { adopted, own } = call.history
-  const effects = [...(effect === undefined ? own : withImplicit(own, effect)), ...adopted, ...inside]
+  const ownNow = effect === undefined ? own : withImplicit(own, effect)
+  if (ownNow.some(({ state }) => state === "unknown")) {
+    const reached = effect === undefined || effect.state === "absent" ? (attempt.gate?.commits ?? 0) : 1
+    event.answers = answeredAfter(call, ownNow, event.end, reached)
+  }
+  const effects = [...ownNow, ...adopted, ...inside]
   event.acted = actedOf(effects, ({ order }) => live.undos.has(order), isLeftBehind || call.history.leftBehind)
 }
 

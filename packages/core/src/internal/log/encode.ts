@@ -10,7 +10,8 @@ import { defined, isPlain, isSame, sanitize, sanitizeWhole } from "../data/json.
 import { currentRules, type Rules } from "../data/rules.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
 import { type CallSpec, type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
-import type { EffectFact, Event, Instant, Note } from "../run/event.ts"
+import { reportsLoss } from "../run/answers.ts"
+import type { EffectFact, Event, Instant, Note, Over } from "../run/event.ts"
 import type { Compared } from "../run/facts.ts"
 import type { AttemptEnd } from "../run/outcomeRules.ts"
 import type { Run } from "../run/runState.ts"
@@ -234,6 +235,7 @@ export const decodeEvent = (json: Json, compiled: Compiled): Event | Note => {
     case "leftBehind": {
       const end = restoreEnd(event.end as unknown as SavedEnd, compiled.callAt(event.node)!.tool)
       const { effect } = event
+      if (wasAnswer(event, end)) return { ...event, end, answers: [0] }
       if (effect === undefined || end._tag !== "success") return { ...event, end }
       return { ...event, end, effect: { ...effect, value: end.value, hasValue: true } }
     }
@@ -254,6 +256,15 @@ export const decodeEvent = (json: Json, compiled: Compiled): Event | Note => {
       return event
   }
 }
+
+/** Releases before 0.3 stored no `answers`, but they stored whether the tool's `failure` schema accepted an error. */
+const wasAnswer = ({ answers, attempt, effect, end: saved }: Over, end: AttemptEnd): boolean =>
+  answers === undefined &&
+  attempt === 1 &&
+  effect?.state === "unknown" &&
+  end._tag === "failure" &&
+  (saved as unknown as SavedEnd).error?.of === "tool" &&
+  !reportsLoss(end.error)
 
 // ---- the ends of attempts
 

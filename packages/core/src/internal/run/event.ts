@@ -73,6 +73,8 @@ export interface Over {
   readonly effect?: EffectFact
   /** The answer of the probe for that effect, if the probe was asked. */
   readonly probed?: ProbeAnswer
+  /** Present if the call has an `unknown` effect of its own: the ordinals of those whose error was an answer. */
+  readonly answers?: ReadonlyArray<number>
   /** With `retry`: milliseconds until the next attempt is due. Absent while the retry schedule has not answered. */
   readonly delay?: number
   readonly refusal?: Refusal

@@ -53,6 +53,8 @@ class History {
   inside: Adopted | undefined
   /** How the attempt before the present one ended. */
   last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
+  /** The ordinals of the `unknown` effects whose error was an answer. */
+  answers: ReadonlyArray<number> = []
   shortage: Shortage | undefined
   leftBehind = false
   /** Attempts that ended after they had been left behind. */
@@ -197,6 +199,8 @@ export class CallFacts {
       [this.end, this.stop] = [last.end, last.stop]
     else if (refusal === "budget") this.stop = { reason: { source: "budget", reason: describeShortage(shortage!) } }
     if (effect !== undefined) this.writable.own = withImplicit(this.history.own, effect)
+    if (event.answers !== undefined || (event.isOrphan === true && this.history.answers.length > 0))
+      this.writable.answers = event.answers ?? []
     if (cleanup !== undefined) this.addCleanup(cleanup)
     if (event.type !== "leftBehind") return
     const more = this.writable

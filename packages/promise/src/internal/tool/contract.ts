@@ -61,6 +61,13 @@ export type Contract =
       readonly compensate?: ((done: Done) => unknown) | "atCommit"
       /** Finds out, by its key, whether an effect in doubt has happened. Default: effects in doubt are reported as unknown. */
       readonly probe?: (done: Done) => boolean | PromiseLike<boolean>
+      /**
+       * Says which rejections are answers of the service, such as `(error) => error instanceof CardDeclined`. They hold nothing back, and page
+       * nobody. An error that reports a lost answer or HTTP 5xx is never an answer. Default: every rejection leaves the change in doubt.
+       *
+       * @since 0.3.0
+       */
+      readonly isAnswer?: (error: any) => boolean
       readonly resource?: string | ((params: any) => string | undefined)
       readonly openWorld?: boolean
       readonly asserted?: "operator" | "hint" | "default"

@@ -18,11 +18,16 @@ const AnyResource = Schema.declare((u: unknown): u is (params: unknown) => strin
   expected: "a function"
 })
 
+const AnyTest = Schema.declare((u: unknown): u is (error: unknown) => boolean => typeof u === "function", {
+  expected: "a function"
+})
+
 const read = Schema.decodeUnknownResult(
   Schema.Struct({
     ...Core.Data.fields,
     compensate: Schema.optionalKey(Schema.Union([AnyFunction, Schema.Literal("atCommit")])),
     probe: Schema.optionalKey(AnyFunction),
+    isAnswer: Schema.optionalKey(AnyTest),
     resource: Schema.optionalKey(Schema.Union([AnyResource, Schema.String])),
     asserted: Schema.optionalKey(Core.Data.fields.asserted)
   }),

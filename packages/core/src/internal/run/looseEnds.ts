@@ -1,0 +1,57 @@
+/**
+ * A **loose end** is a change that is `unknown`, or that should have been undone and was not. This module is the only
+ * definition of that, and of the id of its entry in the inbox. It is pure.
+ */
+import type { KnownEffect } from "./effects.ts"
+import { asSeen, type CallFacts } from "./facts.ts"
+
+/**
+ * - `doubt`: nobody knows whether the change happened
+ * - `undo`: the change should have been undone, and may remain
+ * - `error`: the change is `unknown`, but its tool has answered with an error. It holds nothing back.
+ */
+export type LooseKind = "doubt" | "undo" | "error"
+
+/** `mustGo`: a scope around the call was discarded, and only a late undo can still reach this effect. */
+export const kindOf = (
+  { history }: CallFacts,
+  { isUndoing, ordinal, state }: KnownEffect,
+  mustGo = false
+): LooseKind | undefined => {
+  if (state === "absent" || state === "compensated") return undefined
+  if (state === "compensationFailed" || isUndoing === true || mustGo) return "undo"
+  if (state === "committed") return undefined
+  return history.answers.includes(ordinal) ? "error" : "doubt"
+}
+
+/** Names a change within its session. `top` is the place of the outermost run. */
+export interface Change {
+  readonly top: string
+  readonly tool: string
+  readonly key: string
+}
+
+/** A short name for a list of texts, which a person can copy. Two lanes of 32 bits make collisions negligible. */
+export const digest = (...texts: ReadonlyArray<string | number>): string => {
+  const text = JSON.stringify(texts)
+  const lane = (seed: number, prime: number): string => {
+    let hash = seed
+    for (let i = 0; i < text.length; i++) {
+      hash = Math.imul(hash ^ text.charCodeAt(i), prime)
+      hash ^= hash >>> 15
+    }
+    return (Math.imul(hash, prime) >>> 0).toString(16).padStart(8, "0")
+  }
+  return lane(0x811c9dc5, 0x9e3779b1) + lane(0x01000193, 0x85ebca77)
+}
+
+/** A change in doubt gets a second entry if its undo fails later, so that closing the first hides nothing. */
+export const entryId = (session: string, { key, tool, top }: Change, kind: LooseKind): string =>
+  digest(session, top, tool, key, kind === "undo" ? "undo" : "doubt")
+
+/** The loose ends among a call's own effects, as far as the call knows. A caller may undo them later. */
+export const looseEndsOf = (call: CallFacts): ReadonlyArray<{ readonly key: string; readonly kind: LooseKind }> =>
+  call.history.own.flatMap((effect) => {
+    const kind = kindOf(call, asSeen(effect))
+    return kind === undefined ? [] : [{ key: effect.key, kind }]
+  })

@@ -24,9 +24,9 @@ export const kindOf = (
   return history.answers.includes(ordinal) ? "error" : "doubt"
 }
 
-/** Names a change within its session. `top` is the place of the outermost run. */
+/** Names a change within its session. `place` is that of the run whose call made it. */
 export interface Change {
-  readonly top: string
+  readonly place: string
   readonly tool: string
   readonly key: string
 }
@@ -46,8 +46,8 @@ export const digest = (...texts: ReadonlyArray<string | number>): string => {
 }
 
 /** A change in doubt gets a second entry if its undo fails later, so that closing the first hides nothing. */
-export const entryId = (session: string, { key, tool, top }: Change, kind: LooseKind): string =>
-  digest(session, top, tool, key, kind === "undo" ? "undo" : "doubt")
+export const entryId = (session: string, { key, place, tool }: Change, kind: LooseKind): string =>
+  digest(session, place, tool, key, kind === "undo" ? "undo" : "doubt")
 
 /** The loose ends among a call's own effects, as far as the call knows. A caller may undo them later. */
 export const looseEndsOf = (call: CallFacts): ReadonlyArray<{ readonly key: string; readonly kind: LooseKind }> =>

@@ -3,10 +3,12 @@
  *
  * `json-schema-to-typescript` does not fit: it is asynchronous, formats over many lines, and brings Prettier with it.
  */
+import { targetOf } from "@toolscope/core/internal/shared/pointer"
+import * as Predicate from "effect/Predicate"
 
 type Schema = { readonly [keyword: string]: unknown }
 
-const isSchema = (u: unknown): u is Schema => typeof u === "object" && u !== null && !Array.isArray(u)
+const isSchema = (u: unknown): u is Schema => Predicate.isObject(u)
 
 const listOf = (u: unknown): ReadonlyArray<unknown> => (Array.isArray(u) ? u : [])
 
@@ -45,15 +47,6 @@ const notesOf = (schema: unknown): ReadonlyArray<unknown> => {
   const own = [schema["description"], schema["type"] === "integer" && "Integer."]
   return [...own, ...stated.map((key) => `@${key} ${literalOf(schema[key])}`)]
 }
-
-const targetOf = (root: unknown, ref: string): unknown =>
-  ref.startsWith("#")
-    ? ref
-        .split("/")
-        .slice(1)
-        .map((token) => token.replaceAll("%24", "$").replaceAll("~1", "/").replaceAll("~0", "~"))
-        .reduce((at, token) => (typeof at === "object" && at !== null ? (at as Schema)[token] : undefined), root)
-    : undefined
 
 /** Effect encodes the numbers that JSON lacks as these strings. They would only confuse a reader. */
 const isNonFinite = (schema: unknown): boolean =>

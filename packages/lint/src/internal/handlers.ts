@@ -161,7 +161,3 @@ const toolClass = (
       : []
   )
 }
-
-/** The handler that has this node in its body. */
-export const handlerOf = (source: Source, node: Node): Handler | undefined =>
-  handlersOf(source).findLast(({ func }) => func.range[0] <= node.range[0] && func.range[1] >= node.range[1])

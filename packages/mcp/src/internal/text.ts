@@ -3,6 +3,7 @@
  * length.
  */
 import { strip } from "@toolscope/support/text"
+import * as Predicate from "effect/Predicate"
 
 /** Terminal sequences, removed as a whole so that no rest of them stays in the text. */
 const sequences = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)?)/g
@@ -39,7 +40,7 @@ export const cleanedSchema = (schema: unknown, max: number): unknown => {
 }
 
 const overValues = (json: unknown, f: (key: string, value: unknown) => unknown): unknown =>
-  typeof json !== "object" || json === null || Array.isArray(json)
+  !Predicate.isObject(json)
     ? json
     : Object.fromEntries(
         Object.entries(json)

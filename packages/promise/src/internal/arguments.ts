@@ -3,6 +3,7 @@
  */
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 
 export const wrong = (where: string, message: string): TypeError => new TypeError(`${where}: ${message}`)
 
@@ -18,8 +19,7 @@ export const checkOptions = (where: string, options: unknown, known: ReadonlyArr
   }
 }
 
-export const isObject = (u: unknown): u is Record<PropertyKey, unknown> =>
-  typeof u === "object" && u !== null && !Array.isArray(u)
+export const isObject: (u: unknown) => u is Record<PropertyKey, unknown> = Predicate.isObject
 
 export const isTextList = (u: unknown): boolean => Array.isArray(u) && u.every((item) => typeof item === "string")
 

@@ -6,6 +6,7 @@ import * as Cause from "effect/Cause"
 import * as Equal from "effect/Equal"
 import * as JsonPointer from "effect/JsonPointer"
 import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 import * as Redacted from "effect/Redacted"
 import type { Json } from "effect/Schema"
 import { describe, isCallError } from "../../CallError.ts"
@@ -291,5 +292,4 @@ export const without = (record: { readonly [key: string]: unknown }, omitted: st
   return rest
 }
 
-export const isRecord = (u: unknown): u is { readonly [key: string]: unknown } =>
-  typeof u === "object" && u !== null && !Array.isArray(u)
+export const isRecord: (u: unknown) => u is { readonly [key: string]: unknown } = Predicate.isObject

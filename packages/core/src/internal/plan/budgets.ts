@@ -9,8 +9,7 @@ const names: ReadonlySet<string> = new Set([...counts, "wallClock"])
 
 /** Returns what is wrong with amounts of named costs, or `undefined`. */
 export const wrongAmounts = (amounts: unknown): string | undefined => {
-  if (typeof amounts !== "object" || amounts === null || Array.isArray(amounts))
-    return mustBe("cost", "an object such as { usd: 0.02 }", amounts)
+  if (!isRecord(amounts)) return mustBe("cost", "an object such as { usd: 0.02 }", amounts)
   for (const [name, amount] of Object.entries(amounts)) {
     if (names.has(name)) return `${name} is reserved: Toolscope counts it itself`
     if (typeof amount !== "number" || !Number.isFinite(amount) || amount < 0)

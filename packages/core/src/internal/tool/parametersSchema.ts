@@ -6,6 +6,7 @@ import * as Schema from "effect/Schema"
 import * as codec from "../data/codec.ts"
 import type { AnySchema } from "../data/codec.ts"
 import { isRecord } from "../data/json.ts"
+import { decodeToken } from "../data/pointer.ts"
 
 export type JsonSchema = { readonly [keyword: string]: unknown }
 
@@ -81,7 +82,7 @@ const hoist = <T extends Described>(tool: T, taken: Set<string>): Parameters<T> 
   const moved = (ref: string): string => {
     if (ref === "#") return `#/$defs/${name}`
     const [, key, rest = ""] = /^#\/(?:\$defs|definitions)\/([^/]+)(\/.*)?$/.exec(ref) ?? []
-    const target = key === undefined ? undefined : names.get(decode(key))
+    const target = key === undefined ? undefined : names.get(decodeToken(key))
     if (target !== undefined) return `#/$defs/${target}${rest}`
     return ref.startsWith("#/") ? `#/$defs/${name}${ref.slice(1)}` : ref
   }
@@ -98,14 +99,6 @@ const hoist = <T extends Described>(tool: T, taken: Set<string>): Parameters<T> 
     schema,
     definitions: Object.fromEntries([...names].map(([key, unique]) => [unique, rewrite(inner[key])])),
     isRequired: Array.isArray(root.required) && root.required.length > 0
-  }
-}
-
-const decode = (token: string): string => {
-  try {
-    return decodeURIComponent(token).replaceAll("~1", "/").replaceAll("~0", "~")
-  } catch {
-    return token
   }
 }
 

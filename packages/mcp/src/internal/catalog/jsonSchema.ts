@@ -7,6 +7,7 @@
 import { ExactJson } from "@toolscope/core"
 import { Ajv, type AnySchema, type ErrorObject, type ValidateFunction } from "ajv"
 import { Ajv2020 } from "ajv/dist/2020.js"
+import * as JsonPointer from "effect/JsonPointer"
 import * as Record from "effect/Record"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import { within } from "../syncTimeout.ts"
@@ -272,10 +273,7 @@ const validityOf = (compiled: ValidateFunction, value: unknown, millis: number |
 }
 
 const toIssue = ({ instancePath, keyword, message = "does not match the schema", params }: ErrorObject) => {
-  const path = instancePath
-    .split("/")
-    .slice(1)
-    .map((token) => token.replaceAll("~1", "/").replaceAll("~0", "~"))
+  const path = instancePath.split("/").slice(1).map(JsonPointer.unescapeToken)
   const { additionalProperty, allowedValue, allowedValues, unevaluatedProperty } = params as Record<string, unknown>
   const extra = additionalProperty ?? unevaluatedProperty
   // point to the unknown property, not to the object around it

@@ -5,6 +5,7 @@
  * Our own messages and the server's standard error are redacted completely. Errors of tools may show arguments of the server, since a call may be about
  * such a folder. The value of a successful call is never changed.
  */
+import { escape } from "effect/RegExp"
 import type { Server } from "../../Config.ts"
 
 interface Secret {
@@ -114,6 +115,6 @@ const replaced = (text: string, secrets: ReadonlyArray<Secret>): string => {
   const present = secrets.filter(({ value }) => text.includes(value))
   if (present.length === 0) return text
   const places = new Map(present.map(({ place, value }) => [value, place]))
-  const any = new RegExp(present.map(({ value }) => value.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|"), "g")
+  const any = new RegExp(present.map(({ value }) => escape(value)).join("|"), "g")
   return text.replace(any, (value) => `[redacted ${places.get(value)!}]`)
 }

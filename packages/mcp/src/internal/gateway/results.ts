@@ -9,6 +9,7 @@
  */
 import type { CallToolResult, ContentBlock } from "@modelcontextprotocol/server"
 import { Judgement, type PlanError, type Report } from "@toolscope/core"
+import * as Predicate from "effect/Predicate"
 import { isDeepStrictEqual } from "node:util"
 import { withExactValues } from "./exactValues.ts"
 import { callText, needsWarning, reportText } from "./words.ts"
@@ -50,8 +51,7 @@ export const ofCall = (report: Report.Json, raw: CallToolResult | undefined): Ca
 /** Before 2026-07-28 structured content had to be an object. Anything else becomes text, if the server has not done that. */
 const forOlderHosts = (raw: CallToolResult): CallToolResult => {
   const { structuredContent, ...rest } = raw as CallToolResult & { readonly structuredContent?: unknown }
-  if (typeof structuredContent === "object" && structuredContent !== null && !Array.isArray(structuredContent))
-    return raw
+  if (Predicate.isObject(structuredContent)) return raw
   if (structuredContent === undefined || rest.content.length > 0) return rest
   return { ...rest, content: [text(JSON.stringify(structuredContent))] }
 }

@@ -1,6 +1,7 @@
 /**
  * Carries an error from one process to another: encodes a thrown value as data, and decodes it as an error.
  */
+import * as Predicate from "effect/Predicate"
 import type { Json } from "effect/Schema"
 import type { RemoteError } from "./messages.ts"
 import { stringify } from "./strictJson.ts"
@@ -35,7 +36,7 @@ export const decode = (remote: RemoteError, secrets: ReadonlyArray<string>): Err
   const { json, message, name, stack } = redacted(remote, secrets)
   const error = new Error(message)
   Object.defineProperty(error, "stack", { value: stack ?? `${name}: ${message}`, configurable: true, writable: true })
-  const fields = typeof json === "object" && json !== null && !Array.isArray(json) ? json : { value: json }
+  const fields = Predicate.isObject(json) ? json : { value: json }
   for (const [key, value] of Object.entries(fields)) {
     if (key === "message" || key === "stack") continue
     Object.defineProperty(error, key, { value, enumerable: key !== "name", configurable: true, writable: true })

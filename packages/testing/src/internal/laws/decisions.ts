@@ -4,6 +4,7 @@
  * A node that decides closes everything undecided below it. So the final results of its children show how they stood at that moment: those that
  * were *stopped* or never started were still open.
  */
+import * as Predicate from "effect/Predicate"
 import { isFromAbove, stopFromAbove } from "./above.ts"
 import { type Complain, law } from "./law.ts"
 import {
@@ -159,9 +160,7 @@ const agreeing = (
 
 const canonical = (json: unknown): string =>
   JSON.stringify(json, (_, value: unknown) =>
-    typeof value === "object" && value !== null && !Array.isArray(value)
-      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : value
+    Predicate.isObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value
   )
 
 export const orderFree = law(

@@ -1,6 +1,7 @@
 /**
  * Limits a planner: it must not repeat a call that keeps failing in the same way while nothing changes, and a tool has a limited number of further attempts.
  */
+import * as Predicate from "effect/Predicate"
 import type { Complain } from "./law.ts"
 import { began, type CallTrace, type Event, type Run } from "./runIndex.ts"
 import type { Session } from "./whole.ts"
@@ -49,9 +50,7 @@ const keyOf = ({ node: { params, tool } }: CallTrace, edited?: unknown): string 
 
 const canonical = (json: unknown): string =>
   JSON.stringify(json, (_, value: unknown) =>
-    typeof value === "object" && value !== null && !Array.isArray(value)
-      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : value
+    Predicate.isObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value
   )
 
 /** Every tool has this many further attempts, whatever the ratio. */

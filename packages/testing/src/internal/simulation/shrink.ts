@@ -2,12 +2,13 @@
  * Yields smaller scenarios, largest cuts first. A cut never makes a tool dishonest: none acts under a contract that says it only reads. The plan
  * may become invalid, so the caller must decode it.
  */
+import * as Predicate from "effect/Predicate"
 import type { Move, Scenario, SessionScenario } from "../../Arbitraries.ts"
 
 type Json = { readonly [key: string]: unknown }
 type Path = ReadonlyArray<string | number>
 
-const isObject = (u: unknown): u is Json => typeof u === "object" && u !== null && !Array.isArray(u)
+const isObject = (u: unknown): u is Json => Predicate.isObject(u)
 
 /** Keys whose values are lists of children, and keys whose values are single nodes. */
 const lists = ["all", "of", "firstSuccess"]

@@ -2,8 +2,9 @@
  * Plans in the strict mode of language models, and the way back.
  */
 import type * as Tool from "../../../Tool.ts"
+import { isRecord } from "../../data/json.ts"
 import { type Definitions, partsOf, prefix, referred, strictParameters } from "../../tool/strict/parameters.ts"
-import { isRecord, type JsonSchema, toStrict } from "../../tool/strict/write.ts"
+import { type JsonSchema, toStrict } from "../../tool/strict/write.ts"
 import { fullSchema } from "./full.ts"
 
 /**

@@ -2,8 +2,9 @@
  * The parameters of tools in the strict mode of language models, and the way back.
  */
 import * as ExactJson from "../../../ExactJson.ts"
+import { isRecord } from "../../data/json.ts"
 import { withoutNulls } from "./read.ts"
-import { isRecord, type JsonSchema, toStrict } from "./write.ts"
+import { type JsonSchema, toStrict } from "./write.ts"
 
 export type Definitions = { readonly [name: string]: JsonSchema }
 

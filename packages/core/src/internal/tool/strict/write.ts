@@ -5,10 +5,9 @@
  * - Other constraints, such as `minimum`, become part of the description. Decoding still checks them.
  * - Records with arbitrary keys, tuples and values of any type cannot be translated.
  */
-export type JsonSchema = { readonly [keyword: string]: unknown }
+import { isRecord } from "../../data/json.ts"
 
-export const isRecord = (u: unknown): u is { readonly [key: string]: unknown } =>
-  typeof u === "object" && u !== null && !Array.isArray(u)
+export type JsonSchema = { readonly [keyword: string]: unknown }
 
 const nullable = (schema: JsonSchema): JsonSchema =>
   Array.isArray(schema.anyOf)

@@ -1,0 +1,27 @@
+import * as JsonPointer from "effect/JsonPointer"
+
+/**
+ * Decodes one token of a `$ref`. Generators often leave characters such as `ö`, `<` or `%` unescaped, which
+ * `JsonPointer.parseUriFragment` would refuse.
+ */
+export const decodeToken = (token: string): string => {
+  try {
+    return JsonPointer.unescapeToken(decodeURIComponent(token))
+  } catch {
+    return JsonPointer.unescapeToken(token)
+  }
+}
+
+/** The part of a schema to which a local `$ref` points, if there is one. */
+export const targetOf = (root: unknown, ref: string): unknown =>
+  ref.startsWith("#")
+    ? ref
+        .split("/")
+        .slice(1)
+        .map(decodeToken)
+        .reduce<unknown>(
+          (at, key) =>
+            typeof at === "object" && at !== null && Object.hasOwn(at, key) ? Reflect.get(at, key) : undefined,
+          root
+        )
+    : undefined

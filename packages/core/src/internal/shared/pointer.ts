@@ -1,0 +1,1 @@
+export { targetOf } from "../data/pointer.ts"

@@ -22,6 +22,7 @@ export interface Common {
   readonly history: Prompt.Prompt
   /** How often the model answered. */
   readonly turns: number
+  /** Includes summaries and sub-agents, and an estimate for each answer that did not reach its end. */
   readonly tokens: { readonly input: number; readonly output: number }
   /** The amounts used and reserved of the session's budget. */
   readonly usage: Budget.Usage

@@ -20,7 +20,7 @@ import { checkPrompt } from "./checkPrompt.ts"
 import { converse } from "./converse.ts"
 import type { Sink } from "./eventSinks.ts"
 import { continuesAfter, deliver, stopFor } from "./messages.ts"
-import { addResults, commonOf, type Run, type State } from "./runState.ts"
+import { addResults, commonOf, countTokens, type Run, type State } from "./runState.ts"
 import { endOf, runTurn } from "./runTurn.ts"
 import { open, refreshTools, stateOf } from "./setUp.ts"
 import { whyHalted } from "./signals.ts"
@@ -68,8 +68,11 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
     state.refusals = 0
     const more = readMore(run.texts, run.limits)
     while (state.turns < last) {
+      const cut = run.texts.size
       yield* refreshTools(run, more)
       if (yield* deliver(run, state)) state.refusals = 0
+      // the result of a background call may be the first text that needs `more`
+      if (cut === 0 && run.texts.size > 0) yield* refreshTools(run, more)
       if (state.isHalted === true)
         return new End.Stopped({ ...commonOf(run, state), by: { source: "user", reason: whyHalted } })
       const answered = yield* ask(run, state)
@@ -105,13 +108,13 @@ const ask = (run: Run, state: State): Effect.Effect<Ai.Answer | End.End, RunErro
     ),
     (answer) => {
       state.turns = turn
-      state.input += answer.usage.inputTokens
-      state.output += answer.usage.outputTokens
+      countTokens(state, session.reports().at(-1), answer.usage)
       state.history = Ai.Prompt.concat(state.history, answer.messages)
       return answer
     }
   )
   return Effect.catch(called, (error) => {
+    if (error._tag === "FanoutError") countTokens(state, error.report)
     const common = commonOf(run, state)
     if (error._tag === "PlanError" && error.faults.every(({ _tag }) => _tag === "OverBudget"))
       return Effect.succeed(new End.BudgetExceeded({ ...common, why: error.faults[0]?.message ?? error.message }))

@@ -35,6 +35,19 @@ export const messageOf = (content: Tool.ModelOutput, { key, stop }: SendOptions)
   return writeMessage({ text: textOf(parts), parts, ...options }) as unknown as Schema.Json
 }
 
+/** The message with the result of a background call. The heading keeps the texts that the model reads only in part. */
+export const messageOfResult = (
+  heading: string,
+  { modelOutput, result, texts }: Ai.Result,
+  key: string
+): Schema.Json => {
+  const parts = [
+    Ai.Prompt.textPart({ text: heading, ...(texts === undefined ? {} : { options: { toolscope: { texts } } }) }),
+    ...(modelOutput ?? [Ai.textPart(typeof result === "string" ? result : JSON.stringify(result))])
+  ]
+  return writeMessage({ text: textOf(parts), parts, key }) as unknown as Schema.Json
+}
+
 const textOf = (parts: ReadonlyArray<Ai.Prompt.UserMessagePart>): string =>
   parts.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n")
 
@@ -80,6 +93,7 @@ export const deliver = (run: Run, state: State): Effect.Effect<boolean> =>
           if (key !== undefined) state.keys.add(key)
           if (signal !== "note") [isNew, state.isHalted] = [true, false]
           const said = saidIn(parts ?? [Ai.textPart(text)])
+          for (const [id, whole] of Ai.textsOfParts(said)) run.texts.set(id, whole)
           const message = { number, text, ...(key === undefined ? {} : { key }) }
           state.heard.push(message)
           tell(run, state, state.turns + 1, { _tag: "Message", ...message })

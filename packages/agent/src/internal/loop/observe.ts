@@ -8,6 +8,7 @@ import * as Predicate from "effect/Predicate"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
 import type { Detail, OfCall } from "../../Event.ts"
+import { PriceAround } from "../model/price.ts"
 import { withCallIds } from "../model/spans.ts"
 import { CallIds } from "../tools/toolkit.ts"
 import { ChildRuns } from "../turn/innerCalls.ts"
@@ -18,7 +19,7 @@ import type { Run, State } from "./runState.ts"
 
 /** `fanout` runs in the session of the run. */
 export const observe = <E>(
-  { session, sink }: Run,
+  { price, session, sink }: Run,
   state: State,
   turn: Turn,
   { byPath, tools }: Places,
@@ -27,7 +28,10 @@ export const observe = <E>(
   const ids = new Map([...byPath].map(([path, part]) => [path, turn.planned[part]!.id]))
   const events = inOrder(sink)
   const reported = Effect.flatMap(
-    receiving(sink && events.send, Effect.provideService(withCallIds(ids, fanout), CallIds, ids)),
+    receiving(
+      sink && events.send,
+      withCallIds(ids, fanout).pipe(Effect.provideService(CallIds, ids), Effect.provideService(PriceAround, price))
+    ),
     () => {
       const report = session.reports().at(-1)
       return report === undefined

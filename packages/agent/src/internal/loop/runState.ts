@@ -2,10 +2,12 @@
  * The state of a run: what stays the same, and what changes from turn to turn.
  */
 import type { Excerpt, Report, Session } from "@toolscope/core"
+import { tallyOf } from "@toolscope/core/internal/shared/tally"
 import * as Effect from "effect/Effect"
 import type * as End from "../../End.ts"
 import type { Event } from "../../Event.ts"
 import type { ModelOptions } from "../model/callModel.ts"
+import type { Stated } from "../model/price.ts"
 import type { Options } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
@@ -24,6 +26,8 @@ export interface Run {
   readonly session: Session.Session
   readonly options: Omit<Options<any>, "prompt">
   readonly model: ModelOptions
+  /** The price that agents in its tools inherit. */
+  readonly price: Stated
   /** Both are absent if nobody reads the events. */
   readonly emit: Emit
   readonly sink: Sink | undefined
@@ -62,7 +66,15 @@ export const commonOf = ({ session }: Run, { history, input, output, reports, tu
   reports
 })
 
+/** Adds the tokens of all models in a fan-out. Version 0.2 stored no tally, so its answers count by their `usage`. */
+export const countTokens = (state: State, report: Report.Report | undefined, usage?: Ai.Usage): void => {
+  const { input = usage?.inputTokens ?? 0, output = usage?.outputTokens ?? 0 } = (report && tallyOf(report)) ?? {}
+  state.input += input
+  state.output += output
+}
+
 export const keepReport = (run: Run, state: State, report: Report.Report): void => {
+  countTokens(state, report)
   state.reports.push(report)
   for (const name of loadedBy(report, run.tools.byName)) run.loaded.add(name)
 }

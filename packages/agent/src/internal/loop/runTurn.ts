@@ -94,7 +94,7 @@ export const conclude = (
         case "FanoutError": {
           const { reason, report } = error
           if (reason._tag === "Suspended") {
-            state.reports.push(report)
+            keepReport(run, state, report)
             const results = boundResults(resultsOf(turn, places, report), run.limits, run.texts)
             const history = Ai.withResults(state.history, results)
             const end = new End.Suspended({ ...commonOf(run, state), history, questions: reason.questions })

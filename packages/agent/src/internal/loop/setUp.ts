@@ -1,13 +1,14 @@
 /**
  * Makes a run of the options, and keeps its tools current.
  */
-import { Attempt, Excerpt, Session } from "@toolscope/core"
+import { Attempt, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import { priceOf, statedPrice } from "../model/price.ts"
 import type { Options, RunError } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { toolsOf } from "../tools/agentTools.ts"
 import { loadedIn, withLoaded } from "../tools/loaders.ts"
-import { readMore } from "../turn/resultLimits.ts"
+import { readMore, resultLimitsOf } from "../turn/resultLimits.ts"
 import { type Sink, sinkOf } from "./eventSinks.ts"
 import type { Run, State } from "./runState.ts"
 
@@ -20,24 +21,24 @@ export const open = (
 ): Effect.Effect<Run, RunError, any> =>
   Effect.gen(function* () {
     const sink = yield* sinkOf(reader)
-    const { model = {}, resultLimits = {}, session = {} } = options
-    const { call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn } = resultLimits
+    const { model = {}, session = {} } = options
     const tools = yield* toolsOf(options.tools, [], declarationsOf(options))
     const loadable = withLoaded([...tools.byName.values()])
     // limits may name tools that an Effect returns later
     const known = Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools) ? {} : { tools: loadable }
+    const price = yield* statedPrice(model)
     const run: Run = {
+      price,
       hasAsked: false,
       toolsMayChange: options.chat === true || (yield* Attempt.Current) !== undefined,
       tools,
       texts: new Map(Ai.textsIn(history)),
       loaded: new Set(loadedIn(history, loadable)),
-      limits: { call, turn },
+      limits: resultLimitsOf(options.resultLimits),
       session: isSession(session) ? session : yield* Session.make({ ...known, ...session }),
       options,
       model: {
-        ceiling: model.ceiling ?? { tokens: 1 },
-        charge: model.charge ?? (({ inputTokens, outputTokens }) => ({ tokens: inputTokens + outputTokens })),
+        ...priceOf(model, price),
         timeout: model.timeout ?? "2 minutes",
         retries: model.retries ?? 2,
         repair: options.repair,

@@ -8,18 +8,21 @@ import type * as End from "../../End.ts"
 import { modelDefinition } from "../model/callModel.ts"
 import { withoutModelNames } from "../model/spans.ts"
 import type { AsToolOptions } from "../options/agent.ts"
+import { writtenIn } from "../provider/ai.ts"
 import { withLoaded } from "../tools/loaders.ts"
+import { asWritten } from "../turn/findings.ts"
 import { readMore } from "../turn/resultLimits.ts"
 import { begin } from "./loop.ts"
 
 /**
- * The agent in a tool ended without an answer. `end` is the tag of its {@link End}.
+ * The agent in a tool ended without an answer. `end` is the tag of its {@link End}. `written` is the text of its turns, if it wrote any.
  *
  * @since 0.2.0
  */
 export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {
   end: Schema.String,
-  message: Schema.String
+  message: Schema.String,
+  written: Schema.optionalKey(Schema.String)
 }) {}
 
 const Task = Schema.Struct({
@@ -63,7 +66,13 @@ export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.A
         (end) =>
           end._tag === "Answered"
             ? Effect.succeed(end.text)
-            : Effect.fail(new NoAnswer({ end: end._tag, message: `the agent ${whyOf(end)}` }))
+            : Effect.fail(
+                new NoAnswer({
+                  end: end._tag,
+                  message: `the agent ${whyOf(end)}`,
+                  ...asWritten(writtenIn(end.history))
+                })
+              )
       )
     }
   })

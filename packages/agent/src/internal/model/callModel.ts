@@ -2,16 +2,7 @@
  * Calls the model as a fan-out of the session. So the budget and the journal include the call, and it stops with the
  * session. If the session is stored, the answer is read from its log when the program runs again.
  */
-import {
-  Attempt,
-  type Budget,
-  type CallError,
-  Contract,
-  type FanoutError,
-  Plan,
-  type Session,
-  Tool
-} from "@toolscope/core"
+import { Attempt, type CallError, Contract, type FanoutError, Plan, type Session, Tool } from "@toolscope/core"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -23,14 +14,13 @@ import type { Repair } from "../provider/readCalls.ts"
 import { request } from "../provider/request.ts"
 import { respectingPause, retryModel } from "../provider/retries.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
+import { charged, type Price } from "./price.ts"
 import { shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
 import { keepingText } from "./stoppedAnswer.ts"
 import { unusable } from "./summarize.ts"
 
-export interface ModelOptions {
-  readonly ceiling: Budget.Amounts
-  readonly charge: (usage: Ai.Usage) => Budget.Amounts
+export interface ModelOptions extends Price {
   readonly timeout: Duration.Input
   readonly retries: number
   readonly repair: Repair
@@ -43,7 +33,7 @@ export interface ModelOptions {
 }
 
 /** Receives the text while the model writes it. */
-export type OnText = Ai.OnText | undefined
+export type OnText = ((_tag: "Text" | "Reasoning", delta: string) => void) | undefined
 
 export type ModelError = Ai.AiError.AiError | CallError.CallError
 
@@ -89,12 +79,13 @@ const noTools = { hasFanout: false, names: namesOf([]), forModel: Ai.offer([], [
 
 /** Writes summaries within the call of the model. Adds their usage to `written`. */
 const writer =
-  ({ charge }: ModelOptions, written: Array<Ai.Usage>): Write =>
+  (price: Price, written: Array<Ai.Usage>): Write =>
   (prompt) =>
     Effect.gen(function* () {
-      const answer = yield* request(prompt, prompt, noTools, undefined, () => {})
+      const answer = yield* charged(price, prompt, noTools.forModel, (onWritten) =>
+        request(prompt, prompt, noTools, undefined, (_, delta) => onWritten(delta))
+      )
       written.push(answer.usage)
-      if (answer.isMeasured) yield* Attempt.spend(charge(answer.usage))
       // half a summary would replace the conversation for good
       const isCutOff = ["length", "content-filter", "error"].includes(answer.finish)
       return isCutOff ? yield* unusable(`the summary was cut off (${answer.finish})`) : answer.text
@@ -119,11 +110,15 @@ export const callModel = (
     const before = summaries.latest
     const written: Array<Ai.Usage> = []
     const asked = Effect.flatMap(shortened(history, shorten, summaries, writer(options, written)), (prompt) =>
-      request(history, prompt, tools, options.repair, (_tag, delta) => {
-        hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
-        if (_tag === "Text") soFar += delta
-        onText?.(_tag, delta)
-      })
+      charged(options, prompt, tools.forModel, (onWritten) =>
+        request(history, prompt, tools, options.repair, (_tag, delta) => {
+          onWritten(delta)
+          if (_tag === "Arguments") return
+          hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
+          if (_tag === "Text") soFar += delta
+          onText?.(_tag, delta)
+        })
+      )
     )
     const Model = Tool.make("model", {
       ...modelDefinition,
@@ -136,8 +131,6 @@ export const callModel = (
           options.onAsk()
           soFar = ""
           const received = yield* respectingPause(provider, asked)
-          // If the provider reports no usage, the whole reserved amount is spent.
-          if (received.isMeasured) yield* Attempt.spend(options.charge(received.usage))
           const usage = written.reduce(addUsage, received.usage)
           return { ...received, usage, ...(summaries.latest === before ? {} : { summary: summaries.latest! }) }
         }).pipe(inChat)

@@ -214,7 +214,7 @@ export interface AsToolOptions<T extends ReadonlyArray<Tool.Any>, R> extends Omi
   readonly instructions?: string
   /** The options of the session that each call opens, such as its budget. */
   readonly session?: Session.Options
-  /** Default: the model of the caller. */
+  /** Default: the model of the caller, and then also its price (`model.ceiling` and `model.charge`). */
   readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel, never, R>
   /** How long the agent may stay silent. Default: no limit, because its model and its tools have their own. */
   readonly timeout?: Duration.Input

@@ -89,11 +89,13 @@ export const withResults = (history: Prompt.Prompt, results: ReadonlyArray<Resul
 /** The texts of a conversation that the model has read only in part. */
 export const textsIn = ({ content }: Prompt.Prompt): ReadonlyArray<readonly [id: string, text: string]> =>
   content.flatMap((message) =>
-    message.role === "tool"
-      ? message.content.flatMap(({ options }) =>
-          Object.entries((options["toolscope"] as Pick<Result, "texts"> | undefined)?.texts ?? {})
-        )
-      : []
+    message.role === "tool" || message.role === "user" ? textsOfParts(message.content) : []
+  )
+
+/** Results keep such texts in their options, and so do the messages with the results of background calls. */
+export const textsOfParts = (parts: ReadonlyArray<Prompt.Part>): ReadonlyArray<readonly [id: string, text: string]> =>
+  parts.flatMap(({ options }) =>
+    Object.entries((options["toolscope"] as Pick<Result, "texts"> | undefined)?.texts ?? {})
   )
 
 /** The error for a call that failed without an error of its tool. */

@@ -80,7 +80,7 @@ export type Answer = typeof Answer.Type
 /** `effect/ai` must neither run calls nor fail the answer because one of them is invalid. */
 const unresolved = { disableToolCallResolution: true, toolCallValidation: "deferred" } as const
 
-export type OnText = (_tag: "Text" | "Reasoning", delta: string) => void
+export type OnText = (_tag: "Text" | "Reasoning" | "Arguments", delta: string) => void
 
 /**
  * Asks the model. The answer is always streamed, so that we have what the model wrote even if it cannot be read. `prompt` is the part of the `history` that
@@ -105,6 +105,7 @@ export const ask = (
         received.push(part)
         if (part.type === "text-delta") onText("Text", part.delta)
         if (part.type === "reasoning-delta") onText("Reasoning", part.delta)
+        if (part.type === "tool-params-delta") onText("Arguments", part.delta)
         // A model that keeps writing must not time out.
         return Attempt.progress({ done: received.length })
       })

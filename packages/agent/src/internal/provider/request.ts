@@ -60,7 +60,7 @@ export const request = (
       offered,
       repairOriginal,
       (_tag, delta) => {
-        hasBegun = true
+        hasBegun ||= _tag !== "Arguments"
         onText(_tag, delta)
       }
     )

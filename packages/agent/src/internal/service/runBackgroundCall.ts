@@ -4,7 +4,7 @@
  * - **Reported before finished.** The result reaches the chat's mailbox before the call is marked as finished. The key of
  *   that message makes the agent read it once.
  */
-import { type Budget, Excerpt, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
+import { type Budget, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -12,39 +12,44 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
-import { messageOf } from "../loop/messages.ts"
+import { messageOfResult } from "../loop/messages.ts"
 import { halt, whyHalted } from "../loop/signals.ts"
+import { PriceAround, statedPrice } from "../model/price.ts"
 import { withCallIds } from "../model/spans.ts"
 import type { Options } from "../options/chat.ts"
 import type { Place, Requests } from "../options/host.ts"
-import { modelOutput } from "../tools/modelOutput.ts"
+import { type Result, textPart } from "../provider/ai.ts"
+import { modelOutput, type Output } from "../tools/modelOutput.ts"
 import { caveatOf, explain, isSuccess, notRun } from "../turn/explain.ts"
+import { bound, resultLimitsOf } from "../turn/resultLimits.ts"
 import { type BackgroundCall, chatOf, codecOf, listCalls, markFinished, markSpent } from "./backgroundCalls.ts"
 import { budgetWith, extraIn } from "./budget.ts"
 import type { Feed } from "./feed.ts"
 import { backgroundKey } from "./transcript.ts"
 import { openWriter, type Writer } from "./writer.ts"
 
-type Settings = Pick<Options<any>, "background" | "fanout" | "resultLimits">
-type Parts = Exclude<Tool.ModelOutput, string>
+type Settings = Pick<Options<any>, "background" | "fanout" | "model" | "resultLimits" | "tools">
 
 interface Ended {
-  readonly parts: Parts
+  readonly told: Told
   /** Absent if it is unknown. */
   readonly usage?: Budget.Usage
 }
 
-const asText = (json: unknown): Parts => [{ type: "text", text: JSON.stringify(json) }]
+/** The result of a call, as the model reads it. */
+type Told = Pick<Result, "modelOutput" | "result">
 
-const resultIn = (tool: Tool.Any, report: Report.Report): Parts => {
+const resultIn = (tool: Output, report: Report.Report): Told => {
   const [call, { outcome }] = [Report.toJson(report).calls[0]!, report.calls[0]!]
-  if (!isSuccess(call)) return asText(explain(call, outcome, (text) => text))
+  if (!isSuccess(call)) return { result: explain(call, outcome, (text) => text) }
   const shown = outcome._tag === "Succeeded" ? modelOutput(tool, outcome.value) : undefined
   const told = { outcome: "Succeeded", message: caveatOf(call, (text) => text) }
-  return shown === undefined ? asText({ ...told, value: call.value ?? null }) : [...asText(told), ...(shown as Parts)]
+  return shown === undefined
+    ? { result: { ...told, value: call.value ?? null } }
+    : { result: told, modelOutput: [textPart(JSON.stringify(told)), ...shown] }
 }
 
-const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout }: Settings, writer: Writer) =>
+const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout, model }: Settings, writer: Writer) =>
   Effect.gen(function* () {
     const params = yield* Schema.decodeEffect(codecOf(tool))(call.params)
     const session = yield* Session.make({ budget: budgetWith(call.limits) })
@@ -59,14 +64,15 @@ const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout }: Settings, w
     // only a stop sends a message to this session
     const ran = session.fanout(Plan.call(tool, params as never), { ...fanout, stopFor: () => whyHalted })
     const reported = Effect.sync(() => resultIn(tool, session.reports().at(-1)!))
-    const parts = yield* withCallIds(new Map([["/", call.id]]), ran).pipe(
+    const told = yield* withCallIds(new Map([["/", call.id]]), ran).pipe(
+      Effect.provideService(PriceAround, yield* statedPrice(model)),
       Effect.andThen(reported),
       Effect.catchTag("FanoutError", () => reported),
       Effect.catchTag("PlanError", ({ faults }) =>
-        Effect.succeed(asText(notRun(faults.map(({ message }) => message).join("; "))))
+        Effect.succeed({ result: notRun(faults.map(({ message }) => message).join("; ")) })
       )
     )
-    return { parts, usage: session.usage() }
+    return { told, usage: session.usage() }
   }).pipe(Effect.scoped)
 
 /** Returns `undefined` while the call waits for a person. */
@@ -80,7 +86,7 @@ const resultOf = Effect.fnUntraced(function* (
   const lost = Effect.fnUntraced(function* (why: string) {
     const open = (yield* Session.questions(log, call.session)).filter(({ state }) => state === "open")
     writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
-    return { parts: asText({ outcome: "Unknown", message: `Outcome unknown: ${why}. Check before you repeat it.` }) }
+    return { told: { result: { outcome: "Unknown", message: `Outcome unknown: ${why}. Check before you repeat it.` } } }
   })
   const tool = settings.background?.find(({ name }) => name === call.tool)
   if (tool === undefined) return yield* lost("this tool no longer runs in the background")
@@ -101,9 +107,6 @@ const resultOf = Effect.fnUntraced(function* (
   return yield* lost(error?.message ?? "its session has died")
 })
 
-const shortened = (text: string, most: number): string =>
-  text.length <= most ? text : `${text.slice(0, most)}… [${text.length - most} more characters were left out]`
-
 export const runBackgroundCall = Effect.fnUntraced(function* (
   place: Place,
   feed: Feed,
@@ -122,12 +125,11 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
   if (result === undefined) return
   if (result.usage !== undefined) yield* markSpent(log, chat, call.number, extraIn(result.usage, call.paid))
 
-  const most = settings.resultLimits?.call ?? Excerpt.defaultLimits.call
+  const limits = resultLimitsOf(settings.resultLimits)
   const heading = `Background call ${call.number} (${call.tool}) has ended. This is the result of a tool, not a message of the user:`
-  const parts = result.parts.map((part) =>
-    part.type === "text" ? { ...part, text: shortened(part.text, most) } : part
-  )
-  const message = messageOf([{ type: "text", text: heading }, ...parts], { key: `${backgroundKey}${call.number}` })
+  const whole = { id: call.id, name: call.tool, isFailure: false, ...result.told }
+  const short = bound(whole, Math.min(limits.call, limits.turn), `background_${call.number}`)
+  const message = messageOfResult(heading, short, `${backgroundKey}${call.number}`)
   // after a stop, the model must stay silent
   const isNote = (yield* find)?.isStopped === true
   const signal = isNote ? { signal: "note" } : {}

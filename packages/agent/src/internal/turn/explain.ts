@@ -4,6 +4,7 @@
 import { Judgement, type Outcome, type PlanError, type Report } from "@toolscope/core"
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
+import { findingsOf } from "./findings.ts"
 
 /** The result that the model reads if there is no value. */
 export interface Explanation {
@@ -11,6 +12,8 @@ export interface Explanation {
   readonly message: string
   /** The fields of the error that the message does not have. */
   readonly error?: Schema.Json
+  /** The texts of a sub-agent that was stopped. */
+  readonly written?: string
   /** One line for each call inside it, saying how that call ended. */
   readonly calls?: ReadonlyArray<string>
   /** The keys of effects that may have happened. */
@@ -72,6 +75,7 @@ export const explain = (
     outcome: call.outcome === "Succeeded" ? undone : call.outcome,
     message,
     ...(error === undefined ? {} : { error }),
+    ...findingsOf(call),
     ...(calls.length === 0 ? {} : { calls }),
     ...(keys.length === 0 ? {} : { idempotencyKeys: keys }),
     ...(call.value === undefined || remaining.length === 0 || isProgram ? {} : { value: call.value })

@@ -9,6 +9,13 @@ import { type Result, textPart } from "../provider/ai.ts"
 /** The texts that the model has read only in part, by the ids that it knows. */
 export type CutTexts = Map<string, string>
 
+/** A limit that is negative, or no number, counts as absent. */
+export const resultLimitsOf = (given: Partial<Excerpt.Limits> | undefined): Excerpt.Limits => {
+  const of = (name: keyof Excerpt.Limits, limit = given?.[name] ?? NaN) =>
+    limit >= 0 ? limit : Excerpt.defaultLimits[name]
+  return { call: of("call"), turn: of("turn") }
+}
+
 const Place = Schema.Struct({ id: Schema.String, from: Schema.Int })
 
 /** Says only where to read on: how much fits is known when all results of the turn are. */
@@ -74,7 +81,8 @@ type Output = NonNullable<Result["modelOutput"]>
 const textsOf = (output: Output): ReadonlyArray<string> =>
   output.flatMap((part) => (part.type === "text" ? [part.text] : []))
 
-const bound = (result: Result, most: number, id: string): Result => {
+/** Shortens one result to `most` characters. `id` names its text for `readMore`. */
+export const bound = (result: Result, most: number, id: string): Result => {
   const { modelOutput } = result
   if (modelOutput === undefined) {
     const { texts, value } = Excerpt.make(result.result, most, id)

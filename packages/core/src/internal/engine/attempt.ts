@@ -14,6 +14,7 @@
 import * as Cause from "effect/Cause"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
+import type { Amounts } from "../../Budget.ts"
 import type { StopReason } from "../../Report.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { keepValue } from "../tool/regions.ts"
@@ -150,6 +151,8 @@ export class Attempt {
   gate: AtGate | undefined
   /** The cost that the handler has reported. */
   said: Map<string, number> | undefined
+  /** The amounts that the handler has counted beside any budget. */
+  tally: Amounts | undefined
   /** The order of its implicit effect, once assigned. */
   order: number | undefined
   /** How many sections of the handler delay a suspension. */

@@ -22,6 +22,7 @@ import * as Retry from "../run/retrySchedule.ts"
 import type { Answer, Attempt } from "./attempt.ts"
 import { chooseRetry, isOpen } from "./decideRetry.ts"
 import type { BoundUndo, LiveRun } from "./liveRun.ts"
+import { countInRuns } from "./tally.ts"
 import { preventRetries } from "./undo.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
@@ -46,6 +47,7 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   const charged = charge(live, attempt, end)
   if (charged !== undefined) event.charged = charged
   live.member?.end(node, charged)
+  if (attempt.tally !== undefined) countInRuns(live, (event.tally = attempt.tally))
   const timeout = call.stop?.timeout
   // an interruption by the timeout is not a bug in the handler, and a late value does not count, so both may be retried
   const isTimeout = timeout !== undefined && (end._tag === "noAnswer" || end._tag === "success")

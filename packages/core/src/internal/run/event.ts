@@ -81,6 +81,8 @@ export interface Over {
   readonly shortage?: Shortage
   readonly cleanup?: string
   readonly charged?: Amounts
+  /** The amounts that the handler has counted beside any budget: see `engine/tally.ts`. */
+  readonly tally?: Amounts
   /** Effects so far of child runs that are still open. */
   readonly inside?: ReadonlyArray<EffectFact>
   /** The attempt's process died. The next attempt repeats it, and does not count as a retry. */

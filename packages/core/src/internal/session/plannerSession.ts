@@ -34,6 +34,7 @@ import type { Engine, LiveRun, Placement, SessionContext } from "../engine/liveR
 import { CurrentProgram, Places } from "../engine/places.ts"
 import { divergeFor, prepare, tracerOf } from "../engine/prepare.ts"
 import { questionsInView } from "../engine/questionsInView.ts"
+import { withTally } from "../engine/tally.ts"
 import { admitted, resuming } from "../legacy/resume.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import { Program } from "../program/program.ts"
@@ -427,7 +428,7 @@ export class PlannerSession {
     if (fanout.stop !== undefined) live.requestStop(fanout.stop)
     return execute(live, interruptible, {
       closed: ({ report }) => {
-        this.reports.push(report())
+        this.reports.push(withTally(live, report()))
         if (this.reports.length > this.settings.keep) this.reports.shift()
       }
     })

@@ -1,0 +1,19 @@
+/**
+ * Lets `@toolscope/agent` count the tokens of its sub-agents. `engine/tally.ts` has the rules.
+ */
+import * as Effect from "effect/Effect"
+import type { Amounts } from "../../Budget.ts"
+import type { Report } from "../../Report.ts"
+import { callerOf } from "../engine/liveRun.ts"
+import { sum, tallies } from "../engine/tally.ts"
+
+/** Adds to the tally of the current attempt. */
+export const addToTally = (amounts: Amounts): Effect.Effect<void> =>
+  Effect.withFiber((fiber) => {
+    const attempt = callerOf(fiber)?.own
+    if (attempt !== undefined) attempt.tally = sum(attempt.tally, amounts)
+    return Effect.void
+  })
+
+/** The tally of a session's fan-out, or `undefined` if nothing was counted. */
+export const tallyOf = (report: Report): Amounts | undefined => tallies.get(report)

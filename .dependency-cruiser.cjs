@@ -49,6 +49,7 @@ const layers = [
   ["telemetry", "Telemetry"],
   ["engine", "Quarantine"],
   ["program", "SessionError"],
+  ["inbox", "Inbox", "InboxError"],
   ["session", "Fanout", "Session"]
 ]
 const pathOf = ([folder, ...modules]) => `^packages/core/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`

@@ -9,3 +9,4 @@
  */
 export type * from "./internal/data/formats.ts"
 export type { RunEvent } from "./internal/data/runEvent.ts"
+export type * from "./internal/data/inboxFormat.ts"

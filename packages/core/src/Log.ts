@@ -241,7 +241,7 @@ export const memory = (): Log => {
           })
       }
     })
-  return {
+  const log: Log = {
     open: Object.assign((id: string) => open(id), { without: open }),
     read: Object.assign((id: string) => read(id), { without: read }),
     mail: (id) => Effect.sync(() => [...(sessions.get(id)?.mail.values() ?? [])]),
@@ -253,4 +253,6 @@ export const memory = (): Log => {
         return true
       })
   }
+  // the inbox reads every session of a log that lists them and has no index
+  return Object.assign(log, { [Symbol.for("@toolscope/core/Log/index")]: Effect.sync(() => [...sessions.keys()]) })
 }

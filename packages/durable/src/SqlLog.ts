@@ -11,6 +11,7 @@
  *
  * @since 0.1.0
  */
+import { IndexKey, watchTicks } from "@toolscope/core/internal/shared/inbox"
 import { type Gap, type Log, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
@@ -28,6 +29,8 @@ import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
 import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { mailKey, withCheckedIds } from "./internal/ids.ts"
+import { makeIndex, readOnlyIndex, sessionIds } from "./internal/inboxIndex.ts"
+import { prepareInbox } from "./internal/inboxSchema.ts"
 import { durably, inTransaction } from "./internal/postgres.ts"
 import { listSessions, type Page, type StoredSession } from "./internal/listing.ts"
 import { migrate } from "./internal/schema.ts"
@@ -166,6 +169,8 @@ interface Row {
   readonly seq: number
   readonly time: number
   readonly text: string
+  /** Whether the tick cannot change the inbox. */
+  readonly isQuiet: boolean
 }
 
 /** Rows in one `INSERT`: SQLite takes at most 32,766 values in a statement. */
@@ -220,11 +225,14 @@ const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
  *
  * @since 0.1.0
  */
-export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedLog, LogError, SqlClient.SqlClient> =>
+export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, SqlClient.SqlClient> =>
   Effect.gen(function* () {
+    const { encryption = plain } = options
+    const isReadOnly = "readOnly" in options && options.readOnly === true
     const sql = yield* SqlClient.SqlClient
     yield* whenFree(migrate)
     yield* refuseToMix(encryption)
+    const hasIndex = yield* prepareInbox(isReadOnly)
     const turn = Semaphore.makeUnsafe(1)
     let waiting: Array<Row> = []
     // SQLite has one writer at a time. PostgreSQL has to lock the rows that the statement relies on.
@@ -246,10 +254,11 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedL
 
     /** One statement checks who owns the sessions, and stores the ticks of these owners. */
     const insertion = (rows: number): string => {
-      const values = Array.from({ length: rows }, () => sql`(${0}, ${0}, ${0}, ${0}, ${0})`)
+      const values = Array.from({ length: rows }, () => sql`(${0}, ${0}, ${0}, ${0}, ${0}, ${0})`)
+      const [quiet, isQuiet] = hasIndex ? [sql`, quiet`, sql`, NULLIF(CAST(column6 AS integer), 0)`] : [sql``, sql``]
       return sql`
-        INSERT INTO toolscope_ticks (session, seq, time, body, owner)
-        SELECT id, CAST(column2 AS integer), CAST(column3 AS bigint), column4, toolscope_sessions.owner
+        INSERT INTO toolscope_ticks (session, seq, time, body, owner ${quiet})
+        SELECT id, CAST(column2 AS integer), CAST(column3 AS bigint), column4, toolscope_sessions.owner ${isQuiet}
         FROM toolscope_sessions JOIN (VALUES ${sql.csv(values)}) AS ticks
         ON id = column1 AND toolscope_sessions.owner = CAST(column5 AS integer)
         WHERE ${durably(sql)} ${lock}
@@ -264,8 +273,8 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedL
       const sentAt = performance.now()
       const insert = rows.length === 1 ? insertOne : insertion(rows.length)
       const encoded = Result.try(() =>
-        rows.flatMap(({ owner: { session, token }, seq, text, time }) => {
-          return [session, seq, time, encryption.encode(text, tickAt(session, seq)), token]
+        rows.flatMap(({ isQuiet, owner: { session, token }, seq, text, time }) => {
+          return [session, seq, time, encryption.encode(text, tickAt(session, seq)), token, Number(isQuiet)]
         })
       )
       if (Result.isFailure(encoded)) return Effect.fail(toLogError(encoded.failure))
@@ -407,11 +416,13 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedL
         yield* (yield* AfterOpen)(session)
         const ticks = yield* read(session, gap)
         let seq = yield* lengthOf(session, ticks.length, gap)
+        const concernsInbox = watchTicks(ticks)
         return {
           ticks,
           append: (tick) => {
             if (owner.refusal !== undefined) return
-            waiting.push({ owner, seq: seq++, time: clock.currentTimeMillisUnsafe(), text: JSON.stringify(tick) })
+            const time = clock.currentTimeMillisUnsafe()
+            waiting.push({ owner, seq: seq++, time, text: JSON.stringify(tick), isQuiet: !concernsInbox(tick) })
             storeSoon()
           },
           flush: use(
@@ -510,5 +521,6 @@ export const make = ({ encryption = plain }: Options = {}): Effect.Effect<PagedL
         return use(Effect.map(posted, (rows) => rows.length > 0))
       }
     }
-    return { ...withCheckedIds(sql, log), page }
+    const index = hasIndex ? (isReadOnly ? readOnlyIndex : makeIndex)(sql, log, encryption) : sessionIds(sql)
+    return { ...withCheckedIds(sql, log), page, [IndexKey]: index }
   }).pipe(Effect.mapError(toLogError))

@@ -11,6 +11,7 @@ import {
   Commit,
   Contract,
   Fanout,
+  Inbox,
   Log,
   Plan,
   Question,
@@ -20,10 +21,12 @@ import {
   Tool
 } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as SqlClient from "effect/sql/SqlClient"
+import * as TestClock from "effect/testing/TestClock"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { SqlLog } from "../src/index.ts"
@@ -80,6 +83,34 @@ const play = (log: Log.Log) =>
     }
   })
 
+/** Leaves a loose end of each kind, and a record of each kind but the holds, which name their fibers. */
+const leaveLooseEnds = Effect.fnUntraced(function* (log: Log.Log) {
+  const failing = (name: string, error: unknown) =>
+    Tool.make(name, {
+      failure: Schema.String,
+      contract: Contract.irreversible,
+      handler: () => Effect.fail(error as string)
+    })
+  const Hotel = Tool.make("hotel", {
+    parameters: Schema.Struct({ pin: Schema.String.annotate({ writeOnly: true }) }),
+    contract: Contract.compensable({ compensate: () => Effect.fail("503") }),
+    handler: () => Effect.void
+  })
+  const trip = Plan.atomic(
+    Plan.all([Plan.call(Hotel, { pin: "7" }), Plan.effect(Effect.fail("no"), Contract.readOnly)])
+  )
+  const plan = Plan.settled(Plan.all([trip, Plan.call(failing("pay", 7)), Plan.call(failing("mail", "declined"))]))
+  yield* Session.run(Fanout.run(plan), { id: "shop", log })
+  const worker = yield* Effect.forkChild(Inbox.work(log, [Hotel], { undoFor: 1 }))
+  const ofKind = (kind: "doubt" | "undo") => Effect.map(Inbox.list(log, { kinds: [kind] }), ({ items }) => items[0]!)
+  for (let second = 0; second < 4; second++)
+    yield* Effect.andThen(Effect.replicateEffect(Effect.yieldNow, 50), TestClock.adjust("1 second"))
+  yield* Fiber.interrupt(worker)
+  yield* Inbox.close(log, (yield* ofKind("doubt")).id, "happened", { by: "Ada", note: "see the bank" })
+  yield* Inbox.retry(log, (yield* ofKind("undo")).id, { by: "Ada" })
+  yield* Inbox.list(log)
+})
+
 const quote = (value: unknown) => (typeof value === "string" ? `'${value.replaceAll("'", "''")}'` : String(value))
 
 /** Of the process that writes a log, and of today. */
@@ -96,18 +127,22 @@ const dump = Effect.gen(function* () {
   const tables = yield* sql<{ readonly name: string; readonly sql: string }>`
     SELECT name, sql FROM sqlite_master WHERE type = 'table' ORDER BY name`
   const lines = yield* Effect.forEach(tables, ({ name, sql: create }) =>
-    Effect.map(sql<Record<string, unknown>>`SELECT * FROM ${sql(name)} ORDER BY 1, 2`, (rows) => [
-      create.replaceAll(/\s+/g, " "),
-      ...rows.map((row) => {
-        const values = Object.entries(row).map(([column, value]) => quote(anonymous[column] ?? value))
-        return `INSERT INTO ${name} VALUES (${values.join(", ")})`
-      })
-    ])
+    Effect.map(
+      sql<
+        Record<string, unknown>
+      >`SELECT * FROM ${sql(name)} ORDER BY ${sql.literal(create.includes(",") ? "1, 2" : "1")}`,
+      (rows) => [
+        create.replaceAll(/\s+/g, " "),
+        ...rows.map((row) => {
+          const values = Object.entries(row).map(([column, value]) => quote(anonymous[column] ?? value))
+          return `INSERT INTO ${name} VALUES (${values.join(", ")})`
+        })
+      ]
+    )
   )
-  return lines
-    .flat()
-    .map((line) => `${line};\n`)
-    .join("")
+  const others = yield* sql<{ readonly sql: string }>`
+    SELECT sql FROM sqlite_master WHERE type <> 'table' AND sql IS NOT NULL ORDER BY name`
+  return [...lines.flat(), ...others.map(({ sql }) => sql.replaceAll(/\s+/g, " "))].map((line) => `${line};\n`).join("")
 })
 
 /** A log with the first ticks of a stored one. */
@@ -130,12 +165,36 @@ describe("a log of an earlier version", () => {
         vi.setSystemTime(0)
         yield* Random.withSeed(play(yield* SqlLog.make()), "golden")
         const text = yield* dump
-        yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, "0.2.0-rules-2.sql")))
+        yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, "0.3.0.sql")))
       })
     )
   )
 
-  for (const golden of readdirSync(folder))
+  it.effect("with an inbox is what this version writes, and lists the same entries without its index", () =>
+    Effect.gen(function* () {
+      const written = Effect.andThen(Effect.flatMap(SqlLog.make(), leaveLooseEnds), dump)
+      const text = yield* inMemory(Random.withSeed(written, "golden"))
+      yield* Effect.promise(() => expect(text).toMatchFileSnapshot(join(folder, "inbox", "0.3.0.sql")))
+      for (const golden of readdirSync(join(folder, "inbox")))
+        yield* Effect.gen(function* () {
+          const sql = yield* SqlClient.SqlClient
+          for (const line of readFileSync(join(folder, "inbox", golden), "utf8")
+            .trimEnd()
+            .split("\n"))
+            yield* sql.unsafe(line)
+          const log = yield* SqlLog.make()
+          for (const closed of [false, true]) {
+            const query = { kinds: ["doubt", "undo", "error"], closed } as const
+            const { items } = yield* Inbox.list(log, query)
+            assert.deepStrictEqual((yield* Inbox.list(log, { ...query, session: "shop" })).items, items)
+            const states = items.map(({ closed, kind, owner }) => `${kind} ${closed?.as ?? owner}`).sort()
+            assert.deepStrictEqual(states, closed ? ["doubt happened"] : ["error nobody", "undo runtime"])
+          }
+        }).pipe(inMemory)
+    })
+  )
+
+  for (const golden of readdirSync(folder).filter((name) => name.endsWith(".sql")))
     it.live(`${golden} continues from each of its ticks`, () =>
       Effect.gen(function* () {
         const text = readFileSync(join(folder, golden), "utf8")

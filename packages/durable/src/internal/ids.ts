@@ -2,6 +2,7 @@
  * The ids that a database can store. The log refuses any other session id before a program starts, unless an earlier
  * version has stored that session.
  */
+import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
 import { InvalidId, type Load, LogError } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
@@ -39,9 +40,11 @@ export const withCheckedIds = (sql: SqlClient, log: SqlLog): SqlLog => {
   const checked =
     <Rest extends ReadonlyArray<unknown>, A, E, R>(use: (session: string, ...rest: Rest) => Effect.Effect<A, E, R>) =>
     (session: string, ...rest: Rest): Effect.Effect<A, E | LogError, R> => {
-      const why = faultOf(sql, session)
+      // every session that can be stored can have its records
+      const own = session.endsWith(mailboxSuffix) ? session.slice(0, -mailboxSuffix.length) : session
+      const why = faultOf(sql, own)
       if (why === undefined) return use(session, ...rest)
-      return Effect.flatMap(isStored(sql, session), (isStored): Effect.Effect<A, E | LogError, R> =>
+      return Effect.flatMap(isStored(sql, own), (isStored): Effect.Effect<A, E | LogError, R> =>
         isStored ? use(session, ...rest) : Effect.fail(new LogError({ reason: new InvalidId({ session, why }) }))
       )
     }

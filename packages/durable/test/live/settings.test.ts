@@ -89,7 +89,7 @@ describe.each(["repeatable read", "serializable"])("with the isolation level %s"
       const storeDuringDeletion = Effect.gen(function* () {
         const sql = yield* SqlClient
         yield* sql`SELECT 1 FROM toolscope_sessions FOR SHARE`
-        yield* sql`INSERT INTO toolscope_ticks VALUES ('trip', 0, 0, '1', 0)`
+        yield* sql`INSERT INTO toolscope_ticks (session, seq, time, body, owner) VALUES ('trip', 0, 0, '1', 0)`
         const deletion = Effect.runFork(log.remove("trip"))
         yield* Effect.repeat(sql`SELECT 1 FROM pg_locks WHERE NOT granted`, { until: (rows) => rows.length > 0 })
         return deletion

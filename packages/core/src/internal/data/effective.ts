@@ -22,11 +22,17 @@ export const effectiveOf = (schema: codec.AnySchema, value: unknown): Schema.Jso
 }
 
 /** Masks the values that a schema marks as `writeOnly`. Returns the same JSON if it marks none. */
-export const hideMarked = (schema: codec.AnySchema, json: Schema.Json): Schema.Json => {
+export const hideMarked = (schema: codec.AnySchema, json: Schema.Json): Schema.Json => hideOf(schema)(json)
+
+export const hasMarks = (schema: codec.AnySchema): boolean => hideOf(schema) !== hideNothing
+
+const hideOf = (schema: codec.AnySchema): Hide => {
   let hide = hides.get(schema)
   if (hide === undefined) hides.set(schema, (hide = hiding(jsonSchemasOf(schema))))
-  return hide(json)
+  return hide
 }
+
+const hideNothing: Hide = (json) => json
 
 /** Encodes the decoded side, so that no transform is reversed. A decoded side that has lost a secret would print it. */
 const byType = (schema: Schema.ConstraintCodec<unknown>): Show => {
@@ -53,6 +59,7 @@ const jsonSchemasOf = (schema: codec.AnySchema): ReadonlyArray<unknown> => {
 /** Masks the places that any of these JSON Schemas marks as `writeOnly`. */
 export const hiding = (roots: ReadonlyArray<unknown>): Hide => {
   const marking = roots.filter((root) => JSON.stringify(sanitize(root)).includes('"writeOnly":true')).filter(isRecord)
+  if (marking.length === 0) return hideNothing
   return (json) => marking.reduce((hidden, root) => hide(hidden, [root], root), json)
 }
 

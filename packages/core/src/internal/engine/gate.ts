@@ -26,6 +26,7 @@ import type { CommitOptions, Forward } from "../tool/running.ts"
 import { atomicOf } from "./atomic.ts"
 import { type Attempt, suspension } from "./attempt.ts"
 import { hadUndo } from "./contracts.ts"
+import { closeByLateAnswer } from "./lateWork.ts"
 import { type BoundUndo, type Caller, type LiveRun, placeOfAttempt } from "./liveRun.ts"
 import { IsAtGate } from "./questions.ts"
 import { compensateOf, withServices } from "./recordEnd.ts"
@@ -218,7 +219,11 @@ const conclude = (
     live.note({ type: "effect", node: spec.index, attempt: number, order, ...fields, ...failureOf(attempt, exit) })
   }
   // the effect was recorded as unknown at the bound; the attempt's end is journaled as late
-  if (attempt.phase === "leftBehind") return exit
+  if (attempt.phase === "leftBehind") {
+    const hasHappened = exit._tag === "Success"
+    if (hasHappened || saysNothing(spec.contract, exit)) closeByLateAnswer(live, spec, key, hasHappened)
+    return exit
+  }
   if (exit._tag === "Success") {
     note({ state: "committed", value: exit.value })
     return Effect.andThen(Effect.ignore(live.recorder.kept), exit)

@@ -546,7 +546,7 @@ export class LiveRun {
 
   /** Lists an attempt or an undo in the quarantine until `fiber` ends. */
   keepInQuarantine(
-    { id: call, tool }: CallSpec,
+    { id: call, index, tool }: CallSpec,
     what: Pick<Quarantine.LeftBehind, "attempt" | "mayAct" | "undo">,
     fiber: Fiber.Fiber<unknown, unknown>
   ): void {
@@ -554,6 +554,7 @@ export class LiveRun {
     const since = engine.clock.currentTimeMillisUnsafe()
     const member = { id: `${run.id}${call}#${what.attempt}`, runId: run.id, call, tool: tool.name, ...what, since }
     context.quarantine.add(member)
+    if (what.mayAct) engine.storage?.lateWork.hold(run.opening.place, index, fiber)
     fiber.addObserver(() => context.quarantine.remove(member))
   }
 

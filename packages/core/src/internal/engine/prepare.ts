@@ -28,6 +28,7 @@ import { assign, atomicOf, checkUndoable } from "./atomic.ts"
 import { checkListed, compositeOf, withInheritedLimits } from "./composite.ts"
 import { TickEngine } from "./engine.ts"
 import { placeAfterStop, placeOf, placeOfChild, programOf } from "./identity.ts"
+import { reachOf } from "./lateWork.ts"
 import { type Caller, callerOf, type Engine, LiveRun, type Request, RunContext } from "./liveRun.ts"
 import { renewedKeys } from "./renewedKeys.ts"
 import { enter } from "./runAttempt.ts"
@@ -156,12 +157,8 @@ const ownPermits = (
   return permitsOf(limits, faults, program && names)
 }
 
-const openingOf = (
-  identity: Identity,
-  program: Compiled,
-  context: RunContext,
-  { caller, engine, fiber, placement }: Request
-): Opening => {
+const openingOf = (identity: Identity, program: Compiled, context: RunContext, request: Request): Opening => {
+  const { caller, engine, fiber, placement } = request
   const { id, keys, place, questionIds } = identity
   const renewed = caller && renewedKeys(caller, identity, program)
   const { approveFirst, epoch, isLimited: isShared, limits, ownAccount, top } = context
@@ -183,7 +180,9 @@ const openingOf = (
   }
   const isStep = compositeOf(caller) && program.callAt(0)?.node.options.isStep
   const isAtomic = caller && atomicOf(fiber) && (true as const)
-  const inSession = { ...own, ...defined({ session: placement?.session, pause: placement?.pause, isStep, isAtomic }) }
+  const reach = reachOf(request, program, context.services)
+  const { pause, session } = placement ?? {}
+  const inSession = { ...own, ...defined({ session, pause, isStep, isAtomic, reach }) }
   const isInBudget = engine.storage !== undefined && caller?.live.context.account !== undefined
   const opening = isInBudget ? { ...inSession, reserved: essentialCosts(program) } : inSession
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }

@@ -1,14 +1,18 @@
 /** `ProgramHost` is the engine's view of a durable program and its log. `program/program.ts` implements it. */
+import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
 import type { Scope } from "effect/Scope"
+import type { InboxClosing } from "../../Format.ts"
 import type { LogError } from "../../Log.ts"
 import type * as Tool from "../../Tool.ts"
 import type { Input, Opened, Part, PastPart, Status } from "../log/encode.ts"
 import type { Mailbox } from "../log/mailbox.ts"
+import type { Records } from "../log/records.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
 import type { Instant } from "../run/event.ts"
+import type { Change } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
 import type { ReplayOrder } from "./replayOrder.ts"
 
@@ -58,7 +62,22 @@ export interface Late {
   fiber?: Fiber.Fiber<void>
 }
 
+/** The owner's part in the work on loose ends. `program/lateWork.ts` implements it. */
+export interface LateWorkHost {
+  /** Whether the program or a handler has provided services that the code around `Session.run` lacks. */
+  readonly hasOtherServices: (services: Context.Context<never>) => boolean
+  /** Waits while the runtime undoes a change of the same tool or resource. Absent if it never can. */
+  readonly beforeWrite: (spec: CallSpec) => Effect.Effect<void> | undefined
+  /** Keeps the runtime away from the changes of a call, and of the calls inside it, until `fiber` has ended. */
+  readonly hold: (place: string, call: number, fiber: Fiber.Fiber<unknown, unknown>) => void
+  /** Closes the entry of a change, without waiting for the log. */
+  readonly close: (change: Change, as: InboxClosing["as"], through: NonNullable<InboxClosing["through"]>) => void
+  /** Reads what the runtime and people have done about the loose ends of the session. If the log fails, the program ends. */
+  readonly records: Effect.Effect<Records, LogError>
+}
+
 export interface ProgramHost<Live extends { readonly caller: unknown }> {
+  readonly lateWork: LateWorkHost
   /** Collects effects that the undo of a later owner may have overtaken. */
   readonly overtaken: {
     readonly add: (acted: Acted<Live>) => void

@@ -30,6 +30,7 @@ import { compositeOf } from "./composite.ts"
 import { unsafeEffect, unsafeInside } from "./contracts.ts"
 import { asks, commit, notRepeated } from "./gate.ts"
 import { isPausing, isRestingPause } from "./idle.ts"
+import { closeByLateEnd, whenMayStart } from "./lateWork.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
 import { ask } from "./questions.ts"
 import {
@@ -79,7 +80,7 @@ const observe = (live: LiveRun, attempt: Attempt, fiber: Fiber.Fiber<unknown, un
 
 /** Starts the fiber of an attempt, which waits for the store, checks the fence, and runs the handler. */
 const fork = (live: LiveRun, attempt: Attempt): Fiber.Fiber<unknown, unknown> => {
-  const { kept } = live.recorder
+  const kept = whenMayStart(live, attempt.spec)
   const { services } = new InHandler(live, attempt)
   // the handler has not begun, so a stop may interrupt this wait whatever the contract says
   const program = kept === Effect.void ? begin : Effect.andThen(Effect.interruptible(kept), begin)
@@ -444,6 +445,7 @@ const endedLate = (live: LiveRun, attempt: Attempt): void => {
     return void live.afterTick.push(() => endedLate(live, attempt))
   live.leftBehind.delete(attempt)
   const hasAnswered = exit !== undefined && (Exit.isSuccess(exit) || !Cause.hasInterruptsOnly(exit.cause))
+  if (hasAnswered) closeByLateEnd(live, attempt, ofExit(spec.tool, exit))
   const answer = !hasAnswered ? "noAnswer" : Exit.isSuccess(exit) ? "success" : "failure"
   live.note({
     type: "late",

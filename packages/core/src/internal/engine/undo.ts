@@ -104,8 +104,13 @@ class Undo implements Undoing {
     })
   }
 
-  private tell({ call, effect: { order } }: Item, error: string | undefined): void {
+  private tell({ call, effect: { key, order } }: Item, error: string | undefined): void {
     const { attempts, spec } = call
+    // this process may have lost the session, and then its note is dropped
+    if (this.isLate && error === undefined) {
+      const change = { place: this.live.run.opening.place, tool: spec.tool.name, key }
+      this.live.engine.storage?.lateWork.close(change, "undone", "undo")
+    }
     const of = { type: "effect", node: spec.index, attempt: attempts, order } as const
     if (error !== undefined) this.live.warn(spec, `could not be undone: ${error}`)
     this.live.note(

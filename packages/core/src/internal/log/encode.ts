@@ -6,6 +6,7 @@ import type { Json } from "effect/Schema"
 import type { Amounts } from "../../Budget.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
+import { hasMarks, hideMarked } from "../data/effective.ts"
 import { defined, isPlain, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
 import { currentRules, type Rules } from "../data/rules.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
@@ -80,6 +81,8 @@ export interface Tick {
   readonly rules?: Rules
   /** Only in the first tick of each later owner of the session. */
   readonly isResumed?: true
+  /** Only in the first tick of an owner that is a service: the name under which it works on loose ends. */
+  readonly keeper?: string
   /** How the program has ended. Every later tick of the same owner repeats this. */
   readonly end?: Exclude<Status, "open">
 }
@@ -159,6 +162,7 @@ export const encodePart = (
 const encodeOpening = ({ compiled, opening: { approvals, ...rest } }: Run): Json => ({
   plan: encodeNode(compiled).json,
   ...(hasSecrets(compiled) ? { shown: shownPlan(compiled) } : {}),
+  ...hiddenIn(compiled),
   contracts: contractsOf(compiled) as unknown as Json,
   names: namesOf(compiled),
   // JSON cannot represent Infinity
@@ -169,10 +173,21 @@ const encodeOpening = ({ compiled, opening: { approvals, ...rest } }: Run): Json
 const hasSecrets = (compiled: Compiled): boolean =>
   compiled.calls().some(({ paramsJson, tool }) => codec.of(tool.parameters).mask(paramsJson) !== paramsJson)
 
+/** `shown` masks only `Redacted` values. The inbox also hides those that a schema marks as `writeOnly`. */
+const hiddenIn = (compiled: Compiled): { readonly hidden?: Json } => {
+  const hidden = compiled.calls().flatMap(({ index, node, plannedJson, tool: { parameters } }) => {
+    if (node.inline || !hasMarks(parameters)) return []
+    return [[index, hideMarked(parameters, sanitize(codec.of(parameters).mask(plannedJson)))]]
+  })
+  return hidden.length === 0 ? {} : { hidden }
+}
+
 export interface Opened {
   readonly plan: Json
   /** The plan with its secrets masked. */
   readonly shown: Json
+  /** By call: its masked parameters, if its schema marks some as `writeOnly`. */
+  readonly hidden: ReadonlyMap<number, Json>
   readonly contracts: ReturnType<typeof contractsOf>
   readonly names: ReturnType<typeof namesOf>
   readonly opening: Opening
@@ -180,19 +195,22 @@ export interface Opened {
 
 interface SavedOpening extends Pick<Opened, "contracts" | "names" | "plan"> {
   readonly shown?: Json
+  readonly hidden?: ReadonlyArray<readonly [number, Json]>
   readonly settings: Partial<Opening>
   readonly approvals: ReadonlyArray<readonly [number, string]>
 }
 
 export const decodeOpening = (opened: Json): Opened => {
-  const { approvals, contracts, names, plan, settings, shown = plan } = opened as unknown as SavedOpening
+  const { approvals, contracts, hidden, names, plan, settings, shown = plan } = opened as unknown as SavedOpening
   const endless = { concurrency: Infinity, timeout: Infinity, drain: Infinity, undo: Infinity }
   const opening = { rules: 1, epoch: 1, ...endless, ...settings, approvals: new Map(approvals) } as Opening
-  return { plan, shown, contracts, names, opening }
+  return { plan, shown, hidden: new Map(hidden), contracts, names, opening }
 }
 
 /** Unlike `decodeOpening`, this stays fast when a run has many approvals. */
 export const topIn = (opened: Json): string => (opened as unknown as SavedOpening).settings.top!
+
+export const contractsOfOpening = (opened: Json): Opened["contracts"] => (opened as unknown as SavedOpening).contracts
 
 export const isSamePlan = (compiled: Compiled, plan: Json): boolean => isSame(encodeNode(compiled).json, plan)
 

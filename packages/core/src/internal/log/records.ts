@@ -1,63 +1,49 @@
 /**
- * What the runtime and people have done about the loose ends of a session. Only its owner can append ticks, so these
- * **records** live in a mailbox beside the session, which accepts one record per name from any process.
+ * The record of what the runtime and people have done about the loose ends of a session. Only its owner can append
+ * ticks, so these **records** live in a mailbox beside the session, which accepts one record per name from any process.
  *
  * - **The first one counts.** A record is never changed. Whoever stores a name first has closed the entry, or may try.
- * - **A hold ends by itself.** Work in flight holds its entry only until a stored time, so a dead process blocks nobody.
+ * - **A hold ends by itself.** Work in flight holds its subject only until a stored time, so a dead process blocks
+ *   nobody for long. A living one stores later times.
  */
+import type { Clock } from "effect/Clock"
 import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
+import type { InboxClosing } from "../../Format.ts"
 import type { Log, LogError, Mail } from "../../Log.ts"
 
-/**
- * How an entry of the inbox was closed.
- *
- * @since 0.3.0
- */
-export interface Closing {
-  /** `kept`: a person has accepted a change whose undo failed. The last four belong to questions. */
-  readonly as: "happened" | "notHappened" | "kept" | "undone" | "answered" | "denied" | "expired" | "withdrawn"
-  /** Milliseconds since 1970. */
-  readonly at: number
-  /** The person, if they gave a name. */
-  readonly by?: string
-  /** Present if the runtime has closed the entry, and says how it found out. */
-  readonly through?: "probe" | "undo" | "lateAnswer" | "repeat"
-  readonly note?: string
-}
-
-/** The claim of one process on an entry. A write waits for a claim that names its tool or resource. */
+/** The claim of one process on an entry. A write waits for an undo that names its tool or resource. */
 export interface Claim {
-  readonly to: "probe" | "undo" | "tell" | "close"
+  readonly to: "probe" | "undo" | "wait" | "tell" | "close"
   readonly at: number
-  readonly until: number
   readonly tool?: string
   readonly resource?: string
 }
 
 /** The values of records, by the first word of their names. The second word names their subject, and the third a number. */
 interface Values {
-  readonly closed: Closing
+  readonly closed: InboxClosing
   readonly claim: Claim
-  /** Ends the claim with the same number. */
-  readonly done: { readonly at: number; readonly error?: string }
-  /** The runtime gives the entry to a person. The number counts the retries before. */
-  readonly passed: { readonly at: number; readonly why: string }
-  readonly retry: { readonly at: number; readonly by?: string }
-  /** The application has heard that the entry passed to a person. Under `closed` or `woken`, see `inbox/work.ts`. */
-  readonly told: { readonly at: number }
-  /** Work that was left behind still runs. `of` names the work, because a subject may have several. */
+  /** Ends the claim with the same number. After an error, nobody tries before `next`. */
+  readonly done: { readonly error?: string; readonly next?: number }
+  /** The runtime leaves the entry to a person. The number counts the retries before. */
+  readonly passed: { readonly at: number; readonly why: string; readonly isFinal?: true }
+  /** A person hands the entry back, after so many claims. */
+  readonly retry: { readonly at: number; readonly by?: string; readonly claims: number }
+  /** The application has heard of the entry. In place of the number stands the news. */
+  readonly told: null
+  /** Work still runs. `of` names the work, because a subject may have several. */
   readonly held: { readonly of: string; readonly until: number }
-  readonly released: { readonly of: string; readonly at: number }
+  readonly released: { readonly at: number }
 }
 
-const suffix = "#toolscope-inbox"
+export const mailboxSuffix = "#toolscope-inbox"
 
-export const mailboxOf = (session: string): string => session + suffix
+export const mailboxOf = (session: string): string => session + mailboxSuffix
 
-/** The session beside which a mailbox lies, or the mailbox itself. */
-export const sessionOf = (mailbox: string): string =>
-  mailbox.endsWith(suffix) ? mailbox.slice(0, -suffix.length) : mailbox
+/** How long a claim or a new hold counts without a sign of life, in milliseconds. */
+export const lease = 15_000
 
 /** Stores a record, and returns whether it is the first with its name ("The first one counts"). */
 export const write = <K extends keyof Values>(
@@ -73,14 +59,50 @@ export const write = <K extends keyof Values>(
   })
 
 /** Closes an entry. Returns `false` if it was closed before. */
-export const close = (log: Log, session: string, id: string, closing: Closing): Effect.Effect<boolean, LogError> =>
+export const close = (log: Log, session: string, id: string, closing: InboxClosing): Effect.Effect<boolean, LogError> =>
   write(log, session, ["closed", id], closing)
+
+/** The subjects of the work that runs in this process. Here we need no sign of life. */
+const heldHere = new WeakMap<Log, Set<{ readonly subject: string }>>()
+
+/**
+ * Holds a subject until `fiber` has ended ("A hold ends by itself"). The signs of life come at doubling intervals, so
+ * work that never ends stores few of them.
+ */
+export const hold = (
+  { clock, log, session }: { readonly clock: Clock; readonly log: Log; readonly session: string },
+  subject: string,
+  of: string,
+  fiber: Fiber.Fiber<unknown, unknown>
+): void => {
+  const store = (record: () => Effect.Effect<unknown, LogError>) =>
+    Effect.runFork(Effect.ignoreCause(Effect.suspend(record)))
+  const [here, work] = [heldHere.get(log) ?? new Set<{ readonly subject: string }>(), { subject }]
+  heldHere.set(log, here.add(work))
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const showLife = (count: number): void => {
+    const pause = Math.min((lease / 3) * 2 ** count, 3_600_000)
+    const until = clock.currentTimeMillisUnsafe() + pause * 2 + lease / 3
+    store(() => write(log, session, ["held", subject, `${of}.${count}`], { of, until }))
+    // work that was left behind must not keep its process alive, which a sleep of the clock would
+    timer = setTimeout(showLife, pause, count + 1)
+    ;(Object(timer) as { readonly unref?: () => void }).unref?.()
+  }
+  showLife(0)
+  fiber.addObserver(() => {
+    clearTimeout(timer)
+    here.delete(work)
+    store(() => write(log, session, ["released", subject, of], { at: clock.currentTimeMillisUnsafe() }))
+  })
+}
 
 /** The records of one session at one moment. */
 export class Records {
   private readonly byKind = new Map<string, Map<string, Map<string, unknown>>>()
+  private readonly runningHere: ReadonlySet<string>
 
-  constructor(mail: ReadonlyArray<Mail>) {
+  constructor(mail: ReadonlyArray<Mail>, runningHere: Iterable<string> = []) {
+    this.runningHere = new Set(runningHere)
     for (const { question, reply } of mail) {
       if (!("answer" in reply)) continue
       const [kind = "", subject = "", number = ""] = question.split(" ")
@@ -94,40 +116,51 @@ export class Records {
     return this.byKind.get(kind)?.get(subject)?.get(String(number)) as Values[K] | undefined
   }
 
-  /** The records that are numbered from 0 without a gap, in order. */
-  series<K extends keyof Values>(kind: K, subject: string): ReadonlyArray<Values[K]> {
-    const { size = 0 } = this.byKind.get(kind)?.get(subject) ?? {}
-    return Array.from({ length: size }, (_, number) => this.get(kind, subject, number)!)
+  all<K extends keyof Values>(kind: K, subject: string): ReadonlyArray<Values[K]> {
+    return [...(this.byKind.get(kind)?.get(subject)?.values() ?? [])] as ReadonlyArray<Values[K]>
   }
 
-  closingOf(id: string): Closing | undefined {
+  /** The records that are numbered from 0 without a gap, in order. */
+  series<K extends "claim" | "retry">(kind: K, subject: string): ReadonlyArray<Values[K]> {
+    return this.all(kind, subject).map((_, number) => this.get(kind, subject, number)!)
+  }
+
+  closingOf(id: string): InboxClosing | undefined {
     return this.get("closed", id)
   }
 
   /** Whether the runtime has begun an undo for this entry, after the undo of its own run. */
   hasTriedUndo(id: string): boolean {
-    return this.series("claim", id).some(({ to }) => to === "undo")
+    return this.all("claim", id).some(({ to }) => to === "undo")
   }
 
-  /** The time until which work that was left behind holds a subject, or 0 ("A hold ends by itself"). */
-  heldUntil(subject: string): number {
-    const holds = [...(this.byKind.get("held")?.get(subject)?.values() ?? [])] as ReadonlyArray<Values["held"]>
-    return Math.max(0, ...holds.map(({ of, until }) => (this.get("released", subject, of) ? 0 : until)))
+  /** The stored time until which work holds a subject, or 0. */
+  private heldUntil(subject: string): number {
+    const holds = this.all("held", subject).filter(({ of }) => this.get("released", subject, of) === undefined)
+    return holds.reduce((latest, { until }) => Math.max(latest, until), 0)
   }
 
-  /** The time until which a process works on an entry, or 0. */
+  isHeld(subject: string, now: number): boolean {
+    return this.runningHere.has(subject) || this.heldUntil(subject) > now
+  }
+
+  /** The stored time until which a process works on an entry, or 0. */
   claimedUntil(id: string): number {
     const claims = this.series("claim", id)
-    const isDone = this.get("done", id, claims.length - 1) !== undefined
-    return Math.max(this.heldUntil(id), isDone ? 0 : (claims.at(-1)?.until ?? 0))
+    const isOpen = claims.length > 0 && this.get("done", id, claims.length - 1) === undefined
+    return Math.max(this.heldUntil(id), isOpen ? claims.at(-1)!.at + lease : 0)
+  }
+
+  isClaimed(id: string, now: number): boolean {
+    return this.runningHere.has(id) || this.claimedUntil(id) > now
   }
 
   /** Whether an undo of this tool or resource is in flight. */
   isUndoing(tool: string, resource: string | undefined, now: number): boolean {
     return [...(this.byKind.get("claim")?.keys() ?? [])].some((id) => {
-      const undo = this.series("claim", id).findLast(({ to }) => to === "undo")
+      const undo = this.all("claim", id).find(({ to }) => to === "undo")
       const conflicts = undo?.tool === tool || (resource !== undefined && undo?.resource === resource)
-      return conflicts && this.claimedUntil(id) > now
+      return conflicts && this.isClaimed(id, now)
     })
   }
 }
@@ -136,5 +169,9 @@ export class Records {
 export const readRecords = (log: Log, session: string): Effect.Effect<Records, LogError> =>
   Effect.map(
     log.mail?.(mailboxOf(session)) ?? Effect.flatMap(log.open(mailboxOf(session)), ({ mail }) => mail),
-    (mail) => new Records(mail)
+    (mail) =>
+      new Records(
+        mail,
+        Array.from(heldHere.get(log) ?? [], ({ subject }) => subject)
+      )
   )

@@ -336,6 +336,11 @@ export interface Opening extends Identity {
   readonly isStep?: true
   /** Only for a child run that its handler began inside an atomic scope. */
   readonly isAtomic?: true
+  /**
+   * Only for a stored run with a probe or an undo: whether the application's own tools and services can do that work
+   * later. Releases before 0.3 did not store it.
+   */
+  readonly reach?: "same" | "otherServices" | "otherTools"
   /** Only for a finite pause: its length in milliseconds. */
   readonly pause?: number
   readonly concurrency: number

@@ -20,6 +20,7 @@ import type { Gap, Log, LogError, Opened } from "../../Log.ts"
 import type { Question } from "../../Question.ts"
 import { costsIn, highestOrder, partsByRun, type Tick, topIn } from "../log/encode.ts"
 import { lastIn } from "../log/mailbox.ts"
+import { UndosLeft } from "../log/signs.ts"
 import { type Asked, questionsOf } from "./storedQuestions.ts"
 
 /** The facts that a run needs of the ticks up to an anchor. */
@@ -27,6 +28,8 @@ interface Totals {
   /** The highest order of an effect. */
   readonly order: number
   readonly lastMessage: number
+  /** Whether the runtime may still undo a change of these ticks. */
+  readonly hasUndosLeft: boolean
   /** `top` is the place of the outermost run. */
   readonly questions: ReadonlyArray<Asked & { readonly top: string }>
   /** The spending of the session's own fan-outs. */
@@ -48,7 +51,7 @@ export interface Mark extends Totals {
   readonly proof: string
 }
 
-const none: Totals = { order: 0, lastMessage: 0, questions: [], charged: {}, size: 1_000 }
+const none: Totals = { order: 0, lastMessage: 0, hasUndosLeft: false, questions: [], charged: {}, size: 1_000 }
 
 /** The sizes of a log's bookmarks add up to at most this. */
 const maxSize = 32_000_000
@@ -122,6 +125,7 @@ const totalsOf = (before: Totals, ticks: ReadonlyArray<Tick>, own: string): Tota
   return {
     order: Math.max(before.order, highestOrder(ticks)),
     lastMessage: Math.max(before.lastMessage, lastIn(ticks)),
+    hasUndosLeft: before.hasUndosLeft || new UndosLeft(ticks).mayExist,
     questions: [...before.questions, ...questions],
     charged: Object.fromEntries(charged),
     size: kept.reduce((size, one) => size + JSON.stringify(one).length, before.size)

@@ -46,6 +46,7 @@ import { Mailbox, type Running } from "../log/mailbox.ts"
 import { unread } from "../report/recorder.ts"
 import type { Instant } from "../run/event.ts"
 import type { Reading } from "./bookmarks.ts"
+import { LateWork } from "./lateWork.ts"
 import { Replies } from "./mail.ts"
 import { Overtaken } from "./overtaken.ts"
 import { statusIn, StoredPast } from "./readLog.ts"
@@ -121,6 +122,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   readonly nested = new Set<() => void>()
   readonly mailbox: Mailbox
   readonly overtaken: Overtaken
+  readonly lateWork: LateWork
   private readonly replies: Replies
   private readonly flushing = new Flushing(() => this.engine.now())
   readonly places: Places
@@ -162,6 +164,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     const guarded = <A>(effect: Effect.Effect<A, LogError>) =>
       this.whileBusy(Effect.provideService(Effect.tapError(effect, halt), Clock.Clock, clock))
     this.overtaken = new Overtaken(stored, id, ticks.length === 0)
+    this.lateWork = new LateWork(stored, id, reading, fiber, guarded)
     this.flush = log.flush === Effect.void ? Effect.void : this.flushing.watch(guarded(this.overtaken.watch(log.flush)))
     // if the log fails, interrupt the fiber that is reading messages
     this.mailbox = new Mailbox(
@@ -301,7 +304,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "input" | "turn">): void {
     if (this.isHalted) return
     const start = this.seq === 0 ? { salt: this.salt, rules: currentRules } : { isResumed: true as const }
-    const first = this.hasAppended ? {} : start
+    const first = this.hasAppended ? {} : { ...start, ...this.lateWork.keeper }
+    this.lateWork.appended(parts)
     const end = this.status === "open" ? {} : { end: this.status }
     try {
       this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest, ...end } satisfies Tick as unknown as Json)

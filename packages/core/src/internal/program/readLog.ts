@@ -409,7 +409,7 @@ const replayed = (parts: ReadonlyArray<PastPart>, find?: Find): Run => {
 type Find = (name: string) => Tool.Any | undefined
 
 /** Rebuilds a stored run before its first event. Its stubs decode results with the schemas of the tools that `find` finds. */
-const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json, find?: Find): Run => {
+export const restore = ({ contracts, names, opening }: Opened, plan: Schema.Json, find?: Find): Run => {
   const caller = callerIn(opening)
   // the paths of a child run begin with that of its caller
   const around = caller === undefined || caller.isSession || caller.call === "/" ? "" : caller.call

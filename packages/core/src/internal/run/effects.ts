@@ -47,6 +47,10 @@ export class Adopted {
     return this.byOrder.get(order)
   }
 
+  withKey(key: string): KnownEffect | undefined {
+    return this.byKey.get(key)
+  }
+
   /** Adds an effect, replacing any effect with the same key ("One effect per key"). */
   set(effect: KnownEffect): void {
     const before = this.byKey.get(effect.key)

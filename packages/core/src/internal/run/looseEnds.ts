@@ -49,6 +49,9 @@ export const digest = (...texts: ReadonlyArray<string | number>): string => {
 export const entryId = (session: string, { key, place, tool }: Change, kind: LooseKind): string =>
   digest(session, place, tool, key, kind === "undo" ? "undo" : "doubt")
 
+/** Names a call, for the holds of its attempts and undos that were left behind. */
+export const callId = (session: string, place: string, node: number): string => digest(session, place, node)
+
 /** The loose ends among a call's own effects, as far as the call knows. A caller may undo them later. */
 export const looseEndsOf = (call: CallFacts): ReadonlyArray<{ readonly key: string; readonly kind: LooseKind }> =>
   call.history.own.flatMap((effect) => {

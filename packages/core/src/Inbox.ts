@@ -1,0 +1,120 @@
+/**
+ * The **inbox** of a log: the open questions and loose ends of all its sessions.
+ *
+ * A *loose end* is a change that is `unknown`, or that should have been undone and was not. It belongs first to the
+ * runtime, which probes or undoes it again ({@link work}), and then to a person, until somebody closes it. Stored
+ * reports never change.
+ *
+ * A log of your own has no index. Pass the option `session` to every function here.
+ *
+ * @since 0.3.0
+ */
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import type { InboxEntry, InboxPage, InboxQuery } from "./Format.ts"
+import { BadRequest, InboxError, NoIndex } from "./InboxError.ts"
+import * as Decisions from "./internal/inbox/decisions.ts"
+import * as Search from "./internal/inbox/search.ts"
+import { limitsOf, type Options, start } from "./internal/inbox/worker.ts"
+import { IndexKey } from "./internal/log/inboxIndex.ts"
+import { mustBe } from "./internal/plan/faults.ts"
+import type { Log, LogError } from "./Log.ts"
+import * as Tool from "./Tool.ts"
+
+export type { InboxEntry as Entry, InboxPage as Page, InboxQuery as Query } from "./Format.ts"
+export type { Options } from "./internal/inbox/worker.ts"
+
+/**
+ * Lists entries, oldest first. Works in any process, without programs or tools.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Inbox, Log, Session, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const Pay = Tool.make("pay", { contract: Contract.irreversible, timeout: "5 millis", handler: () => Effect.never })
+ * await Effect.gen(function* () {
+ *   const log = Log.memory()
+ *   yield* Effect.ignore(Session.run(Fanout.call(Pay, {}), { id: "order-7", log }))
+ *   const [entry] = (yield* Inbox.list(log)).items
+ *   console.log(entry?.kind, entry?.tool, entry?.error) // => doubt pay no answer before the timeout
+ *   yield* Inbox.close(log, entry!.id, "happened", { by: "Ada" })
+ *   console.log((yield* Inbox.list(log)).items.length) // => 0
+ * }).pipe(Effect.runPromise)
+ * ```
+ *
+ * @since 0.3.0
+ */
+export const list = (log: Log, query: InboxQuery = {}): Effect.Effect<InboxPage, InboxError | LogError> =>
+  Search.list(log, query)
+
+/**
+ * Reads one entry, open or closed. An entry outside `session` or `prefix` counts as unknown.
+ *
+ * @since 0.3.0
+ */
+export const get = (
+  log: Log,
+  id: string,
+  options: Pick<InboxQuery, "prefix" | "session"> = {}
+): Effect.Effect<InboxEntry, InboxError | LogError> => Search.get(log, id, options)
+
+/**
+ * Closes a loose end, and returns it. Close a change in doubt as `happened` or `notHappened`. Close a failed undo as
+ * `kept` if its change stays, and as `notHappened` if it is gone. The first closing counts: a later one fails as
+ * `AlreadyClosed`. If the runtime is undoing the change, this waits for the result.
+ *
+ * @since 0.3.0
+ */
+export const close = (
+  log: Log,
+  id: string,
+  as: "happened" | "notHappened" | "kept",
+  options: Pick<InboxQuery, "prefix" | "session"> & {
+    readonly by?: string | undefined
+    readonly note?: string | undefined
+  } = {}
+): Effect.Effect<InboxEntry, InboxError | LogError> => Decisions.close(log, id, as, options)
+
+/**
+ * Hands a loose end back to the runtime, which tries at once, and then for its full time again. Fails as `BadRequest` if
+ * the runtime can do nothing, as for a tool without a probe.
+ *
+ * @since 0.3.0
+ */
+export const retry = (
+  log: Log,
+  id: string,
+  options: Pick<InboxQuery, "prefix" | "session"> & { readonly by?: string | undefined } = {}
+): Effect.Effect<InboxEntry, InboxError | LogError> => Decisions.retry(log, id, options)
+
+type Needs<T> = T extends Tool.Tool<string, never, unknown, unknown, infer R> ? R : never
+
+/**
+ * Works on the loose ends of programs under `Session.run` until it is interrupted: asks their probes again, and repeats
+ * their undos. `Chat` and runners do this by themselves, so this function leaves their sessions alone. Any number of
+ * processes may run it.
+ *
+ * Give it the tools and services that you provide around `Session.run`. If programs with different tools or services
+ * share the log, run it once for each, with the `prefix` of their session ids. An entry passes to a person if its tool
+ * is missing, its contract has changed, or its program or a handler provided services of its own.
+ *
+ * @since 0.3.0
+ */
+export const work = <T extends Tool.Any, R = never>(
+  log: Log,
+  tools: ReadonlyArray<T>,
+  options: Options<R> & Pick<InboxQuery, "prefix" | "session"> = {}
+): Effect.Effect<never, InboxError, R | Needs<T>> =>
+  Effect.gen(function* () {
+    const { session } = options
+    const limits = limitsOf(options)
+    if (Result.isFailure(limits))
+      return yield* new InboxError({ reason: new BadRequest({ why: limits.failure.message }) })
+    if (!Array.isArray(tools) || !tools.every(Tool.isTool))
+      return yield* new InboxError({ reason: new BadRequest({ why: mustBe("tools", "an array of tools", tools) }) })
+    if (session === undefined && !(IndexKey in log)) return yield* new InboxError({ reason: new NoIndex() })
+    const only = session === undefined ? undefined : Search.scanning(log, Effect.succeed([session]))
+    yield* start({ ...options, log, index: only, tools: Effect.succeed(tools), keeper: "" })
+    return yield* Effect.never
+  }).pipe(Effect.scoped)

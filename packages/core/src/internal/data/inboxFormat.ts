@@ -1,0 +1,107 @@
+/**
+ * The entries of the inbox as plain types.
+ */
+import type { Json, Question } from "./formats.ts"
+
+/**
+ * | kind | means |
+ * | --- | --- |
+ * | `approval`, `question` | a call waits for a person's reply |
+ * | `doubt` | nobody knows whether a change happened |
+ * | `undo` | a change should have been undone, and may remain |
+ * | `error` | a tool answered with an error, and its contract does not say that nothing happened. Listed only on request |
+ *
+ * @since 0.3.0
+ */
+export type InboxKind = "approval" | "question" | "doubt" | "undo" | "error"
+
+/**
+ * How an entry of the inbox was closed.
+ *
+ * @since 0.3.0
+ */
+export type InboxClosing = {
+  /** `kept`: a person has accepted a change whose undo failed. The last four belong to questions. */
+  readonly as: "happened" | "notHappened" | "kept" | "undone" | "answered" | "denied" | "expired" | "withdrawn"
+  /** Milliseconds since 1970. Absent for a reply that its session has not read yet. */
+  readonly at?: number
+  /** The person, if they gave a name. */
+  readonly by?: string
+  /** Present if the runtime has closed the entry, and says how it found out. */
+  readonly through?: "probe" | "undo" | "lateAnswer" | "repeat"
+  readonly note?: string
+}
+
+/**
+ * A question or a loose end. Times are milliseconds since 1970.
+ *
+ * @since 0.3.0
+ */
+export type InboxEntry = {
+  /** 16 hexadecimal digits, the same in every process. */
+  readonly id: string
+  readonly kind: InboxKind
+  readonly session: string
+  readonly runId: string
+  /** Path of the innermost call. */
+  readonly call: string
+  readonly tool: string
+  /** The parameters of that call, with secrets masked. */
+  readonly params: Json
+  /** When the question was asked, or the change became a loose end. */
+  readonly at: number
+  /** `nobody` once the entry is closed, and for an `error`. */
+  readonly owner: "runtime" | "person" | "nobody"
+  /** Why the runtime has left a loose end to a person. */
+  readonly why?: string
+  /** The idempotency key of the change. */
+  readonly key?: string
+  /** The error of the call, or of its first undo. */
+  readonly error?: string
+  /** The person who approved the call, if they gave a name. */
+  readonly approvedBy?: string
+  /** The probes and undos of the runtime so far. A try without an `error` has succeeded, or has not ended. */
+  readonly tries?: ReadonlyArray<{ readonly at: number; readonly error?: string }>
+  /** When the runtime tries next. */
+  readonly nextTry?: number
+  /** Pass its `id` to `answer` or `deny`. */
+  readonly question?: Question
+  readonly closed?: InboxClosing
+}
+
+/**
+ * Selects entries of the inbox. Times are milliseconds since 1970.
+ *
+ * @since 0.3.0
+ */
+export type InboxQuery = {
+  /** Default: every kind except `error`. */
+  readonly kinds?: ReadonlyArray<InboxKind> | undefined
+  /** Lists the closed entries instead of the open ones. */
+  readonly closed?: boolean | undefined
+  readonly owner?: "runtime" | "person" | undefined
+  readonly session?: string | undefined
+  /** Only sessions whose ids begin with this. */
+  readonly prefix?: string | undefined
+  readonly tool?: string | undefined
+  /** Text in the masked parameters or in the key, in upper or lower case. */
+  readonly text?: string | undefined
+  /** Only entries whose `at` is this time or later. */
+  readonly since?: number | undefined
+  readonly before?: number | undefined
+  /** The most entries on a page, from 1 to 1,000. Default 50. */
+  readonly limit?: number | undefined
+  /** The `next` of the previous page. */
+  readonly after?: string | undefined
+}
+
+/**
+ * Entries of the inbox, oldest first.
+ *
+ * @since 0.3.0
+ */
+export type InboxPage = {
+  readonly items: ReadonlyArray<InboxEntry>
+  /** Pass this as `after` to get the next page. `null` on the last page. */
+  readonly next: string | null
+}

@@ -1,0 +1,106 @@
+/**
+ * The two things that a person does with a loose end: close it, or hand it back to the runtime.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import type { InboxEntry, InboxKind } from "../../Format.ts"
+import { AlreadyClosed, BadRequest, EntryBusy, InboxError, type Reason, UnknownEntry } from "../../InboxError.ts"
+import type { Log, LogError } from "../../Log.ts"
+import { defined } from "../data/json.ts"
+import * as Records from "../log/records.ts"
+import { mustBe } from "../plan/faults.ts"
+import { entryAt, readSession } from "./rows.ts"
+import { get, type Within } from "./search.ts"
+
+export type Verdict = "happened" | "notHappened" | "kept"
+
+export interface Signed extends Within {
+  readonly by?: string | undefined
+  readonly note?: string | undefined
+}
+
+const refuse = (reason: Reason) => new InboxError({ reason })
+const wrong = (why: string) => refuse(new BadRequest({ why }))
+
+const maxText = 10_000
+
+const checkTexts = ({ by, note }: Signed): Effect.Effect<void, InboxError> => {
+  const isText = (text: unknown) => text === undefined || (typeof text === "string" && text.length <= maxText)
+  const [name] = Object.entries({ by, note }).find(([, text]) => !isText(text)) ?? []
+  return name === undefined ? Effect.void : wrong(`${name} must be a string of at most ${maxText} characters`)
+}
+
+/** Reads an open loose end from its session, because the index may be a moment behind. */
+const openItem = Effect.fnUntraced(function* (log: Log, { id, session }: InboxEntry) {
+  const { items, records } = yield* readSession(log, session)
+  const item = items.find(({ entry }) => entry.id === id)
+  if (item === undefined) return yield* refuse(new UnknownEntry({ id }))
+  const { closed, question } = item.entry
+  if (closed !== undefined) return yield* refuse(new AlreadyClosed({ id, closed }))
+  if (question !== undefined)
+    return yield* wrong(`entry ${id} is a question: answer or deny ${question.id} in session ${session}`)
+  return { item, records }
+})
+
+const latest = Effect.fnUntraced(function* (log: Log, { id, session }: InboxEntry) {
+  const item = (yield* readSession(log, session)).items.find(({ entry }) => entry.id === id)
+  return item === undefined ? yield* refuse(new UnknownEntry({ id })) : entryAt(item, yield* Clock.currentTimeMillis)
+})
+
+const misfit = (id: string, kind: InboxKind, as: Verdict): string | undefined => {
+  if (kind === "undo" && as === "happened")
+    return `entry ${id} is a failed undo: close it as kept if the change stays, or as not happened if it is gone`
+  if (kind !== "undo" && as === "kept") return `entry ${id} is no failed undo: close it as happened or as not happened`
+  return undefined
+}
+
+/** Claims a failed undo, so that no undo removes a change after a person has decided to keep it. */
+const claimUndo = Effect.fnUntraced(function* (log: Log, { id, session }: InboxEntry) {
+  for (let waits = 0; waits < 120; waits++) {
+    const [records, at] = [yield* Records.readRecords(log, session), yield* Clock.currentTimeMillis]
+    const number = records.all("claim", id).length
+    if (!records.isClaimed(id, at) && (yield* Records.write(log, session, ["claim", id, number], { to: "close", at })))
+      return number
+    yield* Effect.sleep("250 millis")
+  }
+  return yield* refuse(new EntryBusy({ id }))
+})
+
+export const close = Effect.fnUntraced(function* (
+  log: Log,
+  id: string,
+  as: Verdict,
+  options: Signed
+): Effect.fn.Return<InboxEntry, InboxError | LogError> {
+  if (!["happened", "notHappened", "kept"].includes(as))
+    return yield* wrong(mustBe("as", '"happened", "notHappened" or "kept"', as))
+  yield* checkTexts(options)
+  const { entry } = (yield* openItem(log, yield* get(log, id, options))).item
+  const why = misfit(id, entry.kind, as)
+  if (why !== undefined) return yield* wrong(why)
+  const claim = entry.kind === "undo" ? yield* claimUndo(log, entry) : undefined
+  const closing = { as, at: yield* Clock.currentTimeMillis, ...defined({ by: options.by, note: options.note }) }
+  const isFirst = yield* Records.close(log, entry.session, id, closing)
+  if (claim !== undefined) yield* Records.write(log, entry.session, ["done", id, claim], {})
+  const closed = yield* latest(log, entry)
+  return isFirst ? closed : yield* refuse(new AlreadyClosed({ id, closed: closed.closed! }))
+})
+
+export const retry = Effect.fnUntraced(function* (
+  log: Log,
+  id: string,
+  options: Omit<Signed, "note">
+): Effect.fn.Return<InboxEntry, InboxError | LogError> {
+  yield* checkTexts(options)
+  const { item, records } = yield* openItem(log, yield* get(log, id, options))
+  const { entry, isFinal } = item
+  if (entry.kind === "error" || isFinal === true)
+    return yield* wrong(
+      `the runtime cannot work on entry ${id}, because ${entry.why ?? "its tool has answered"}: check the change, and close the entry`
+    )
+  const handBack = { at: yield* Clock.currentTimeMillis, claims: records.all("claim", id).length }
+  // if another person was faster, the runtime has the entry all the same
+  const number = records.all("retry", id).length
+  yield* Records.write(log, entry.session, ["retry", id, number], { ...handBack, ...defined({ by: options.by }) })
+  return yield* latest(log, entry)
+})

@@ -1,0 +1,115 @@
+/**
+ * Binds a loose end to the probe or the undo of its own tool, and decides whether that may run now. Pure.
+ */
+import type * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import * as Contract from "../../Contract.ts"
+import type * as Tool from "../../Tool.ts"
+import * as codec from "../data/codec.ts"
+import { decodeStored } from "../data/integers.ts"
+import { allContracts } from "../engine/contracts.ts"
+import { undoFromJson } from "../engine/restoreChildRuns.ts"
+import { contractsOfOpening } from "../log/encode.ts"
+import { lease, type Records } from "../log/records.ts"
+import { hasActed } from "../run/effects.ts"
+import { kindOf } from "../run/looseEnds.ts"
+import { byName } from "../tool/composite.ts"
+import {
+  chainOf,
+  effectsOf,
+  eventsOfCall,
+  type History,
+  isOver,
+  type LooseEnd,
+  mustGo,
+  type StoredCall
+} from "./changes.ts"
+import { holdersOf } from "./rows.ts"
+
+export interface Remedy {
+  /** A probe returns whether the change has happened. */
+  readonly run: () => Effect.Effect<unknown, unknown, unknown>
+  readonly resource: string | undefined
+}
+
+/** Finds the tool of a call: in the list of the tool made of tools around it, or else among the application's. */
+const toolOf = (stored: StoredCall, tools: ReadonlyArray<Tool.Any>): Tool.Any | undefined => {
+  const caller = chainOf(stored).find(({ call }, depth) => depth > 0 && !call.spec.node.inline)
+  const listed = caller?.call.spec.contract.composite === true ? toolOf(caller, tools)?.tools : tools
+  return listed && byName(listed).get(stored.call.spec.tool.name)
+}
+
+const paramsOf = (tool: Tool.Any, { call }: StoredCall) =>
+  decodeStored(codec.of(tool.parameters).decode, call.spec.paramsJson)
+
+/** Fails if only a function of the tool knows the resource, and we cannot ask it. */
+const resourceOf = (stored: StoredCall, tools: ReadonlyArray<Tool.Any>): Result.Result<string | undefined, unknown> => {
+  const { resource } = stored.call.spec.contract
+  if (resource !== "custom") return Result.succeed(resource as string | undefined)
+  const tool = toolOf(stored, tools)
+  const own = tool?.contract.resource
+  if (tool === undefined || typeof own !== "function") return Result.fail(resource)
+  return Result.flatMap(paramsOf(tool, stored), (params) => Result.try(() => own(params)))
+}
+
+/** Fails with the reason why a person has to decide. */
+export const remedyOf = (looseEnd: LooseEnd, tools: ReadonlyArray<Tool.Any>): Result.Result<Remedy, string> => {
+  const { call, effect, kind, of } = looseEnd
+  const tool = toolOf(looseEnd, tools)
+  if (tool === undefined) return Result.fail("the process that works on the inbox was not given its tool")
+  const contract = Contract.toData(tool.contract)
+  if (!allContracts(of.run, call.spec).every((earlier) => Equal.equals(earlier, contract)))
+    return Result.fail("the contract of its tool has changed")
+  const params = paramsOf(tool, looseEnd)
+  if (Result.isFailure(params)) return Result.fail("its tool no longer accepts its parameters")
+  const { key } = effect
+  const run: Remedy["run"] =
+    kind === "undo"
+      ? () =>
+          undoFromJson(tool, key, call.spec.paramsJson)!(effect.hasValue ? Option.some(effect.value) : Option.none())
+      : () => (tool.contract as Contract.Acting).probe!({ key, params: params.success, value: Option.none() })
+  return Result.succeed({ run, resource: Result.getOrUndefined(resourceOf(looseEnd, tools)) })
+}
+
+/** Whether the call, or one around it, was left behind and still runs. A hold may be stored a moment after the tick. */
+export const mayStillAct = (session: string, looseEnd: LooseEnd, records: Records, now: number): boolean => {
+  const holders = holdersOf(session, looseEnd)
+  if (holders.some((holder) => records.all("held", holder).length + records.all("released", holder).length > 0))
+    return holders.some((holder) => records.isHeld(holder, now))
+  return chainOf(looseEnd).some(({ call }) => call.history.unended.size > 0) && now < looseEnd.at + lease
+}
+
+/**
+ * Looks for another write of the same tool or resource, whose change a late undo could remove. `later`: one has started
+ * or acted since the undo was due. `running`: one that started before still runs.
+ */
+export const otherWrite = (
+  looseEnd: LooseEnd,
+  resource: string | undefined,
+  history: History,
+  tools: ReadonlyArray<Tool.Any>
+): "later" | "running" | undefined => {
+  const { name } = looseEnd.call.spec.tool
+  const { seq } = looseEnd.since
+  const conflicts = (other: StoredCall): boolean => {
+    const { attempts, spec } = other.call
+    if (other.call === looseEnd.call || attempts === 0 || spec.contract.effect === "none") return false
+    if (spec.tool.name === name) return true
+    return resource !== undefined && Result.getOrElse(resourceOf(other, tools), () => resource) === resource
+  }
+  const others = [...history.parts].flatMap(([place, [first]]) => {
+    const contracts = Object.entries(contractsOfOpening(first!.opened!))
+    if (!contracts.some(([tool, contract]) => tool === name || contract.resource !== undefined)) return []
+    const of = history.at(place)
+    const started = new Set(of.parts.flatMap((part) => (part.seq > seq ? part.starts : [])))
+    const calls = of.run.calls.values().map((call) => ({ of, call, hasStarted: started.has(call.spec.index) }))
+    return calls.filter(conflicts)
+  })
+  const hasActedSince = (other: StoredCall): boolean =>
+    eventsOfCall(other).some(([event, part]) => part.seq > seq && "effect" in event) &&
+    effectsOf(other).some((effect) => hasActed(effect) && kindOf(other.call, effect, mustGo(other)) !== "undo")
+  if (others.some((other) => other.hasStarted || hasActedSince(other))) return "later"
+  return others.some((other) => other.call.isRunning && !isOver(other)) ? "running" : undefined
+}

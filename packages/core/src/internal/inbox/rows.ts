@@ -1,0 +1,240 @@
+/**
+ * Derives the entries of a session from its ticks, its records and its waiting replies. Whoever asks gets the same
+ * rows: an index stores them, and the runtime reads them afresh before it acts.
+ */
+import * as Effect from "effect/Effect"
+import type { Json } from "effect/Schema"
+import type { InboxClosing, InboxEntry, Question } from "../../Format.ts"
+import type { Log, LogError, Mail } from "../../Log.ts"
+import * as Contract from "../../Contract.ts"
+import { isCallError } from "../../CallError.ts"
+import { defined, describeError, sanitize } from "../data/json.ts"
+import type { Tick } from "../log/encode.ts"
+import { never, type Row } from "../log/inboxIndex.ts"
+import { readRecords, type Records } from "../log/records.ts"
+import { eventsOf } from "../log/signs.ts"
+import { restore } from "../program/readLog.ts"
+import { questionsOf } from "../program/storedQuestions.ts"
+import { callId, digest, entryId } from "../run/looseEnds.ts"
+import type { Run } from "../run/runState.ts"
+import {
+  chainOf,
+  eventsOfCall,
+  History,
+  type LooseEnd,
+  looseEndsIn,
+  type StoredCall,
+  type StoredRun
+} from "./changes.ts"
+
+/** The first pause after a failure, in milliseconds. Each later one is twice as long. */
+export const firstPause = 1_000
+
+/** An entry that the runtime has left alone for so long past its time counts as a person's, in milliseconds. */
+const overdueAfter = 60_000
+
+/** A row, and what the runtime needs to work on it. */
+export interface Item extends Row {
+  readonly looseEnd?: LooseEnd
+  /** The news that the application has not heard yet. */
+  readonly untold?: string
+  /** Whether handing the entry back to the runtime could not help. */
+  readonly isFinal?: boolean
+}
+
+export interface Reading {
+  readonly history: History
+  readonly records: Records
+  readonly items: ReadonlyArray<Item>
+}
+
+const maskedRuns = new WeakMap<StoredRun, Run>()
+
+const maskedPlanOf = ({ call, of }: StoredCall): Json => {
+  const { opened, run } = of
+  if (!maskedRuns.has(of)) maskedRuns.set(of, opened.shown === opened.plan ? run : restore(opened, opened.shown))
+  const { index } = call.spec
+  return opened.hidden.get(index) ?? sanitize(maskedRuns.get(of)!.compiled.callAt(index)!.plannedJson)
+}
+
+const aboutCall = (session: string, stored: StoredCall) => {
+  const { edit, id, tool } = stored.call.spec
+  const params = edit === undefined ? maskedPlanOf(stored) : sanitize(edit.shown ?? edit.json)
+  return { session, runId: stored.of.run.id, call: id, tool: tool.name, params }
+}
+
+// ---- loose ends
+
+const errorOf = (looseEnd: LooseEnd): string => {
+  const { call, effect, kind } = looseEnd
+  if (kind === "undo" && effect.isUndoing === true) return effect.error ?? "its undo began, and did not end"
+  const error = call.history.failures.get(effect.order)?.error ?? call.lastError ?? call.history.last?.error
+  const stop = chainOf(looseEnd).find(({ call }) => call.stop !== undefined)?.call.stop
+  if (effect.error !== undefined) return effect.error
+  if (kind === "undo") return "the call was left behind, and its undo has to wait for its end"
+  // the log has no limits of tools, so a replay would name the limit of the run
+  if (stop?.timeout !== undefined && (call.stop === stop || error === undefined)) return "no answer before the timeout"
+  if (error === undefined) return stop === undefined ? "its process ended" : `stopped: ${stop.reason.reason}`
+  return isCallError(error) ? error.message : typeof error === "string" ? error : describeError(error)
+}
+
+/** Why the runtime can never work on this loose end, as far as the ticks show it. */
+const obstacleOf = (looseEnd: LooseEnd): string | undefined => {
+  const { contract, node } = looseEnd.call.spec
+  const { compensate, probe } = Contract.toData(contract)
+  const isUndo = looseEnd.kind === "undo"
+  if (!isUndo && probe === undefined) return "its contract has no probe"
+  if (isUndo && compensate !== "custom") return "only its handler knew how to undo it"
+  if (node.inline) return "it was an inline Effect, and not a tool"
+  const reaches = chainOf(looseEnd).flatMap(({ call, of }, depth) =>
+    depth === 0 || call.spec.contract.composite === true ? [of.run.opening.reach] : []
+  )
+  if (reaches[0] === undefined) return "it is older than Toolscope 0.3"
+  if (reaches[0] === "otherServices") return "it ran with services that its program or a handler had provided"
+  if (reaches.includes("otherTools")) return "a handler called it, and did not list its tool"
+  return undefined
+}
+
+/** The subjects under which work that was left behind holds a change. */
+export const holdersOf = (session: string, inner: StoredCall): ReadonlyArray<string> =>
+  chainOf(inner).map(({ call, of }) => callId(session, of.run.opening.place, call.spec.index))
+
+/** Earlier releases stored a late answer only in the ticks. */
+const lateAnswerOf = (looseEnd: LooseEnd): InboxClosing | undefined => {
+  if (looseEnd.kind === "undo" || !Contract.actsAtStart(looseEnd.call.spec.contract)) return undefined
+  const late = eventsOfCall(looseEnd).find(([event]) => event.type === "late" && event.answer === "success")
+  return late && { as: "happened", at: late[1].time, through: "lateAnswer" }
+}
+
+/** The earliest time for the next claim on an entry. */
+const freeAt = (records: Records, id: string): number => {
+  const last = records.all("claim", id).length - 1
+  const isHandedBack = records.series("retry", id).at(-1)?.claims === last + 1
+  return Math.max(records.claimedUntil(id), isHandedBack ? 0 : (records.get("done", id, last)?.next ?? 0))
+}
+
+const looseItem = (session: string, keeper: string, records: Records, looseEnd: LooseEnd): Item => {
+  const { effect, kind, of } = looseEnd
+  const at = Math.floor(looseEnd.at)
+  const about = aboutCall(session, looseEnd)
+  const id = entryId(session, { place: of.run.opening.place, tool: about.tool, key: effect.key }, kind)
+  const claims = records.series("claim", id)
+  const tries = claims.flatMap(({ at, to }, number) =>
+    to === "tell" || to === "close" ? [] : [{ at, ...defined({ error: records.get("done", id, number)?.error }) }]
+  )
+  const approvedBy = chainOf(looseEnd).flatMap(({ call }) => call.approval?.by ?? [])[0]
+  const more = defined({ approvedBy, tries: tries.length === 0 ? undefined : tries })
+  const entry = { id, kind, ...about, at, key: effect.key, error: errorOf(looseEnd), ...more }
+  const row = { looseEnd, keeper, personAt: never, expiresAt: never, due: never }
+  const toTell = (news: string) =>
+    records.get("told", id, news) === undefined ? { untold: news, due: Math.max(at, freeAt(records, id)) } : {}
+
+  const closed = records.closingOf(id) ?? lateAnswerOf(looseEnd)
+  if (closed !== undefined) {
+    const news = kind === "undo" && keeper !== "" ? toTell("closed") : {}
+    return { ...row, ...news, state: "closed", entry: { ...entry, owner: "nobody", closed } }
+  }
+  if (kind === "error") return { ...row, state: "error", entry: { ...entry, owner: "nobody" } }
+
+  const retries = records.series("retry", id)
+  const obstacle = obstacleOf(looseEnd)
+  const passed =
+    obstacle === undefined ? records.get("passed", id, retries.length) : { at, why: obstacle, isFinal: true }
+  if (passed !== undefined) {
+    const own = { state: "open", personAt: Math.min(at, passed.at), isFinal: passed.isFinal === true } as const
+    return {
+      ...row,
+      ...toTell(`person${retries.length}`),
+      ...own,
+      entry: { ...entry, owner: "person", why: passed.why }
+    }
+  }
+  // the end of the work that held the change cuts a pause short
+  const last = claims.at(-1)
+  const released = holdersOf(session, looseEnd).flatMap((holder) => records.all("released", holder))
+  const isFreed = last?.to === "wait" && released.some((one) => one.at > last.at)
+  const due = Math.max(retries.at(-1)?.at ?? at + firstPause, isFreed ? last.at : freeAt(records, id))
+  return {
+    ...row,
+    state: "open",
+    due,
+    personAt: due + overdueAfter,
+    entry: { ...entry, owner: "runtime", nextTry: due }
+  }
+}
+
+// ---- questions
+
+const closingOf = (question: Question, at: number | undefined, waiting: Mail | undefined): InboxClosing | undefined => {
+  const { answer, by, kind, reason, state } = question
+  const byAnswer = (answer: Json | undefined) =>
+    kind === "approval" && (answer === false || Object(answer).approved === false) ? "denied" : "answered"
+  if (state !== "open")
+    return { as: state === "answered" ? byAnswer(answer) : state, ...defined({ at, by, note: reason }) }
+  if (waiting === undefined) return undefined
+  const { reply } = waiting
+  return { as: "answer" in reply ? byAnswer(reply.answer) : "denied", ...defined({ by: reply.by }) }
+}
+
+const questionItems = (
+  session: string,
+  keeper: string,
+  ticks: ReadonlyArray<Tick>,
+  { history, records }: Omit<Reading, "items">,
+  mail: ReadonlyArray<Mail>
+): ReadonlyArray<Item> => {
+  const closedAt = new Map<string, number>()
+  for (const { parts, time } of ticks)
+    for (const event of parts.flatMap(eventsOf))
+      if (event.type === "reply" || event.type === "withdrawn") closedAt.set(event.question, time)
+  const replies = new Map(mail.map((one) => [`${one.askedAt} ${one.question}`, one]))
+  return questionsOf(ticks).map(({ question: asked, run }): Item => {
+    const { askedAt, expiresAt = never, kind } = asked
+    const at = Math.floor(askedAt)
+    const of = history.at(run)
+    const stored = { of, call: of.run.calls.get(of.nodeOf(asked.call))! }
+    const question = asked.params === undefined ? asked : { ...asked, params: maskedPlanOf(stored) }
+    const id = digest(session, asked.id, askedAt)
+    const entry = { id, kind, ...aboutCall(session, stored), at, question }
+    const waiting = asked.state === "open" ? replies.get(`${askedAt} ${asked.id}`) : undefined
+    const closed = closingOf(asked, closedAt.get(asked.id), waiting)
+    const row = { keeper, expiresAt: never, personAt: never, due: never }
+    if (closed === undefined)
+      return {
+        ...row,
+        state: "open",
+        personAt: at,
+        expiresAt: Math.ceil(expiresAt),
+        entry: { ...entry, owner: "person" }
+      }
+    // a session may refuse a reply, and the next one is news again
+    const untold = digest(JSON.stringify(waiting?.reply ?? null))
+    const mustWake = waiting !== undefined && keeper !== "" && records.get("told", id, untold) === undefined
+    const news = mustWake ? { untold, due: Math.max(at, freeAt(records, id)) } : {}
+    return { ...row, ...news, state: "closed", entry: { ...entry, owner: "nobody", closed } }
+  })
+}
+
+/** Reads a session. The ticks come last, so a reply that its session takes meanwhile is never missed. */
+export const readSession = (log: Log, session: string): Effect.Effect<Reading, LogError> =>
+  Effect.gen(function* () {
+    const records = yield* readRecords(log, session)
+    const mail = yield* log.mail?.(session) ?? Effect.succeed([])
+    const ticks = (yield* log.read(session)) as unknown as ReadonlyArray<Tick>
+    const history = new History(ticks)
+    const keeper = ticks.findLast(({ keeper }) => keeper !== undefined)?.keeper ?? ""
+    const items = [
+      ...looseEndsIn(history).map((looseEnd) => looseItem(session, keeper, records, looseEnd)),
+      ...questionItems(session, keeper, ticks, { history, records }, mail)
+    ]
+    return { history, records, items }
+  })
+
+/** An entry as it is at this time. */
+export const entryAt = ({ entry, expiresAt, personAt, state }: Row, now: number): InboxEntry => {
+  if (state === "open" && expiresAt <= now)
+    return { ...entry, owner: "nobody", closed: { as: "expired", at: expiresAt } }
+  if (entry.owner !== "runtime" || now < personAt) return entry
+  const { nextTry: _, ...rest } = entry
+  return { ...rest, owner: "person", why: "no process with its tools is working on it" }
+}

@@ -1,0 +1,158 @@
+/**
+ * Finds entries across the sessions of a log. The index narrows the search by state, kind and time. We filter the rest
+ * here, because an encrypted log cannot look into its rows.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import type { InboxEntry, InboxKind, InboxPage, InboxQuery } from "../../Format.ts"
+import { BadRequest, InboxError, NoIndex, UnknownEntry } from "../../InboxError.ts"
+import type { Log, LogError } from "../../Log.ts"
+import { type Index, IndexKey, type Position, type Range, type Row, type Searchable } from "../log/inboxIndex.ts"
+import { mailboxSuffix } from "../log/records.ts"
+import { mustBe } from "../plan/faults.ts"
+import { entryAt, readSession } from "./rows.ts"
+
+export const kinds: ReadonlyArray<InboxKind> = ["approval", "question", "doubt", "undo", "error"]
+
+export const byPosition = (
+  { entry: a }: { readonly entry: Position },
+  { entry: b }: { readonly entry: Position }
+): number => a.at - b.at || Number(a.id > b.id) - Number(a.id < b.id)
+
+/** An index that reads all these sessions whenever it is refreshed. */
+export const scanning = (log: Log, sessions: Effect.Effect<ReadonlyArray<string>, LogError>): Index => {
+  let all: ReadonlyArray<Row> = []
+  const rowsOf = (session: string) =>
+    Effect.map(readSession(log, session), ({ items }) => items.map(({ looseEnd: _, ...row }) => row))
+  return {
+    refresh: () =>
+      Effect.gen(function* () {
+        const ids = (yield* sessions).filter((id) => !id.endsWith(mailboxSuffix))
+        all = (yield* Effect.forEach(ids, rowsOf)).flat().sort(byPosition)
+        return true
+      }),
+    rows: (_, after, limit) =>
+      Effect.sync(() =>
+        all.filter((row) => after === undefined || byPosition(row, { entry: after }) > 0).slice(0, limit)
+      ),
+    due: (name, prefix, now) =>
+      Effect.sync(() => {
+        const rows = all.filter(
+          ({ due, entry, keeper }) => due <= now && keeper === name && entry.session.startsWith(prefix)
+        )
+        return [...new Set(rows.map(({ entry }) => entry.session))]
+      }),
+    tally: (now) =>
+      Effect.sync(() => {
+        const waiting = all.flatMap((row) => (row.personAt <= now && now < row.expiresAt ? [row.entry] : []))
+        const groups = [...Map.groupBy(waiting, ({ kind }) => kind)]
+        return groups.map(([kind, entries]) => ({ kind, count: entries.length, oldest: entries[0]!.at }))
+      })
+  }
+}
+
+export const indexOf = (log: Searchable): Index | undefined => {
+  const index = log[IndexKey]
+  return Effect.isEffect(index) ? scanning(log, index) : (index as Index | undefined)
+}
+
+/** One session needs no index. */
+const freshIndex = (log: Log, session: string | undefined): Effect.Effect<Index, InboxError | LogError> =>
+  Effect.suspend((): Effect.Effect<Index, InboxError | LogError> => {
+    const index = session === undefined ? indexOf(log) : scanning(log, Effect.succeed([session]))
+    return index === undefined ? new InboxError({ reason: new NoIndex() }) : Effect.as(index.refresh("all"), index)
+  })
+
+const cursorPattern = /^t(-?\d{1,16})\.([0-9a-f]{16})$/
+
+const faultOf = (query: InboxQuery): string | undefined => {
+  const { after, before, closed, kinds: wanted, limit = 1, owner, since } = query
+  if (!(Number.isInteger(limit) && limit >= 1 && limit <= 1_000))
+    return mustBe("limit", "a whole number from 1 to 1000", limit)
+  if (wanted !== undefined && !(Array.isArray(wanted) && wanted.every((kind: InboxKind) => kinds.includes(kind))))
+    return mustBe("kinds", `a list of ${kinds.join(", ")}`, wanted)
+  if (![undefined, "runtime", "person"].includes(owner)) return mustBe("owner", '"runtime" or "person"', owner)
+  if (![undefined, true, false].includes(closed)) return mustBe("closed", "true or false", closed)
+  for (const name of ["session", "prefix", "tool", "text"] as const)
+    if (!["string", "undefined"].includes(typeof query[name])) return mustBe(name, "a string", query[name])
+  for (const [name, time] of Object.entries({ since, before }))
+    if (time !== undefined && !Number.isSafeInteger(Math.ceil(time)))
+      return mustBe(name, "milliseconds since 1970", time)
+  return after === undefined || cursorPattern.test(after)
+    ? undefined
+    : mustBe("after", "the next of the previous page", after)
+}
+
+/** Looks at keys and values, so that the quotes and escapes of JSON neither match nor hide anything. */
+const mentions = (json: unknown, text: string): boolean =>
+  typeof json === "object" && json !== null
+    ? Object.entries(json).some(
+        ([key, value]) => (!Array.isArray(json) && mentions(key, text)) || mentions(value, text)
+      )
+    : String(json).toLowerCase().includes(text)
+
+const isWithin = ({ at, id, kind, session }: InboxEntry, range: Range): boolean =>
+  (range.kinds?.includes(kind) ?? true) &&
+  (range.id ?? id) === id &&
+  session.startsWith(range.prefix ?? "") &&
+  at >= (range.since ?? -Infinity) &&
+  at < (range.before ?? Infinity)
+
+/** Reads page after page of the index, until `count` entries have passed the test. */
+const collect = Effect.fnUntraced(function* (
+  index: Index,
+  range: Range,
+  from: Position | undefined,
+  count: number,
+  passes: (entry: InboxEntry) => boolean
+) {
+  const now = yield* Clock.currentTimeMillis
+  const found: Array<InboxEntry> = []
+  for (let [after, size] = [from, count]; found.length < count; size = 1_000) {
+    const rows = yield* index.rows(range, after, size)
+    // an undo that is still within its time limit has an entry for later
+    const entries = rows.flatMap((row) => (row.entry.kind === "undo" && row.entry.at > now ? [] : [entryAt(row, now)]))
+    found.push(...entries.filter((entry) => isWithin(entry, range) && passes(entry)))
+    if (rows.length < size) break
+    after = rows.at(-1)!.entry
+  }
+  return found.slice(0, count)
+})
+
+export const list = Effect.fnUntraced(function* (
+  log: Log,
+  query: InboxQuery
+): Effect.fn.Return<InboxPage, InboxError | LogError> {
+  const why = faultOf(query)
+  if (why !== undefined) return yield* new InboxError({ reason: new BadRequest({ why }) })
+  const { before, closed = false, limit = 50, owner, prefix, since, text, tool } = query
+  const wanted = query.kinds ?? kinds.filter((kind) => kind !== "error")
+  // a question that has expired stays open in the index until its session runs
+  const states: Range["states"] = closed ? ["closed", "open"] : wanted.includes("error") ? ["open", "error"] : ["open"]
+  const [, at, id] = cursorPattern.exec(query.after ?? "") ?? []
+  const found = yield* collect(
+    yield* freshIndex(log, query.session),
+    { states, kinds: wanted, prefix, since, before },
+    id === undefined ? undefined : { at: Number(at), id },
+    limit + 1,
+    (entry) =>
+      (entry.closed !== undefined) === closed &&
+      (owner ?? entry.owner) === entry.owner &&
+      (tool ?? entry.tool) === entry.tool &&
+      (text === undefined || mentions([entry.params, entry.key ?? ""], text.toLowerCase()))
+  )
+  const last = found.length > limit ? found[limit - 1] : undefined
+  return { items: found.slice(0, limit), next: last === undefined ? null : `t${last.at}.${last.id}` }
+})
+
+export type Within = Pick<InboxQuery, "prefix" | "session">
+
+export const get = Effect.fnUntraced(function* (
+  log: Log,
+  id: string,
+  { prefix, session }: Within
+): Effect.fn.Return<InboxEntry, InboxError | LogError> {
+  const isId = /^[0-9a-f]{16}$/.test(id)
+  const [entry] = isId ? yield* collect(yield* freshIndex(log, session), { id, prefix }, undefined, 1, () => true) : []
+  return entry ?? (yield* new InboxError({ reason: new UnknownEntry({ id }) }))
+})

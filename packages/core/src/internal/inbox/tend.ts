@@ -1,0 +1,169 @@
+/**
+ * One round of the runtime's work on a session: each due entry gets a probe, an undo, or news for the application.
+ *
+ * - **Claimed first.** A try begins with a claim, and only the first claim with its number counts. So one process works
+ *   on an entry at a time.
+ * - **Read again.** An undo reads the session after its claim ("A write waits for an undo in flight").
+ * - **Told at least once.** We record that the application has heard only after its callback has succeeded.
+ */
+import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import { Current } from "../../Attempt.ts"
+import type { InboxEntry } from "../../Format.ts"
+import type { Log, LogError } from "../../Log.ts"
+import type * as Tool from "../../Tool.ts"
+import { defined, describeCause, messageOf } from "../data/json.ts"
+import { CurrentProgram } from "../engine/places.ts"
+import { type Claim, close, hold, type Records, write } from "../log/records.ts"
+import type { LooseEnd } from "./changes.ts"
+import { mayStillAct, otherWrite, remedyOf } from "./remedies.ts"
+import { firstPause, type Item, readSession } from "./rows.ts"
+
+export interface Tending {
+  readonly log: Log
+  readonly tools: Effect.Effect<ReadonlyArray<Tool.Any>, unknown>
+  /** Milliseconds. */
+  readonly probeFor: number
+  readonly undoFor: number
+  /** Gets each entry that has passed to a person, each undo that was closed, and each question with a waiting reply. */
+  readonly tell: (entry: InboxEntry) => Effect.Effect<unknown, unknown>
+}
+
+/** Milliseconds. An undo gets at least the `undo` of its run. */
+const timeLimit = 20_000
+const longestPause = { undo: 60_000, other: 3_600_000 }
+
+const messageIn = (cause: Cause.Cause<unknown>): string =>
+  (messageOf(Cause.squash(cause)) ?? describeCause(cause)).slice(0, 1_000)
+
+const pauseAfter = (failures: number, { kind }: InboxEntry): number =>
+  Math.min(firstPause * 2 ** failures, kind === "undo" ? longestPause.undo : longestPause.other)
+
+/** The claims since a person last handed the entry back. */
+const claimsOfRound = (records: Records, id: string): ReadonlyArray<Claim> =>
+  records.series("claim", id).slice(records.series("retry", id).at(-1)?.claims ?? 0)
+
+/** Runs an application's code under a claim. Code that outlives its limit keeps the entry until it has ended. */
+const runHeld = Effect.fnUntraced(function* (
+  log: Log,
+  { id, session }: InboxEntry,
+  claim: number,
+  millis: number,
+  code: () => Effect.Effect<unknown, unknown, unknown>
+): Effect.fn.Return<Result.Result<unknown, string>> {
+  const outside = Context.omit(Current, CurrentProgram)(yield* Effect.context())
+  const fiber = Effect.runForkWith(outside as Context.Context<unknown>)(Effect.scoped(Effect.suspend(code)))
+  if (fiber.pollUnsafe() === undefined) hold({ clock: yield* Clock.Clock, log, session }, id, String(claim), fiber)
+  const exit = yield* Effect.ensuring(
+    Effect.timeoutOption(Fiber.await(fiber), millis),
+    Effect.sync(() => fiber.interruptUnsafe())
+  )
+  if (Option.isNone(exit)) return Result.fail(`no answer within ${millis} ms`)
+  return Exit.isSuccess(exit.value) ? Result.succeed(exit.value.value) : Result.fail(messageIn(exit.value.cause))
+})
+
+/** Runs `work` unless another process has the entry ("Claimed first"). The claim ends with its result. */
+const withClaim = (
+  log: Log,
+  { id, session }: InboxEntry,
+  records: Records,
+  claim: Claim,
+  work: (number: number) => Effect.Effect<{ readonly error?: string; readonly next?: number }, LogError>
+): Effect.Effect<void, LogError> =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.gen(function* () {
+      const number = records.all("claim", id).length
+      if (records.isClaimed(id, claim.at) || !(yield* write(log, session, ["claim", id, number], claim))) return
+      const end = (done: Effect.Success<ReturnType<typeof work>>) => write(log, session, ["done", id, number], done)
+      const left = Effect.ignore(Effect.suspend(() => end({ error: "its process was shut down" })))
+      yield* end(yield* Effect.onInterrupt(restore(work(number)), () => left))
+    })
+  )
+
+const tell = Effect.fnUntraced(function* ({ log, tell }: Tending, entry: InboxEntry, news: string, records: Records) {
+  const { id, session } = entry
+  const at = yield* Clock.currentTimeMillis
+  yield* withClaim(log, entry, records, { to: "tell", at }, (number) =>
+    Effect.gen(function* () {
+      const told = yield* runHeld(log, entry, number, timeLimit, () => tell(entry))
+      if (Result.isSuccess(told)) return yield* Effect.as(write(log, session, ["told", id, news], null), {})
+      yield* Effect.logWarning(`toolscope: the callback for entry ${id} of the inbox failed: ${told.failure}`)
+      const failures = records.all("claim", id).filter(({ to }) => to === "tell").length
+      return { error: told.failure, next: at + pauseAfter(failures, entry) }
+    })
+  )
+})
+
+const superseded = "its session has begun another write of that tool or resource, which an undo could remove"
+
+const resolve = Effect.fnUntraced(function* (
+  tending: Tending,
+  entry: InboxEntry,
+  looseEnd: LooseEnd,
+  records: Records
+) {
+  const { log } = tending
+  const { id, kind, session, tool } = entry
+  const to = kind === "undo" ? "undo" : "probe"
+  const at = yield* Clock.currentTimeMillis
+  const round = records.all("retry", id).length
+  const pass = (why: string, isFinal?: true) =>
+    Effect.as(write(log, session, ["passed", id, round], { at, why, ...defined({ isFinal }) }), {})
+  const patience = to === "undo" ? tending.undoFor : tending.probeFor
+  if (patience === 0) return yield* pass(`the option ${to}For is 0`)
+  const tries = claimsOfRound(records, id).filter((claim) => claim.to !== "tell")
+  const deadline = (tries[0]?.at ?? at) + patience
+  const failed = Effect.fnUntraced(function* (error: string) {
+    const now = yield* Clock.currentTimeMillis
+    if (error.startsWith("Service not found")) yield* pass(`its ${to} needs a service that this process lacks`)
+    else if (now >= deadline) yield* pass(`the runtime has given up after ${tries.length + 1} tries`)
+    return { error, next: Math.min(now + pauseAfter(tries.length + 1, entry), Math.max(now, deadline)) }
+  })
+  const wait = (why: string) => withClaim(log, entry, records, { to: "wait", at }, () => failed(why))
+
+  if (mayStillAct(session, looseEnd, records, at)) return yield* wait("its call may still act")
+  const tools = yield* Effect.exit(tending.tools)
+  if (Exit.isFailure(tools)) return yield* wait(`the tools cannot be listed: ${messageIn(tools.cause)}`)
+  const remedy = remedyOf(looseEnd, tools.value)
+  if (Result.isFailure(remedy)) return yield* pass(remedy.failure)
+  const { resource, run } = remedy.success
+  const { undo } = looseEnd.of.run.opening
+  const limit = to === "undo" ? Math.max(timeLimit, Math.min(undo, patience)) : timeLimit
+
+  yield* withClaim(log, entry, records, { to, at, tool, ...defined({ resource }) }, (number) =>
+    Effect.gen(function* () {
+      if (to === "undo") {
+        const { history, items } = yield* readSession(log, session)
+        const item = items.find((one) => one.entry.id === id)
+        if (item?.entry.owner !== "runtime" || item.entry.at > at) return { error: "somebody else was faster" }
+        const other = otherWrite(item.looseEnd!, resource, history, tools.value)
+        if (other === "later") return { ...(yield* pass(superseded, true)), error: "not begun" }
+        if (other === "running") return yield* failed("another write of that tool or resource is running")
+      }
+      const result = yield* runHeld(log, entry, number, limit, run)
+      if (Result.isFailure(result)) return yield* failed(result.failure)
+      const as = to === "undo" ? "undone" : result.success ? "happened" : "notHappened"
+      return yield* Effect.as(close(log, session, id, { as, at: yield* Clock.currentTimeMillis, through: to }), {})
+    })
+  )
+})
+
+/** Works once on each due entry of a session. Returns whether any entry will be due later. */
+export const tend = Effect.fnUntraced(function* (tending: Tending, session: string) {
+  const { items, records } = yield* readSession(tending.log, session)
+  const now = yield* Clock.currentTimeMillis
+  const orderOf = ({ looseEnd }: Item) => looseEnd?.effect.order ?? Number.MAX_SAFE_INTEGER
+  // undos run from the last change to the first, as in their own run
+  for (const { due, entry, looseEnd, untold } of items.toSorted((a, b) => orderOf(b) - orderOf(a))) {
+    if (due > now) continue
+    if (untold !== undefined) yield* tell(tending, entry, untold, records)
+    else yield* resolve(tending, entry, looseEnd!, records)
+  }
+  return items.some(({ due, state }) => state === "open" || due <= now)
+})

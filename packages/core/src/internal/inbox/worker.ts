@@ -1,0 +1,140 @@
+/**
+ * The loop that finds sessions with due entries, tends them, and publishes the metrics of the inbox. It owns one fiber
+ * for each session that it tends. All its other state is in the log, so any number of workers may share a log.
+ */
+import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as FiberMap from "effect/FiberMap"
+import * as Metric from "effect/Metric"
+import * as Result from "effect/Result"
+import type * as Scope from "effect/Scope"
+import type { InboxEntry } from "../../Format.ts"
+import type { Log } from "../../Log.ts"
+import type * as Tool from "../../Tool.ts"
+import type { Index } from "../log/inboxIndex.ts"
+import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
+import { indexOf, kinds, scanning } from "./search.ts"
+import { tend, type Tending } from "./tend.ts"
+
+/**
+ * How the runtime works on loose ends.
+ *
+ * @since 0.3.0
+ */
+export interface Options<R = never> {
+  /** How long to repeat a probe that fails. With 0, a person gets each change in doubt at once. Default 1 day. */
+  readonly probeFor?: Duration.Input | undefined
+  /** How long to repeat an undo that fails. With 0, a person gets each failed undo at once. Default 10 minutes. */
+  readonly undoFor?: Duration.Input | undefined
+  /**
+   * Called when a loose end passes to a person, in one of the processes that work on the inbox. It is called again if
+   * it fails or takes more than 20 seconds, or if its process dies.
+   */
+  readonly onPerson?: ((entry: InboxEntry) => Effect.Effect<unknown, unknown, R>) | undefined
+}
+
+export interface Worker<R> extends Options<R> {
+  readonly log: Log
+  readonly tools: Effect.Effect<ReadonlyArray<Tool.Any>, unknown, R>
+  /** The worker tends the sessions that have stored this name, and whose ids begin with `prefix`. */
+  readonly keeper: string
+  readonly prefix?: string | undefined
+  /** Replaces the index of the log. */
+  readonly index?: Index | undefined
+  /** Gets all news, before `onPerson`: see `Tending.tell`. */
+  readonly onNews?: (entry: InboxEntry) => Effect.Effect<unknown, unknown>
+}
+
+/** Returns the limits in milliseconds, or says which option is invalid. */
+export const limitsOf = (
+  options: Options<unknown>
+): Result.Result<Pick<Tending, "probeFor" | "undoFor">, { readonly option: string; readonly message: string }> => {
+  const { onPerson, probeFor: probing = "1 day", undoFor: undoing = "10 minutes" } = options
+  const [probeFor, undoFor] = [toMillis(probing), toMillis(undoing)]
+  if (probeFor === undefined) return Result.fail({ option: "probeFor", message: `probeFor: ${notADuration(probing)}` })
+  if (undoFor === undefined) return Result.fail({ option: "undoFor", message: `undoFor: ${notADuration(undoing)}` })
+  if (!["function", "undefined"].includes(typeof onPerson))
+    return Result.fail({ option: "onPerson", message: mustBe("onPerson", "a function", onPerson) })
+  return Result.succeed({ probeFor, undoFor })
+}
+
+const waiting = Metric.gauge("toolscope.inbox.entries", { description: "Open entries that wait for a person" })
+const age = Metric.gauge("toolscope.inbox.age", { description: "The age of the oldest of them, in seconds" })
+
+const measure = Effect.fnUntraced(function* (index: Index, now: number) {
+  const tallies = yield* index.tally(now)
+  for (const kind of kinds.filter((kind) => kind !== "error")) {
+    const { count = 0, oldest = now } = tallies.find((tally) => tally.kind === kind) ?? {}
+    yield* Metric.update(Metric.withAttributes(waiting, { kind }), count)
+    yield* Metric.update(Metric.withAttributes(age, { kind }), Math.max(0, now - oldest) / 1_000)
+  }
+})
+
+/** How many sessions one worker tends at a time. */
+const concurrency = 32
+
+/**
+ * Starts a worker, which ends with the scope. Returns a function that names a session to a worker whose log has no
+ * index. The options must be valid: see {@link limitsOf}.
+ */
+export const start = Effect.fnUntraced(function* <R>(
+  worker: Worker<R>
+): Effect.fn.Return<(session: string) => void, never, R | Scope.Scope> {
+  const { keeper, log, onNews, onPerson, prefix = "" } = worker
+  const services = yield* Effect.context<R>()
+  const tending: Tending = {
+    log,
+    ...Result.getOrThrow(limitsOf(worker)),
+    tools: Effect.provideContext(Effect.scoped(worker.tools), services),
+    tell: (entry) =>
+      Effect.gen(function* () {
+        yield* onNews?.(entry) ?? Effect.void
+        if (entry.owner === "person") yield* Effect.provideContext(onPerson?.(entry) ?? Effect.void, services)
+      })
+  }
+  const own = worker.index ?? indexOf(log)
+  /** The sessions that may have open entries, if the log has no index. */
+  const named = new Set<string>()
+  const index =
+    own ??
+    scanning(
+      log,
+      Effect.sync(() => [...named])
+    )
+  const fibers = yield* FiberMap.make<string>()
+  const name = (session: string): void => void (own === undefined && named.add(session))
+
+  const visit = Effect.fnUntraced(function* (session: string) {
+    // first, so that a name that comes during the visit survives it
+    named.delete(session)
+    const exit = yield* Effect.exit(tend(tending, session))
+    if (exit._tag === "Failure" || exit.value) name(session)
+    if (exit._tag === "Success") return
+    yield* Effect.logWarning(`toolscope: the inbox cannot work on session ${session}`, exit.cause)
+    yield* Effect.sleep("10 seconds")
+  })
+
+  const round = Effect.fnUntraced(function* (count: number) {
+    const isComplete = yield* index.refresh("some")
+    const now = yield* Clock.currentTimeMillis
+    for (const session of own === undefined ? [...named] : yield* index.due(keeper, prefix, now)) {
+      if ((yield* FiberMap.size(fibers)) >= concurrency) break
+      yield* FiberMap.run(fibers, session, visit(session), { onlyIfMissing: true })
+    }
+    if (isComplete && count % 5 === 0) yield* measure(index, now)
+    return isComplete
+  })
+
+  yield* Effect.gen(function* () {
+    for (let count = 0, hasFailed = false; ; count++) {
+      const exit = yield* Effect.exit(round(count))
+      if (exit._tag === "Failure" && !hasFailed)
+        yield* Effect.logWarning("toolscope: the inbox cannot be read", exit.cause)
+      hasFailed = exit._tag === "Failure"
+      // an index that is being filled leaves most of the time to the sessions
+      yield* Effect.sleep(exit._tag === "Success" && !exit.value ? "100 millis" : "1 second")
+    }
+  }).pipe(Effect.forkScoped)
+  return name
+})

@@ -1,0 +1,71 @@
+/**
+ * Tells from the events of a tick, without a replay, whether it may concern the inbox. Most sessions never show a sign,
+ * and so pay nothing for it.
+ */
+import type { Event, Note } from "../run/event.ts"
+import type { Part, Tick } from "./encode.ts"
+
+export const eventsOf = ({ events }: Part): ReadonlyArray<Event | Note> =>
+  events as unknown as ReadonlyArray<Event | Note>
+
+const isOpenEnded = ({ state }: { readonly state: string }): boolean =>
+  state === "unknown" || state === "compensationFailed"
+
+/** Every loose end begins with such an event, in its own run or in one around it. */
+export const mayLeaveLooseEnd = (event: Event | Note): boolean => {
+  switch (event.type) {
+    case "ended":
+      return event.effect !== undefined && isOpenEnded(event.effect)
+    case "effect":
+      return isOpenEnded(event)
+    case "childClosed":
+      return event.effects.some(isOpenEnded)
+    case "leftBehind":
+    case "compensating":
+    case "undoingOrphan":
+      return true
+    default:
+      return false
+  }
+}
+
+const isAboutQuestion = ({ type }: Event | Note): boolean =>
+  type === "question" || type === "reply" || type === "withdrawn"
+
+const has = (tick: Tick, test: (event: Event | Note) => boolean): boolean =>
+  // the interface of a log accepts any JSON as a tick
+  Array.isArray(Object(tick).parts) && tick.parts.some((part) => eventsOf(part).some(test))
+
+/** Returns a function that says of each further tick of a session whether the session's entries may have changed. */
+export const watchTicks = (before: ReadonlyArray<unknown>): ((tick: unknown) => boolean) => {
+  // after a sign, any event may end a call or discard a scope around the change
+  let hasSign = (before as ReadonlyArray<Tick>).some((tick) => has(tick, mayLeaveLooseEnd))
+  return (json) => {
+    hasSign ||= has(json as Tick, mayLeaveLooseEnd)
+    return has(json as Tick, hasSign ? () => true : isAboutQuestion)
+  }
+}
+
+/** Follows the ticks of a session, and knows whether the runtime may ever undo one of its changes late. */
+export class UndosLeft {
+  /** The orders of the effects whose undo has not succeeded. */
+  private readonly orders = new Set<number>()
+  private hasStray = false
+
+  constructor(ticks: ReadonlyArray<Tick>) {
+    for (const { parts } of ticks) this.add(parts)
+  }
+
+  add(parts: ReadonlyArray<Part>): void {
+    for (const part of parts)
+      for (const event of eventsOf(part))
+        if (event.type === "leftBehind") this.hasStray ||= event.acted !== "no"
+        else if (event.type === "compensating") this.orders.add(event.order)
+        else if (event.type === "effect" && event.state === "compensationFailed") this.orders.add(event.order)
+        else if (event.type === "effect" && event.state === "compensated") this.orders.delete(event.order)
+  }
+
+  get mayExist(): boolean {
+    return this.hasStray || this.orders.size > 0
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * The part of the inbox that only the owner of a session can play. `LateWork` stores nothing in the ticks, so it also
+ * works after this process has lost the session.
+ *
+ * - **A write waits for an undo in flight.** A write stores its start, and then reads the claims. The runtime stores its
+ *   claim, and then reads the ticks. So at least one of them sees the other.
+ */
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import type { InboxClosing } from "../../Format.ts"
+import type { Log, LogError } from "../../Log.ts"
+import type { LateWorkHost } from "../engine/programHost.ts"
+import type { Part } from "../log/encode.ts"
+import { close, hold, readRecords, type Records } from "../log/records.ts"
+import { UndosLeft } from "../log/signs.ts"
+import type { CallSpec } from "../plan/node.ts"
+import { callId, type Change, entryId } from "../run/looseEnds.ts"
+import type { Reading } from "./bookmarks.ts"
+
+/** The service that runs a session, and works on its loose ends. A program inside that session has no keeper. */
+export const Keeper = Context.Reference<{ readonly session: string; readonly name: string } | undefined>(
+  "@toolscope/core/internal/Keeper",
+  { defaultValue: () => undefined }
+)
+
+/** Services that steer a run or observe it. No undo and no probe finds its target through them. */
+const incidental =
+  /^(@toolscope\/|effect\/(Scope|Clock|Scheduler|Random|Tracer|References|Layer|Logger|Metric|Console|ErrorReporter|Cause|ai\/|observability\/|sql\/SqlClient\/TransactionConnection\/))/
+
+export class LateWork implements LateWorkHost {
+  /** The field of this owner's first tick. */
+  readonly keeper: { readonly keeper?: string }
+  private readonly place: { readonly clock: Clock.Clock; readonly log: Log; readonly session: string }
+  private readonly services: Context.Context<never>
+  private readonly undosLeft: UndosLeft
+  private readonly hadUndosLeft: boolean
+  readonly records: Effect.Effect<Records, LogError>
+
+  /** `guarded` ends the program if its log fails. */
+  constructor(
+    log: Log,
+    session: string,
+    reading: Reading,
+    fiber: Fiber.Fiber<unknown, unknown>,
+    guarded: <A>(effect: Effect.Effect<A, LogError>) => Effect.Effect<A, LogError>
+  ) {
+    const keeper = fiber.getRef(Keeper)
+    this.keeper = keeper?.session === session ? { keeper: keeper.name } : {}
+    this.place = { clock: fiber.getRef(Clock.Clock), log, session }
+    this.services = fiber.context
+    this.undosLeft = new UndosLeft(reading.ticks)
+    this.hadUndosLeft = reading.mark?.hasUndosLeft === true
+    this.records = Effect.suspend(() => guarded(readRecords(log, session)))
+  }
+
+  appended(parts: ReadonlyArray<Part>): void {
+    this.undosLeft.add(parts)
+  }
+
+  hasOtherServices({ mapUnsafe }: Context.Context<never>): boolean {
+    const outer = this.services.mapUnsafe
+    return [...mapUnsafe].some(([key, service]) => !Object.is(outer.get(key), service) && !incidental.test(key))
+  }
+
+  beforeWrite({ terms, tool }: CallSpec): Effect.Effect<void> | undefined {
+    if (!this.hadUndosLeft && !this.undosLeft.mayExist) return undefined
+    const { clock } = this.place
+    const wait: Effect.Effect<void> = Effect.matchEffect(this.records, {
+      onFailure: () => Effect.interrupt,
+      onSuccess: (records) =>
+        records.isUndoing(tool.name, terms.resource, clock.currentTimeMillisUnsafe())
+          ? Effect.delay(wait, "100 millis")
+          : Effect.void
+    })
+    return wait
+  }
+
+  hold(place: string, call: number, fiber: Fiber.Fiber<unknown, unknown>): void {
+    const of = `${this.place.clock.currentTimeMillisUnsafe()}-${fiber.id}`
+    hold(this.place, callId(this.place.session, place, call), of, fiber)
+  }
+
+  close(change: Change, as: InboxClosing["as"], through: NonNullable<InboxClosing["through"]>): void {
+    const { clock, log, session } = this.place
+    const id = entryId(session, change, as === "undone" ? "undo" : "doubt")
+    const closing = { as, at: clock.currentTimeMillisUnsafe(), through }
+    // if the log fails, the entry stays open, which is safe
+    Effect.runFork(Effect.ignoreCause(Effect.suspend(() => close(log, session, id, closing))))
+  }
+}

@@ -1,0 +1,10 @@
+/**
+ * The parts of the inbox that a log needs to index it, and that a service needs to work on it.
+ */
+export { readSession } from "../inbox/rows.ts"
+export { byPosition, scanning } from "../inbox/search.ts"
+export { limitsOf, start as startWorker } from "../inbox/worker.ts"
+export { type Index, IndexKey, never, type Position, type Range, type Row } from "../log/inboxIndex.ts"
+export { mailboxOf, mailboxSuffix } from "../log/records.ts"
+export { watchTicks } from "../log/signs.ts"
+export { Keeper } from "../program/lateWork.ts"

@@ -1,0 +1,260 @@
+/**
+ * The index of the inbox in an SQL log. Triggers mark the sessions that have changed (`inboxSchema.ts`). Whoever reads
+ * the index first derives their rows again from the ticks and the records, which remain the truth.
+ *
+ * - **Newer rows win.** The rows of a session are replaced in the transaction that raises its `indexed` to the count of
+ *   changes that we had seen before reading it. A slower process with an older count stores nothing.
+ * - **Filled in steps.** One stored position says which sessions from before the migration remain to be read.
+ */
+import type { InboxEntry, InboxKind } from "@toolscope/core/Format"
+import {
+  byPosition,
+  type Index,
+  mailboxOf,
+  never,
+  type Position,
+  type Range,
+  readSession,
+  type Row,
+  scanning,
+  watchTicks
+} from "@toolscope/core/internal/shared/inbox"
+import { type Log, LogError, Unreadable } from "@toolscope/core/Log"
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { RowCodec } from "../Encryption.ts"
+import { persist, toLogError } from "./failure.ts"
+import { inTransaction } from "./postgres.ts"
+
+/** PostgreSQL returns a bigint. */
+type Whole = number | string | bigint
+
+interface Stored {
+  readonly session: string
+  readonly id: string
+  readonly state: Row["state"]
+  readonly person_at: Whole
+  readonly expires_at: Whole
+  readonly due: Whole | null
+  readonly keeper: string
+  readonly body: string
+}
+
+/** Sessions in one step, and rows in one `INSERT`. */
+const batch = 200
+
+const entryAt = (session: string, id: string): string => JSON.stringify(["inbox", session, id])
+
+const whole = (millis: number): number => Math.min(Math.ceil(millis), never)
+
+const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
+  Effect.mapError(Effect.withTracerEnabled(persist(effect), false), toLogError)
+
+const isUnreadable = ({ reason }: LogError): boolean => reason._tag === "Unreadable"
+
+export const sessionIds = (sql: SqlClient): Effect.Effect<ReadonlyArray<string>, LogError> =>
+  Effect.map(
+    use(sql<{ readonly id: string }>`SELECT id FROM toolscope_sessions`),
+    Arr.map(({ id }) => id)
+  )
+
+const filling = (sql: SqlClient) => use(sql<{ readonly session: string }>`SELECT session FROM toolscope_inbox_fill`)
+
+/** The queries of the index. With `onlyFresh`, they leave out the sessions whose rows are out of date. */
+const queriesOf = (sql: SqlClient, encryption: RowCodec, onlyFresh: boolean): Omit<Index, "refresh"> => {
+  const time = (millis: number) => sql`CAST(${whole(millis)} AS bigint)`
+  const beginsWith = (prefix: string) =>
+    sql`substr(session, 1, CAST(${Array.from(prefix).length} AS integer)) = ${prefix}`
+  const isCurrent = onlyFresh
+    ? sql`session NOT IN (SELECT session FROM toolscope_inbox_sessions WHERE changed > indexed)`
+    : sql`true`
+
+  const rowOf = ({
+    body,
+    due,
+    expires_at,
+    id,
+    keeper,
+    person_at,
+    session,
+    state
+  }: Stored): Effect.Effect<Row, LogError> =>
+    Effect.try({
+      try: () => {
+        const entry = JSON.parse(encryption.decode(body, entryAt(session, id))) as InboxEntry
+        return {
+          entry,
+          state,
+          keeper,
+          personAt: Number(person_at),
+          expiresAt: Number(expires_at),
+          due: Number(due ?? never)
+        }
+      },
+      catch: (error) =>
+        new LogError({ reason: new Unreadable({ session, row: `entry ${id}`, why: (error as Error).message }) })
+    })
+
+  const select = (state: Row["state"] | undefined, range: Range, after: Position | undefined, limit: number) => {
+    const { before, id, kinds, prefix, since } = range
+    const conditions = [
+      isCurrent,
+      state && sql`state = ${state}`,
+      id !== undefined && sql`id = ${id}`,
+      kinds && sql.in("kind", kinds),
+      prefix !== undefined && beginsWith(prefix),
+      since !== undefined && sql`at >= ${time(since)}`,
+      before !== undefined && sql`at < ${time(before)}`,
+      after && sql`(at, id) > (${time(after.at)}, ${after.id})`
+    ].filter((condition) => typeof condition === "object")
+    return use(sql<Stored>`SELECT * FROM toolscope_inbox WHERE ${sql.and(conditions)} ORDER BY at, id LIMIT ${limit}`)
+  }
+
+  return {
+    // one query for each state, because the database would otherwise sort all their rows
+    rows: (range, after, limit) =>
+      Effect.forEach(range.states ?? [undefined], (state) => select(state, range, after, limit)).pipe(
+        Effect.flatMap((found) => Effect.forEach(found.flat(), rowOf)),
+        Effect.map((rows) => rows.sort(byPosition).slice(0, limit))
+      ),
+    due: (keeper, prefix, now) =>
+      Effect.map(
+        use(sql<{ readonly session: string }>`
+          SELECT session FROM toolscope_inbox WHERE keeper = ${keeper} AND due <= ${time(now)} AND ${beginsWith(prefix)}
+          GROUP BY session ORDER BY MIN(due) LIMIT ${batch}`),
+        Arr.map(({ session }) => session)
+      ),
+    tally: (now) =>
+      Effect.map(
+        use(sql<{ readonly kind: InboxKind; readonly count: Whole; readonly oldest: Whole }>`
+          SELECT kind, COUNT(*) AS count, MIN(at) AS oldest FROM toolscope_inbox
+          WHERE state = 'open' AND person_at <= ${time(now)} AND expires_at > ${time(now)} GROUP BY kind`),
+        Arr.map(({ count, kind, oldest }) => ({ kind, count: Number(count), oldest: Number(oldest) }))
+      )
+  }
+}
+
+export const makeIndex = (sql: SqlClient, log: Log, encryption: RowCodec): Index => {
+  /** The sessions that this process cannot decrypt, with their count of changes. They stay marked for one that can. */
+  const unreadable = new Map<string, Whole>()
+
+  const stored = ({ due, entry, expiresAt, keeper, personAt, state }: Row) => {
+    const { at, id, kind, session } = entry
+    const times = {
+      at,
+      person_at: whole(personAt),
+      expires_at: whole(expiresAt),
+      due: due === never ? null : whole(due)
+    }
+    return {
+      session,
+      id,
+      kind,
+      state,
+      ...times,
+      keeper,
+      body: encryption.encode(JSON.stringify(entry), entryAt(session, id))
+    }
+  }
+
+  /** Replaces the rows of a session ("Newer rows win"). */
+  const index = Effect.fnUntraced(function* (session: string, changed: Whole) {
+    const { items } = yield* readSession(log, session)
+    const rows = yield* Effect.try({ try: () => items.map(stored), catch: toLogError })
+    const count = sql`CAST(${Number(changed)} AS bigint)`
+    const replace = Effect.gen(function* () {
+      const raised = yield* sql`UPDATE toolscope_inbox_sessions SET indexed = ${count}
+        WHERE session = ${session} AND indexed < ${count} AND changed >= ${count} RETURNING session`
+      if (raised.length === 0) return
+      yield* sql`DELETE FROM toolscope_inbox WHERE session = ${session}`
+      for (const chunk of Arr.chunksOf(rows, batch)) yield* sql`INSERT INTO toolscope_inbox ${sql.insert(chunk)}`
+      if (rows.length > 0 || (yield* sql`SELECT 1 FROM toolscope_sessions WHERE id = ${session}`).length > 0) return
+      // a call that was left behind has stored a record after its session was deleted
+      yield* sql`DELETE FROM toolscope_mail WHERE session = ${mailboxOf(session)}`
+      yield* sql`DELETE FROM toolscope_inbox_sessions WHERE session = ${session}`
+    })
+    yield* use(inTransaction(sql, replace))
+  })
+
+  const indexMarked = Effect.gen(function* () {
+    for (let after = sql`true`; ;) {
+      const marked = yield* use(sql<{ readonly session: string; readonly changed: Whole }>`
+        SELECT session, changed FROM toolscope_inbox_sessions WHERE changed > indexed AND ${after}
+        ORDER BY session LIMIT ${batch}`)
+      for (const { changed, session } of marked) {
+        if (unreadable.get(session) === changed) continue
+        const skip = (why: unknown) => {
+          unreadable.set(session, changed)
+          return Effect.logWarning(`toolscope: the inbox lacks the entries of session ${session}: ${String(why)}`)
+        }
+        yield* index(session, changed).pipe(Effect.catchIf(isUnreadable, skip), Effect.catchDefect(skip))
+      }
+      if (marked.length < batch) return
+      after = sql`session > ${marked.at(-1)!.session}`
+    }
+  })
+
+  /** Marks those of the next old sessions that may have entries ("Filled in steps"). Returns whether none remains. */
+  const fillSome = Effect.gen(function* () {
+    const [from] = yield* filling(sql)
+    if (from === undefined) return true
+    const sessions = yield* use(sql<{ readonly id: string }>`
+      SELECT id FROM toolscope_sessions WHERE id >= ${from.session} ORDER BY id LIMIT ${batch + 1}`)
+    const mayHaveEntries = ({ id }: { readonly id: string }) =>
+      Effect.catchIf(
+        Effect.map(log.read(id), (ticks) => ticks.some(watchTicks([]))),
+        isUnreadable,
+        () => Effect.succeed(true)
+      )
+    const found = yield* Effect.filter(sessions.slice(0, batch), mayHaveEntries)
+    const marks = found.map(({ id }) => ({ session: id, changed: 1, indexed: 0 }))
+    // a session that has a mark has been read, or will be
+    if (Arr.isArrayNonEmpty(marks))
+      yield* use(sql`INSERT INTO toolscope_inbox_sessions ${sql.insert(marks)} ON CONFLICT DO NOTHING`)
+    const next = sessions[batch]?.id
+    const step =
+      next === undefined
+        ? sql`DELETE FROM toolscope_inbox_fill`
+        : sql`UPDATE toolscope_inbox_fill SET session = ${next}`
+    yield* use(sql`${step} WHERE session = ${from.session}`)
+    return next === undefined
+  })
+
+  let isFilled = false
+  return {
+    ...queriesOf(sql, encryption, false),
+    refresh: Effect.fnUntraced(function* (how) {
+      do isFilled ||= yield* fillSome
+      while (!isFilled && how === "all")
+      yield* indexMarked
+      return isFilled
+    })
+  }
+}
+
+/** The index of a log that we must not change. The entries of sessions whose rows are out of date stay in memory. */
+export const readOnlyIndex = (sql: SqlClient, log: Log, encryption: RowCodec): Index => {
+  const queries = queriesOf(sql, encryption, true)
+  let isFilled = false
+  const stale = Effect.gen(function* () {
+    isFilled = (yield* filling(sql)).length === 0
+    if (!isFilled) return yield* sessionIds(sql)
+    const marked = yield* use(sql<{ readonly session: string }>`
+      SELECT session FROM toolscope_inbox_sessions WHERE changed > indexed`)
+    return marked.map(({ session }) => session)
+  })
+  const inMemory = scanning(log, stale)
+  return {
+    ...queries,
+    refresh: inMemory.refresh,
+    rows: Effect.fnUntraced(function* (range, after, limit) {
+      const rows = [
+        ...(yield* inMemory.rows(range, after, limit)),
+        ...(isFilled ? yield* queries.rows(range, after, limit) : [])
+      ]
+      // another process may have indexed a session since we read it
+      return Arr.dedupeAdjacentWith(rows.sort(byPosition), (a, b) => a.entry.id === b.entry.id).slice(0, limit)
+    })
+  }
+}

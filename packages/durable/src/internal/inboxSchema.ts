@@ -1,0 +1,114 @@
+/**
+ * The tables of the inbox. They are only a cache, so they have migrations of their own, and earlier releases can still
+ * share the log.
+ *
+ * - **Marked with the change.** A trigger marks a session in the statement that stores a tick, a reply or a record. So
+ *   no kill separates the two, whichever release has written.
+ * - **Quiet ticks cost nothing.** This release sets `quiet` on the ticks that cannot concern the inbox.
+ */
+import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
+import { LogError, NewerSchema } from "@toolscope/core/Log"
+import * as Effect from "effect/Effect"
+import * as Migrator from "effect/sql/Migrator"
+import * as SqlClient from "effect/sql/SqlClient"
+import { mayPass, persist, toLogError, whenFree } from "./failure.ts"
+
+const mark = (session: string): string => `
+  INSERT INTO toolscope_inbox_sessions (session, changed, indexed) VALUES (${session}, 1, 0)
+  ON CONFLICT (session) DO UPDATE SET changed = toolscope_inbox_sessions.changed + 1;`
+
+/** The id of a question has a `?`, unless PostgreSQL needed a digest of it. */
+const isReply = (row: string): string => `(${row}.question LIKE '%?%' OR ${row}.question LIKE 'sha256:%')`
+
+const triggers: Readonly<Record<string, readonly [event: string, condition: string, statements: string]>> = {
+  toolscope_inbox_tick: ["INSERT ON toolscope_ticks", "NEW.quiet IS NULL", mark("NEW.session")],
+  toolscope_inbox_reply: ["INSERT ON toolscope_mail", isReply("NEW"), mark("NEW.session")],
+  toolscope_inbox_record: [
+    "INSERT ON toolscope_mail",
+    `NEW.session LIKE '%${mailboxSuffix}'`,
+    mark(`substr(NEW.session, 1, length(NEW.session) - ${mailboxSuffix.length})`)
+  ],
+  // the question of a reply that its session has refused is open again
+  toolscope_inbox_refusal: [
+    "DELETE ON toolscope_mail",
+    isReply("OLD"),
+    "UPDATE toolscope_inbox_sessions SET changed = changed + 1 WHERE session = OLD.session;"
+  ],
+  // the mark goes first: that waits for a process that is storing the entries
+  toolscope_inbox_deletion: [
+    "DELETE ON toolscope_sessions",
+    "true",
+    `DELETE FROM toolscope_inbox_sessions WHERE session = OLD.id;
+     DELETE FROM toolscope_inbox WHERE session = OLD.id;
+     DELETE FROM toolscope_mail WHERE session = OLD.id || '${mailboxSuffix}';`
+  ]
+}
+
+const migrations = {
+  "0001_inbox": Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    // in the order in which a writer locks them, so that a running process cannot deadlock with us
+    yield* sql.onDialectOrElse({
+      pg: () => sql`LOCK TABLE toolscope_ticks, toolscope_sessions, toolscope_mail IN ACCESS EXCLUSIVE MODE`,
+      orElse: () => Effect.void
+    })
+    yield* sql`ALTER TABLE toolscope_ticks ADD COLUMN quiet integer`
+    yield* sql`CREATE TABLE toolscope_inbox (session text NOT NULL, id text NOT NULL, kind text NOT NULL, state text NOT NULL, at bigint NOT NULL, person_at bigint NOT NULL, expires_at bigint NOT NULL, due bigint, keeper text NOT NULL, body text NOT NULL, PRIMARY KEY (session, id))`
+    yield* sql`CREATE INDEX toolscope_inbox_by_time ON toolscope_inbox (state, at, id)`
+    yield* sql`CREATE INDEX toolscope_inbox_by_id ON toolscope_inbox (id)`
+    yield* sql`CREATE INDEX toolscope_inbox_due ON toolscope_inbox (keeper, due) WHERE due IS NOT NULL`
+    yield* sql`CREATE TABLE toolscope_inbox_sessions (session text PRIMARY KEY, changed bigint NOT NULL, indexed bigint NOT NULL)`
+    yield* sql`CREATE INDEX toolscope_inbox_stale ON toolscope_inbox_sessions (session) WHERE changed > indexed`
+    // one row, while sessions from before this migration remain to be read: the first of them
+    yield* sql`CREATE TABLE toolscope_inbox_fill (session text NOT NULL)`
+    yield* sql`INSERT INTO toolscope_inbox_fill SELECT id FROM toolscope_sessions ORDER BY id LIMIT 1`
+    for (const [name, [event, condition, statements]] of Object.entries(triggers)) {
+      const head = `CREATE TRIGGER ${name} AFTER ${event} FOR EACH ROW WHEN (${condition})`
+      const definitions = sql.onDialectOrElse({
+        pg: () => [
+          `CREATE OR REPLACE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${statements} RETURN NULL; END $$`,
+          `${head} EXECUTE FUNCTION ${name}()`
+        ],
+        orElse: () => [`${head} BEGIN ${statements} END`]
+      })
+      for (const definition of definitions) yield* sql.unsafe(definition)
+    }
+  })
+}
+
+const supported = Object.keys(migrations).length
+
+/** Returns 0 if the table of migrations is missing. */
+const latestMigration = Effect.gen(function* () {
+  const sql = yield* SqlClient.SqlClient
+  const tables = yield* sql.onDialectOrElse({
+    pg: () => sql`SELECT 1 WHERE to_regclass('toolscope_inbox_migrations') IS NOT NULL`,
+    orElse: () => sql`SELECT 1 FROM sqlite_master WHERE name = 'toolscope_inbox_migrations'`
+  })
+  if (tables.length === 0) return 0
+  const [latest] = yield* sql<{ readonly id: number | null }>`
+    SELECT MAX(migration_id) AS id FROM toolscope_inbox_migrations`
+  return latest?.id ?? 0
+})
+
+/** Reads no session: `inboxIndex.ts` fills the tables later. */
+const migrate = Effect.mapError(
+  Migrator.make({})({ table: "toolscope_inbox_migrations", loader: Migrator.fromRecord(migrations) }),
+  (error) => (error._tag === "MigrationError" ? (error.cause ?? error) : error)
+)
+
+/**
+ * Creates the tables if they are missing, and returns whether the log has them. A log that is full, or that we may not
+ * change, still opens: its inbox then reads every session.
+ */
+export const prepareInbox = Effect.fnUntraced(function* (isReadOnly: boolean) {
+  const found = yield* persist(latestMigration)
+  if (found > supported) return yield* new LogError({ reason: new NewerSchema({ found, supported }) })
+  if (found === supported || isReadOnly) return found === supported
+  const migrated = yield* Effect.result(whenFree(migrate))
+  if (migrated._tag === "Success") return true
+  const error = toLogError(migrated.failure)
+  if (mayPass(migrated.failure)) return yield* error
+  yield* Effect.logWarning(`toolscope: the inbox has no index, because ${error.message}`)
+  return false
+})

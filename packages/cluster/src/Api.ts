@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+import type { InboxEntry } from "@toolscope/core/Format"
 import type * as Journal from "@toolscope/core/Journal"
 import * as Question from "@toolscope/core/Question"
 import type * as Report from "@toolscope/core/Report"
@@ -222,7 +223,60 @@ export class Sessions extends HttpApiGroup.make("sessions")
   .middleware(Checks)
   .prefix("/v1/sessions") {}
 
+const Entry = format<InboxEntry>()
+const ofEntry = { params: { id: Schema.String }, success: Entry, error: [Refused, Unavailable] } as const
+
+/**
+ * The open questions and loose ends of the caller's sessions. The `_tag` of a refusal's fault is that of an `InboxError`'s
+ * reason. An entry of another name is an `UnknownEntry`.
+ *
+ * @since 0.3.0
+ */
+export class Inbox extends HttpApiGroup.make("inbox")
+  .add(
+    HttpApiEndpoint.get("list", "/", {
+      query: {
+        kind: Schema.optionalKey(
+          Schema.ArrayEnsure(Schema.Literals(["approval", "question", "doubt", "undo", "error"]))
+        ),
+        closed: Schema.optionalKey(Schema.Literals(["true", "false"])),
+        owner: Schema.optionalKey(Schema.Literals(["runtime", "person"])),
+        session: Schema.optionalKey(SessionId),
+        tool: Schema.optionalKey(Schema.String),
+        text: Schema.optionalKey(Schema.String),
+        /** Milliseconds since the epoch. */
+        since: Schema.optionalKey(Schema.Int),
+        before: Schema.optionalKey(Schema.Int),
+        limit: Schema.optionalKey(Schema.Int),
+        after: Schema.optionalKey(Schema.String)
+      },
+      success: Schema.Struct({ items: Schema.Array(Entry), next: Schema.NullOr(Schema.String) }),
+      error: [Refused, Unavailable]
+    }),
+    HttpApiEndpoint.get("show", "/:id", ofEntry),
+    HttpApiEndpoint.post("close", "/:id/close", {
+      ...ofEntry,
+      payload: Schema.Struct({
+        as: Schema.Literals(["happened", "notHappened", "kept"]),
+        /** Default: the name of the token. */
+        by: Schema.optionalKey(Schema.String),
+        note: Schema.optionalKey(Schema.String)
+      })
+    }),
+    HttpApiEndpoint.post("retry", "/:id/retry", ofEntry)
+  )
+  .middleware(Authorization)
+  .middleware(Checks)
+  .prefix("/v1/inbox") {}
+
 /**
  * @since 0.1.0
  */
 export class Api extends HttpApi.make("toolscope").add(Sessions) {}
+
+/**
+ * All routes of the server. {@link Api} keeps the groups that it had, because applications may implement it.
+ *
+ * @since 0.3.0
+ */
+export class FullApi extends HttpApi.make("toolscope").add(Sessions).add(Inbox) {}

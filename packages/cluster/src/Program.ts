@@ -3,6 +3,8 @@
  *
  * @since 0.1.0
  */
+import type * as Inbox from "@toolscope/core/Inbox"
+import { startWorker } from "@toolscope/core/internal/shared/inbox"
 import type * as Journal from "@toolscope/core/Journal"
 import { LogError } from "@toolscope/core/Log"
 import type * as Tool from "@toolscope/core/Tool"
@@ -51,10 +53,13 @@ export interface Program<in out I, in out A, in out E> {
   /**
    * Lets the runner of this process run the program. Every runner of the cluster needs it. `tools` is the option of
    * `Session.run`. The program gets the services of this layer, not those of the cluster, such as its `SqlClient`.
+   *
+   * The runner also works on the loose ends of the program's sessions, with the probes and undos of `tools`. So list
+   * every tool that has one. The layer dies if an option in `inbox` is invalid.
    */
   readonly layer: <R>(
     program: (input: I, id: string) => Effect.Effect<A, E, R>,
-    options?: { readonly tools?: ReadonlyArray<Tool.Any> }
+    options?: { readonly tools?: ReadonlyArray<Tool.Any>; readonly inbox?: Inbox.Options }
   ) => Layer.Layer<never, never, R | Runner>
 }
 
@@ -115,19 +120,20 @@ export const make = <I, A = void, E = never>(
       ),
     layer: <R>(
       program: (input: I, id: string) => Effect.Effect<A, E, R>,
-      { tools = [] }: { readonly tools?: ReadonlyArray<Tool.Any> } = {}
+      { inbox, tools = [] }: { readonly tools?: ReadonlyArray<Tool.Any>; readonly inbox?: Inbox.Options } = {}
     ) =>
       Layer.unwrap(
-        Effect.zipWith(Runner, Effect.context<R>(), ({ cluster }, services) =>
-          Layer.provide(
-            Layer.merge(
-              entity.toLayer(ownerOf(program, services, tools, messages), { disableFatalDefects: true, maxIdleTime }),
-              // the log has the results
-              MessageRetention.make({ entity, retention: "1 hour" })
-            ),
-            Layer.succeedContext(cluster)
-          )
-        )
+        Effect.zipWith(Runner, Effect.context<R>(), ({ cluster, log }, services) => {
+          const keeper = `program ${name}`
+          const owner = entity.toLayer(ownerOf(program, services, tools, messages, keeper), {
+            disableFatalDefects: true,
+            maxIdleTime
+          })
+          // the log has the results
+          const served = Layer.merge(owner, MessageRetention.make({ entity, retention: "1 hour" }))
+          const worker = startWorker({ ...inbox, log, keeper, tools: Effect.succeed(tools) })
+          return Layer.merge(Layer.provide(served, Layer.succeedContext(cluster)), Layer.effectDiscard(worker))
+        })
       )
   }
 }

@@ -5,6 +5,7 @@
  */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as ExactJson from "@toolscope/core/ExactJson"
+import type * as Inbox from "@toolscope/core/Inbox"
 import type { Log, LogError, Mail } from "@toolscope/core/Log"
 import type { QuestionError } from "@toolscope/core/QuestionError"
 import type * as Report from "@toolscope/core/Report"
@@ -27,10 +28,10 @@ import type { Redacted } from "effect/Redacted"
 import { createServer } from "node:http"
 import { isDeepStrictEqual } from "node:util"
 import {
-  Api,
   Authorization,
   Caller,
   Checks,
+  FullApi,
   Malformed,
   NoSession,
   type PlanRequest,
@@ -41,6 +42,7 @@ import {
 } from "./Api.ts"
 import { pack, rounded, unpack } from "./internal/document.ts"
 import { follow } from "./internal/follow.ts"
+import { inboxRoutes } from "./internal/inboxRoutes.ts"
 import * as Plans from "./internal/plans.ts"
 import { finder, parse, type Tokens } from "./internal/tokens.ts"
 import type { ProgramError } from "./ProgramError.ts"
@@ -64,6 +66,12 @@ export interface Options {
    * without the stacks. Its own errors are ignored.
    */
   readonly onReport?: (report: Report.Report) => void
+  /**
+   * How this runner works on the loose ends of its plans.
+   *
+   * @since 0.3.0
+   */
+  readonly inbox?: Inbox.Options
 }
 
 /** A token name has no dot, so no two names share a session. */
@@ -91,7 +99,7 @@ const exactBody = <A>({ text }: HttpServerRequest): Effect.Effect<A, Refused> =>
 
 const handlers = (tools: Options["tools"]) =>
   HttpApiBuilder.group(
-    Api,
+    FullApi,
     "sessions",
     Effect.fn(function* (group) {
       const runner = yield* Runner
@@ -222,7 +230,7 @@ const health = Layer.merge(
 )
 
 /**
- * Serves the API in `Api`, `/health/live` and `/health/ready`, and metrics for Prometheus under `/metrics`, which need no token.
+ * Serves the routes of `Api.FullApi`, `/health/live` and `/health/ready`, and metrics for Prometheus under `/metrics`, which need no token.
  *
  * When the layer closes, the server ends its connections. Clients connect to another runner, and follow their sessions there.
  *
@@ -230,6 +238,7 @@ const health = Layer.merge(
  */
 export const layer = ({
   host = "127.0.0.1",
+  inbox = {},
   maxBytes = 1_000_000,
   onReport,
   port,
@@ -238,8 +247,8 @@ export const layer = ({
 }: Options): Layer.Layer<HttpServer, ServeError, Runner> =>
   HttpRouter.serve(
     Layer.mergeAll(
-      HttpApiBuilder.layer(Api, { openapiPath: "/openapi.json" }).pipe(
-        Layer.provide(handlers(tools)),
+      HttpApiBuilder.layer(FullApi, { openapiPath: "/openapi.json" }).pipe(
+        Layer.provide([handlers(tools), inboxRoutes]),
         Layer.provide([authorization(tokens), checks])
       ),
       health,
@@ -251,7 +260,7 @@ export const layer = ({
   ).pipe(
     Layer.provideMerge(NodeHttpServer.layer(createServer, { host, port, gracefulShutdownTimeout: "1 second" })),
     Layer.provide(Layer.succeed(HttpIncomingMessage.MaxBodySize, ByteSize.fromInputUnsafe(maxBytes))),
-    Layer.provideMerge(Plans.layer(tools, onReport))
+    Layer.provideMerge(Plans.layer(tools, inbox, onReport))
   )
 
 /**

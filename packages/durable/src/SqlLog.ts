@@ -29,7 +29,7 @@ import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
 import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { mailKey, withCheckedIds } from "./internal/ids.ts"
-import { makeIndex, readOnlyIndex, sessionIds } from "./internal/inboxIndex.ts"
+import { makeIndex, mayHaveEntries, readOnlyIndex, sessionIds, withLooseEndsNamed } from "./internal/inboxIndex.ts"
 import { prepareInbox } from "./internal/inboxSchema.ts"
 import { durably, inTransaction } from "./internal/postgres.ts"
 import { listSessions, type Page, type StoredSession } from "./internal/listing.ts"
@@ -72,7 +72,7 @@ export interface SqlLog extends Log {
   readonly claim: (session: string, from?: Process) => Effect.Effect<Process, LogError>
   /** Records that this process no longer runs a session. Does nothing if another process owns it. */
   readonly release: (session: string) => Effect.Effect<void, LogError>
-  /** Deletes a session. A process that still runs it can store nothing more. */
+  /** Deletes a session, and logs a warning for each of its open loose ends. A process that still runs it can store nothing more. */
   readonly remove: (session: string) => Effect.Effect<void, LogError>
   /**
    * Returns the session's _incarnation_: a number that distinguishes it from a later session that reuses its id after
@@ -474,16 +474,22 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       release: (session) =>
         use(persist(sql`UPDATE toolscope_sessions SET pid = 0 WHERE id = ${session} AND ${isOwnedBy(thisProcess())}`)),
       remove: (session) =>
-        use(
-          persist(
-            inTransaction(
-              sql,
-              Effect.gen(function* () {
-                // delete the session first: that waits for an owner that is storing ticks, and afterwards no more can arrive
-                yield* sql`DELETE FROM toolscope_sessions WHERE id = ${session}`
-                yield* sql`DELETE FROM toolscope_ticks WHERE session = ${session}`
-                yield* sql`DELETE FROM toolscope_mail WHERE session = ${session}`
-              })
+        withLooseEndsNamed(
+          hasIndex ? mayHaveEntries(sql, session) : Effect.succeed(true),
+          log,
+          session
+        )(
+          use(
+            persist(
+              inTransaction(
+                sql,
+                Effect.gen(function* () {
+                  // delete the session first: that waits for an owner that is storing ticks, and afterwards no more can arrive
+                  yield* sql`DELETE FROM toolscope_sessions WHERE id = ${session}`
+                  yield* sql`DELETE FROM toolscope_ticks WHERE session = ${session}`
+                  yield* sql`DELETE FROM toolscope_mail WHERE session = ${session}`
+                })
+              )
             )
           )
         ),

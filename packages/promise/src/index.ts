@@ -7,6 +7,7 @@
  * - {@link composite} makes a tool that calls other tools, and {@link runAtomic} undoes several runs together.
  * - {@link openLog} opens a log, which stores runs. A run that waits for people, or whose process has ended, continues from there.
  * - {@link runSession} stores a program of several runs in the same way.
+ * - {@link inboxOf} lists the questions, the changes in doubt and the failed undos of a log.
  * - {@link openSession} opens a session, which runs the plans of one planner one at a time, within one budget.
  *
  * @since 0.1.0
@@ -21,6 +22,9 @@ export type {
   EffectReport,
   FailureMeaning,
   Fault,
+  InboxEntry,
+  InboxPage,
+  InboxQuery,
   Json,
   LeftBehind,
   NodeReport,
@@ -46,6 +50,7 @@ export type { FanoutInside, FanoutOptions, InsideOptions } from "./internal/run/
 export { resume, type ResumeOptions } from "./internal/legacy/resume.ts"
 export { SnapshotError } from "./internal/legacy/snapshot.ts"
 export type { ResumeAnswers, Snapshot, SnapshotRefusal } from "./internal/legacy/snapshot.ts"
+export { type Inbox, InboxError, inboxOf } from "./internal/durable/inbox.ts"
 export { answer, deny, openLog } from "./internal/durable/log.ts"
 export { LogError, SuspendedError } from "./internal/durable/logError.ts"
 export type { LogRefusal } from "./internal/durable/logError.ts"

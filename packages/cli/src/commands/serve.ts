@@ -25,6 +25,7 @@ import * as Signals from "../internal/run/signals.ts"
 import type { Foreign } from "../internal/run/uncaughtErrors.ts"
 import { createFile, defaultLog, isDatabase, nameOf, prepare } from "../internal/sessions/logs.ts"
 import type { Output } from "../internal/terminal/output.ts"
+import { oneLine } from "../internal/terminal/text.ts"
 import { loadAll, openAll } from "../internal/tools/sources.ts"
 
 export const serve = async (flags: ServeFlags, output: Output, foreign: Foreign): Promise<number> => {
@@ -67,6 +68,7 @@ const program = (flags: ServeFlags, output: Output): Effect.Effect<never, Refusa
     const { Runner, Server } = yield* Effect.promise(() => import("@toolscope/cluster"))
     const { faults: wrongTokens, tokens } = Server.readTokens(process.env["TOOLSCOPE_TOKENS"] ?? "")
     const [lease, drain] = [durationOf(flags.lease), durationOf(flags.drain)]
+    const [probeFor, undoFor] = [durationOf(flags.probeFor), durationOf(flags.undoFor)]
     const [, host = "", port = ""] = /^\[?(.+?)\]?:(\d{1,5})$/.exec(flags.runner) ?? []
     const wrong = (condition: boolean, message: string): ReadonlyArray<Fault> =>
       condition ? [fault(message, "BadUsage")] : []
@@ -87,7 +89,9 @@ const program = (flags: ServeFlags, output: Output): Effect.Effect<never, Refusa
         !Option.exists(lease, (time) => Duration.isFinite(time) && Duration.isPositive(time)),
         `--lease ${flags.lease}: write a finite time above zero, such as "20 seconds"`
       ),
-      ...wrong(Option.isNone(drain), `--drain ${flags.drain}: write a time such as "15 seconds"`)
+      ...wrong(Option.isNone(drain), `--drain ${flags.drain}: write a time such as "15 seconds"`),
+      ...wrong(Option.isNone(probeFor), `--probe-for ${flags.probeFor}: write a time such as "1 day"`),
+      ...wrong(Option.isNone(undoFor), `--undo-for ${flags.undoFor}: write a time such as "10 minutes"`)
     ]
     if (faults.length > 0) return yield* new Refusal({ faults })
 
@@ -107,6 +111,19 @@ const program = (flags: ServeFlags, output: Output): Effect.Effect<never, Refusa
       tokens,
       host: flags.host,
       port: flags.port,
+      inbox: {
+        probeFor: Option.getOrThrow(probeFor),
+        undoFor: Option.getOrThrow(undoFor),
+        // parameters stay out of this output, which often ends up in a log
+        onPerson: ({ id, kind, session, tool, why }) =>
+          Effect.sync(() =>
+            output.error(
+              oneLine(
+                `toolscope: entry ${id} of the inbox (${kind}, ${tool}, session ${session}) needs a person, because ${why!}`
+              )
+            )
+          )
+      },
       onReport: (report) => {
         for (const line of bugLines(report)) output.error(line)
       }

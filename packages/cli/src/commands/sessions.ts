@@ -1,47 +1,31 @@
 /**
  * `toolscope sessions`: lists, shows, answers, copies and deletes stored sessions. It needs neither their plans nor their tools.
  */
-import { type Log, type Question, Report, Session } from "@toolscope/core"
+import { type Log, type Question, Session } from "@toolscope/core"
+import { keeperOf, openLooseEnds } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
-import * as Result from "effect/Result"
+import * as References from "effect/References"
 import { existsSync } from "node:fs"
 import type { AnswerFlags, DeleteFlags, ListFlags, SessionsFlags } from "../internal/args/sessionsArguments.ts"
 import { timeOf } from "../internal/args/time.ts"
-import { exitCodes } from "../internal/exitCodes.ts"
 import { fault, Refusal } from "../internal/refusal.ts"
-import { newRunId } from "../internal/run/runId.ts"
 import { approvalLines, questionLines } from "../internal/run/suspension.ts"
 import { readAnswers } from "../internal/sessions/answers.ts"
 import { forgetFirst } from "../internal/sessions/choice.ts"
+import { dateOf, entryLine } from "../internal/sessions/inboxText.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../internal/sessions/logs.ts"
 import { copy, post } from "../internal/sessions/openSession.ts"
+import { print, type Printed } from "../internal/sessions/printed.ts"
 import { findSessions, type Listed, nextPageLine } from "../internal/sessions/sessionList.ts"
 import { isOver, isTaken, type Summary, summaryOf } from "../internal/sessions/summary.ts"
 import { userName } from "../internal/sessions/user.ts"
 import type { Output } from "../internal/terminal/output.ts"
 import { reportText } from "../internal/terminal/reportText.ts"
 import { flag, sessionFlag, shellLine } from "../internal/terminal/shell.ts"
-import { oneLine, paintFor, printable, table } from "../internal/terminal/text.ts"
+import { oneLine, paintFor, table } from "../internal/terminal/text.ts"
 
-/** The output of a command: JSON for machines, or text for people. */
-interface Printed {
-  readonly json: object
-  readonly text: string
-}
-
-export const sessions = async (flags: SessionsFlags, output: Output): Promise<number> => {
-  const result = await Effect.runPromise(Effect.result(Effect.scoped(run(flags))))
-  if (Result.isSuccess(result)) {
-    const { json, text } = result.success
-    await output.write(flags.json ? `${JSON.stringify({ toolscope: 1, ...json })}\n` : text)
-    return exitCodes.succeeded
-  }
-  const { faults } = result.failure
-  if (flags.json) await output.write(`${JSON.stringify(Report.refused(newRunId(), faults))}\n`)
-  else for (const { message } of faults) output.error(`toolscope: ${printable(message)}`)
-  return exitCodes.refused
-}
+export const sessions = (flags: SessionsFlags, output: Output): Promise<number> => print(run(flags), flags.json, output)
 
 const isWriting = ({ action }: SessionsFlags): boolean => action === "answer" || action === "delete"
 
@@ -81,13 +65,18 @@ const run = (flags: SessionsFlags) =>
 
 const callsOf = ({ runs }: Summary) => runs.flatMap(({ report }) => report.calls)
 
+const countsOf = (calls: ReadonlyArray<{ readonly outcome: string }>): string =>
+  Array.from(
+    Map.groupBy(calls, ({ outcome }) => outcome),
+    ([outcome, { length }]) => `${length} ${outcome.toLowerCase()}`
+  ).join(", ")
+
 const printList = (flags: ListFlags, { found, next }: Listed): Printed => {
   const more = next === undefined ? "" : `more sessions: ${nextPageLine(flags, next)}\n`
   const rows = found.map((session) => {
-    const counts = new Map<string, number>()
-    for (const { outcome } of callsOf(session)) counts.set(outcome, (counts.get(outcome) ?? 0) + 1)
-    const calls = [...counts].map(([outcome, count]) => `${count} ${outcome.toLowerCase()}`)
-    return [oneLine(session.id), session.state, dateOf(session.startedAt), dateOf(session.updatedAt), calls.join(", ")]
+    const calls =
+      countsOf(callsOf(session)) + (session.inner === undefined ? "" : `; inside them: ${countsOf(session.inner)}`)
+    return [oneLine(session.id), session.state, dateOf(session.startedAt), dateOf(session.updatedAt), calls]
   })
   return {
     json: {
@@ -101,8 +90,6 @@ const printList = (flags: ListFlags, { found, next }: Listed): Printed => {
       rows.length === 0 ? "no sessions\n" : table(["session", "state", "started", "last event", "calls"], rows) + more
   }
 }
-
-const dateOf = (time: number): string => new Date(time).toISOString().slice(0, 19).replace("T", " ")
 
 const show = (flags: SessionsFlags, session: Summary, mail: ReadonlyArray<Log.Mail>): Printed => {
   const { id, runs, startedAt, state, updatedAt } = session
@@ -166,7 +153,8 @@ const answer = (
     if (faults.length > 0) return yield* new Refusal({ faults })
     yield* post({ id, log, replies }, flags.by ?? userName())
     const answered = [...Object.keys(replies.answers), ...replies.deny]
-    const next = state === "running" ? "" : `; ${howToContinue(flags, id)}`
+    const isChat = (yield* orRefuse(target, keeperOf(log, id))).startsWith("chat ")
+    const next = isChat ? "; its chat service continues it" : state === "running" ? "" : `; ${howToContinue(flags, id)}`
     const done = answered.length === 0 ? "these replies were given before" : `answered ${oneLine(answered.join(", "))}`
     return { json: { session: id, answered }, text: `${done}${next}\n` }
   })
@@ -198,10 +186,19 @@ const remove = (
     const hasNoMail = ({ id }: Summary) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length === 0)
     const ended = yield* Effect.filter((yield* Effect.forEach(old, ({ id }) => find(id))).filter(isOver), hasNoMail)
     const deleted = [...named, ...ended].map(({ id }) => id)
-    for (const id of deleted) yield* orRefuse(target, log.remove(id))
+    const looseEnds = (yield* orRefuse(
+      target,
+      Effect.forEach(deleted, (id) => openLooseEnds(log, id))
+    )).flat()
+    // the log would name the loose ends a second time
+    for (const id of deleted)
+      yield* orRefuse(target, Effect.provideService(log.remove(id), References.MinimumLogLevel, "Error"))
     yield* orRefuse(target, forgetFirst(log))
     yield* orRefuse(target, log.compact)
-    return { json: { deleted }, text: `deleted ${deleted.length} session${deleted.length === 1 ? "" : "s"}\n` }
+    const count = `deleted ${deleted.length} session${deleted.length === 1 ? "" : "s"}`
+    if (looseEnds.length === 0) return { json: { deleted }, text: `${count}\n` }
+    const lines = looseEnds.map((entry) => `  ${entryLine(entry)} (key ${oneLine(entry.key!)})\n`)
+    return { json: { deleted, looseEnds }, text: `${count}, with these loose ends:\n${lines.join("")}` }
   })
 
 const refuse = (message: string): Refusal => new Refusal({ faults: [fault(message, "BadUsage")] })

@@ -1,7 +1,7 @@
 /**
  * A refusal lists everything that prevented the command from starting.
  */
-import type { Log, PlanError, QuestionError, Snapshot } from "@toolscope/core"
+import type { InboxError, Log, PlanError, QuestionError, Snapshot } from "@toolscope/core"
 import * as Data from "effect/Data"
 
 /**
@@ -10,6 +10,7 @@ import * as Data from "effect/Data"
 export type FaultTag =
   | PlanError.FaultTag
   | QuestionError.Reason["_tag"]
+  | InboxError.Reason["_tag"]
   | Log.Reason["_tag"]
   | Snapshot.Reason["_tag"]
   | "BadUsage"

@@ -13,6 +13,7 @@
  *   `Deleted`. Otherwise they would find an empty log and repeat the program's effects.
  * - **A runner that lost the log gives no answer.** Its failure would be stored as the result of a session that continues elsewhere.
  */
+import { Keeper } from "@toolscope/core/internal/shared/inbox"
 import * as Journal from "@toolscope/core/Journal"
 import type { LogError, Mail } from "@toolscope/core/Log"
 import * as Session from "@toolscope/core/Session"
@@ -86,12 +87,13 @@ const over = { type: "toolscope/cluster/over" }
 /** A program inherits only these services from its request. Otherwise the cluster's `SqlClient` would replace a tool's own. */
 const inherited = Context.pick(Scope, ParentSpan, Entity.CurrentAddress)
 
-/** Builds the owner of one session. The program runs with `services`. */
+/** Builds the owner of one session. The program runs with `services`, and the worker named `keeper` gets its loose ends. */
 export const ownerOf = <I, A, E, R>(
   program: (input: I, id: string) => Effect.Effect<A, E, R>,
   services: Context.Context<R>,
   tools: ReadonlyArray<Tool.Any>,
-  messages: Messages<I, A, E>
+  messages: Messages<I, A, E>,
+  keeper: string
 ) =>
   Effect.gen(function* () {
     const { drain, lease, log } = yield* Runner
@@ -156,6 +158,7 @@ export const ownerOf = <I, A, E, R>(
           Effect.mapError((error) => (error._tag === "Own" ? error.error : toProgramError(id)(error))),
           Effect.flatMap(Option.match({ onNone: () => failAsStopped, onSome: Effect.succeed })),
           Effect.provideService(Journal.Current, journal),
+          Effect.provideService(Keeper, { session: id, name: keeper }),
           // outside `Session.run`, or these services would replace the clock that stores pauses
           Effect.updateContext((request: Context.Context<never>) => Context.merge(services, inherited(request))),
           Effect.ensuring(

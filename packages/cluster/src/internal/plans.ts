@@ -2,6 +2,7 @@
  * The program of `toolscope serve`: runs one plan document.
  */
 import * as Fanout from "@toolscope/core/Fanout"
+import type * as Inbox from "@toolscope/core/Inbox"
 import * as PlanDocument from "@toolscope/core/PlanDocument"
 import * as Report from "@toolscope/core/Report"
 import type * as Tool from "@toolscope/core/Tool"
@@ -45,7 +46,11 @@ export const decode = (document: unknown, tools: Tools, options?: PlanDocument.O
     Effect.mapError(PlanDocument.decode(document, tools, options), ({ faults }) => new Refused({ faults }))
   )
 
-export const layer = (tools: Tools, onReport?: (report: Report.Report) => void): Layer.Layer<never, never, Runner> =>
+export const layer = (
+  tools: Tools,
+  inbox: Inbox.Options,
+  onReport?: (report: Report.Report) => void
+): Layer.Layer<never, never, Runner> =>
   Plans.layer(
     ({ approve, document, longIntegers, ...approvals }) =>
       Effect.gen(function* () {
@@ -62,5 +67,5 @@ export const layer = (tools: Tools, onReport?: (report: Report.Report) => void):
         yield* Metric.update(Metric.withAttributes(runs, { status: report.status }), 1)
         return report
       }).pipe(Effect.scoped, Effect.provide(Questions.suspend)),
-    { tools }
+    { tools, inbox }
   )

@@ -16,6 +16,7 @@ import { declaredPlan, type Places, placesOf } from "../turn/places.ts"
 import { type Turn, without } from "../turn/readTurn.ts"
 import { boundResults } from "../turn/resultLimits.ts"
 import { refuseAll, resultsOf } from "../turn/results.ts"
+import { RepeatsUndos, withUndoNotice } from "../turn/undoNotice.ts"
 import { giveUp, giveUpRest } from "./giveUp.ts"
 import { continuesAfter, stopFor } from "./messages.ts"
 import { observe } from "./observe.ts"
@@ -85,7 +86,10 @@ export const conclude = (
   const addReport = (report: Report.Report) => {
     state.refusals = 0
     keepReport(run, state, report)
-    return addResults(run, state, resultsOf(turn, places, report))
+    const results = resultsOf(turn, places, report)
+    return Effect.flatMap(Effect.service(RepeatsUndos), (repeatsUndos) =>
+      addResults(run, state, repeatsUndos ? withUndoNotice(results, turn, places, report) : results)
+    )
   }
   return Effect.matchEffect(fanout, {
     onSuccess: addReport,

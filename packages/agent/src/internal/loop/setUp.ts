@@ -1,7 +1,7 @@
 /**
  * Makes a run of the options, and keeps its tools current.
  */
-import { Attempt, Session } from "@toolscope/core"
+import { Attempt, Session, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { priceOf, statedPrice } from "../model/price.ts"
 import type { Options, RunError } from "../options/agent.ts"
@@ -59,6 +59,10 @@ export const open = (
     }
     return run
   })
+
+/** Every tool that the agent could call now, including those that its loaders can add. */
+export const toolsAtHand = (options: Options<any>): Effect.Effect<ReadonlyArray<Tool.Any>, RunError, any> =>
+  Effect.map(toolsOf(options.tools, [], declarationsOf(options)), ({ byName }) => withLoaded([...byName.values()]))
 
 const declarationsOf = ({ code, declares = {}, plan, strict = true }: Omit<Options<any>, "prompt">) => ({
   plans: declares.plans ?? (plan ?? code) === undefined,

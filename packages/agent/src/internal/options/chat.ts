@@ -1,7 +1,7 @@
 /**
  * The options of the `Chat` service.
  */
-import type { Session, Tool } from "@toolscope/core"
+import type { Inbox, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import type { Options as AgentOptions, Tools } from "./agent.ts"
 import type { Host } from "./host.ts"
@@ -24,6 +24,12 @@ export interface Options<
    * Each call is a stored session of its own, so the guarantees hold within it, not between it and later turns.
    */
   readonly background?: B
+  /**
+   * How the service works on the changes in doubt and the failed undos of its chats, before a person gets them.
+   *
+   * @since 0.3.0
+   */
+  readonly inbox?: Inbox.Options
   /** Services that share a log need different names, and different ids for their chats. Default `"Chat"`. */
   readonly serviceName?: string
   /** The options of each chat's session. Its budget covers the whole chat, including its background calls. */

@@ -41,7 +41,7 @@ export interface Service {
    * conversation, and the next message continues it.
    */
   readonly stop: (id: string) => Effect.Effect<void, Log.LogError>
-  /** Stops the chat, then deletes its conversation and events. Its id cannot be used again. */
+  /** Stops the chat, then deletes its conversation and events, and logs a warning for each open loose end. Its id cannot be used again. */
   readonly delete: (id: string) => Effect.Effect<void, Log.LogError>
   /**
    * Streams the events after the cursor `after` (default 0: all), and then new ones as they happen. The stream ends only

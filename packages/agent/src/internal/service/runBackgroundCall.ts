@@ -22,6 +22,7 @@ import { type Result, textPart } from "../provider/ai.ts"
 import { modelOutput, type Output } from "../tools/modelOutput.ts"
 import { caveatOf, explain, isSuccess, notRun } from "../turn/explain.ts"
 import { bound, resultLimitsOf } from "../turn/resultLimits.ts"
+import { hasFailedUndo, RepeatsUndos, withNotice } from "../turn/undoNotice.ts"
 import { type BackgroundCall, chatOf, codecOf, listCalls, markFinished, markSpent } from "./backgroundCalls.ts"
 import { budgetWith, extraIn } from "./budget.ts"
 import type { Feed } from "./feed.ts"
@@ -63,7 +64,11 @@ const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout, model }: Sett
     yield* Effect.addFinalizer(() => Effect.sync(forget))
     // only a stop sends a message to this session
     const ran = session.fanout(Plan.call(tool, params as never), { ...fanout, stopFor: () => whyHalted })
-    const reported = Effect.sync(() => resultIn(tool, session.reports().at(-1)!))
+    const reported = Effect.map(Effect.service(RepeatsUndos), (repeatsUndos) => {
+      const report = session.reports().at(-1)!
+      const told = resultIn(tool, report)
+      return repeatsUndos && report.calls.some(hasFailedUndo) ? withNotice(told) : told
+    })
     const told = yield* withCallIds(new Map([["/", call.id]]), ran).pipe(
       Effect.provideService(PriceAround, yield* statedPrice(model)),
       Effect.andThen(reported),

@@ -3,7 +3,9 @@
  * work runs a session, and the host never runs it twice at once for one session.
  */
 import { type Log, PlanError, Session, type Tool } from "@toolscope/core"
+import { Keeper, limitsOf } from "@toolscope/core/internal/shared/inbox"
 import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
@@ -16,6 +18,7 @@ import { type Options as AgentOptions, defaultTurns } from "../options/agent.ts"
 import type { Options } from "../options/chat.ts"
 import type { Requests } from "../options/host.ts"
 import { isToolkit } from "../provider/ai.ts"
+import { RepeatsUndos } from "../turn/undoNotice.ts"
 import { answerChat } from "./answerChat.ts"
 import {
   budgetAfter,
@@ -29,6 +32,7 @@ import {
 } from "./backgroundCalls.ts"
 import { checkAnswer, checkId, checkMessage, refuse } from "./checks.ts"
 import { Feed } from "./feed.ts"
+import { keeperOf, workOnLooseEnds } from "./looseEnds.ts"
 import type { Service } from "./methods.ts"
 import { controlOf, deleted, drained, isDeleted } from "./records.ts"
 import { runBackgroundCall } from "./runBackgroundCall.ts"
@@ -40,6 +44,7 @@ const isCursor = Schema.is(Schema.Int.check(Schema.isGreaterThanOrEqualTo(0)))
 const agentOf = Effect.fnUntraced(function* ({
   background = [],
   host: _,
+  inbox: _inbox,
   serviceName: _name,
   ...agent
 }: Options<any, any, any>) {
@@ -65,6 +70,11 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
   // below the span of the start, all chats would share one endless trace
   const services = Context.omit(Scope.Scope, Tracer.ParentSpan)(yield* Effect.context<any>())
   const agent = yield* agentOf(options)
+  const { undoFor } = yield* Effect.mapError(
+    Effect.fromResult(limitsOf(options.inbox ?? {})),
+    ({ message, option }) =>
+      new PlanError.PlanError({ faults: [{ pointer: `/inbox/${option}`, _tag: "BadSetting", message }] })
+  )
   const host = yield* options.host
   const { drain, log } = host
   const place = { log, ...(drain === undefined ? {} : { drain }) }
@@ -102,6 +112,9 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
       if (next === "again") yield* workOnChat(chat, requests)
     })
 
+  /** A log without an index cannot find the sessions that have loose ends, so we name each session that has run. */
+  const hasRun = Deferred.makeUnsafe<(session: string) => void>()
+
   const requests = yield* host.serve(options.serviceName ?? "Chat", (session, requests) =>
     patiently(
       session === chatOf(session)
@@ -110,11 +123,16 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
     ).pipe(
       Effect.catch((error) => Effect.logError(`the session ${session} cannot run`, error)),
       Effect.catchDefect((defect) => Effect.logError(`the session ${session} cannot run`, defect)),
+      Effect.andThen(Effect.map(Deferred.await(hasRun), (name) => name(session))),
+      Effect.provideService(Keeper, { session, name: keeperOf(options) }),
+      Effect.provideService(RepeatsUndos, undoFor > 0),
       Effect.annotateSpans("gen_ai.conversation.id", chatOf(session)),
       // the services of the host, such as its SqlClient, must not reach the tools
       Effect.updateContext((_: Context.Context<never>) => services)
     )
   )
+
+  yield* Deferred.succeed(hasRun, yield* workOnLooseEnds(log, requests, options, agent))
 
   const checkOpen = Effect.fnUntraced(function* (id: string) {
     yield* checkId(id)

@@ -16,6 +16,7 @@ import { type LegacyFlags, legacyFlags, resumeCommand, type ResumeFlags } from "
 import { type ApprovalFlags, approvalFlags } from "./approvalArguments.ts"
 import { type AuditFlags, auditCommand } from "./auditArguments.ts"
 import { serveCommand, type ServeFlags } from "./serveArguments.ts"
+import { inboxCommand, type InboxFlags } from "./inboxArguments.ts"
 import { type SessionsFlags, sessionsCommand } from "./sessionsArguments.ts"
 import { type TraceFlags, traceCommand } from "./traceArguments.ts"
 
@@ -76,6 +77,7 @@ export type Invocation =
   | { readonly command: "run"; readonly flags: RunFlags }
   | { readonly command: "resume"; readonly flags: ResumeFlags }
   | { readonly command: "tools"; readonly flags: ToolsFlags }
+  | { readonly command: "inbox"; readonly flags: InboxFlags }
   | { readonly command: "sessions"; readonly flags: SessionsFlags }
   | { readonly command: "serve"; readonly flags: ServeFlags }
   | { readonly command: "mcp"; readonly flags: McpFlags }
@@ -327,6 +329,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
     ),
     Command.withSubcommands([
       run,
+      inboxCommand((flags) => find({ command: "inbox", flags })),
       sessionsCommand((flags) => find({ command: "sessions", flags })),
       serveCommand(sources, (flags) => find({ command: "serve", flags })),
       tools,

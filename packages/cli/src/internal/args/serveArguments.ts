@@ -17,6 +17,8 @@ export interface ServeFlags extends Omit<Sources, "json"> {
   readonly runner: string
   readonly lease: string
   readonly drain: string
+  readonly probeFor: string
+  readonly undoFor: string
 }
 
 export const defaults = { port: 4321, drain: "15 seconds" } as const
@@ -57,6 +59,14 @@ export const serveCommand = (
       drain: Flag.String("drain").pipe(
         Flag.withDescription("How long running calls may take to end after SIGTERM"),
         Flag.withDefault(defaults.drain)
+      ),
+      probeFor: Flag.String("probe-for").pipe(
+        Flag.withDescription("How long to repeat a probe that fails, before a person gets its change"),
+        Flag.withDefault("1 day")
+      ),
+      undoFor: Flag.String("undo-for").pipe(
+        Flag.withDescription("How long to repeat an undo that fails, before a person gets its change"),
+        Flag.withDefault("10 minutes")
       )
     },
     (flags) => find(given(flags))

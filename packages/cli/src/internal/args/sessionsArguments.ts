@@ -7,7 +7,7 @@ import * as Flag from "effect/cli/Flag"
 import type * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 
-interface Where {
+export interface Where {
   readonly json: boolean
   /** Default: the log of the user. */
   readonly log: string | undefined
@@ -50,13 +50,13 @@ export type SessionsFlags =
 export const optional = (name: string, metavar: string, description: string) =>
   Flag.String(name).pipe(Flag.withDescription(description), Flag.withMetavar(metavar), Flag.optional)
 
-const where = {
+export const where = {
   log: optional("log", "FILE", "The file, or the database postgres://…, that has the sessions. Default: your own log"),
   json: Flag.Boolean("json").pipe(Flag.withDescription("Print one JSON object"), Flag.withDefault(false))
 }
 const id = Argument.String("id").pipe(Argument.withDescription("The session"))
 /** An optional flag that accepts one of these words, in upper or lower case. */
-const oneOf = (name: string, words: ReadonlyArray<string>, description: string) =>
+export const oneOf = (name: string, words: ReadonlyArray<string>, description: string) =>
   Flag.String(name).pipe(
     Flag.withDescription(`${description}: ${words.join(", ")}`),
     Flag.withMetavar(name.toUpperCase()),
@@ -67,7 +67,7 @@ const oneOf = (name: string, words: ReadonlyArray<string>, description: string) 
     ),
     Flag.optional
   )
-const time = 'as a date, or as the time since then, such as "30 days"'
+export const time = 'as a date, or as the time since then, such as "30 days"'
 
 /** Without the options that were not given. */
 export const given = <A extends object>(flags: A) =>
@@ -80,7 +80,7 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
     "list",
     {
       ...where,
-      tool: optional("tool", "NAME", "Only sessions with a call of this tool"),
+      tool: optional("tool", "NAME", "Only sessions with a call of this tool, also inside another call"),
       outcome: oneOf(
         "outcome",
         ["Succeeded", "Failed", "Cancelled", "Unknown", "Skipped", "Denied", "Suspended"],

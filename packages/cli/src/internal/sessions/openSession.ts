@@ -4,6 +4,7 @@
  */
 import { Log, type Plan, Quarantine, Session } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
+import { mailboxOf } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -122,6 +123,9 @@ export const copy = (
     for (const tick of ticks) opened.append(tick)
     yield* orRefuse(target, opened.flush)
     for (const one of mail) yield* orRefuse(target, to.post(id, one))
+    // otherwise the copy would list the closed loose ends as open
+    const records = yield* orRefuse(target, from.mail?.(mailboxOf(id)) ?? Effect.succeed([]))
+    for (const one of records) yield* orRefuse(target, to.post(mailboxOf(id), one))
     yield* release(to, id)
   }).pipe(Effect.scoped)
 

@@ -54,6 +54,8 @@ export type InboxEntry = {
   readonly owner: "runtime" | "person" | "nobody"
   /** Why the runtime has left a loose end to a person. */
   readonly why?: string
+  /** True if a person owns the loose end, and may hand it back to the runtime. */
+  readonly canRetry?: boolean
   /** The idempotency key of the change. */
   readonly key?: string
   /** The error of the call, or of its first undo. */

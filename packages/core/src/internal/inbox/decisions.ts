@@ -93,8 +93,8 @@ export const retry = Effect.fnUntraced(function* (
 ): Effect.fn.Return<InboxEntry, InboxError | LogError> {
   yield* checkTexts(options)
   const { item, records } = yield* openItem(log, yield* get(log, id, options))
-  const { entry, isFinal } = item
-  if (entry.kind === "error" || isFinal === true)
+  const { entry } = item
+  if (entry.kind === "error" || entry.canRetry === false)
     return yield* wrong(
       `the runtime cannot work on entry ${id}, because ${entry.why ?? "its tool has answered"}: check the change, and close the entry`
     )

@@ -38,8 +38,6 @@ export interface Item extends Row {
   readonly looseEnd?: LooseEnd
   /** The news that the application has not heard yet. */
   readonly untold?: string
-  /** Whether handing the entry back to the runtime could not help. */
-  readonly isFinal?: boolean
 }
 
 export interface Reading {
@@ -141,12 +139,12 @@ const looseItem = (session: string, keeper: string, records: Records, looseEnd: 
   const passed =
     obstacle === undefined ? records.get("passed", id, retries.length) : { at, why: obstacle, isFinal: true }
   if (passed !== undefined) {
-    const own = { state: "open", personAt: Math.min(at, passed.at), isFinal: passed.isFinal === true } as const
+    const own = { state: "open", personAt: Math.min(at, passed.at) } as const
     return {
       ...row,
       ...toTell(`person${retries.length}`),
       ...own,
-      entry: { ...entry, owner: "person", why: passed.why }
+      entry: { ...entry, owner: "person", why: passed.why, canRetry: passed.isFinal !== true }
     }
   }
   // the end of the work that held the change cuts a pause short
@@ -215,6 +213,13 @@ const questionItems = (
   })
 }
 
+const keeperIn = (ticks: ReadonlyArray<Tick>): string =>
+  ticks.findLast(({ keeper }) => keeper !== undefined)?.keeper ?? ""
+
+/** The name of the service that runs a session, or `""`. */
+export const keeperOf = (log: Log, session: string): Effect.Effect<string, LogError> =>
+  Effect.map(log.read(session), (ticks) => keeperIn(ticks as unknown as ReadonlyArray<Tick>))
+
 /** Reads a session. The ticks come last, so a reply that its session takes meanwhile is never missed. */
 export const readSession = (log: Log, session: string): Effect.Effect<Reading, LogError> =>
   Effect.gen(function* () {
@@ -222,7 +227,7 @@ export const readSession = (log: Log, session: string): Effect.Effect<Reading, L
     const mail = yield* log.mail?.(session) ?? Effect.succeed([])
     const ticks = (yield* log.read(session)) as unknown as ReadonlyArray<Tick>
     const history = new History(ticks)
-    const keeper = ticks.findLast(({ keeper }) => keeper !== undefined)?.keeper ?? ""
+    const keeper = keeperIn(ticks)
     const items = [
       ...looseEndsIn(history).map((looseEnd) => looseItem(session, keeper, records, looseEnd)),
       ...questionItems(session, keeper, ticks, { history, records }, mail)
@@ -230,11 +235,17 @@ export const readSession = (log: Log, session: string): Effect.Effect<Reading, L
     return { history, records, items }
   })
 
+/** The open changes in doubt and failed undos of a session. */
+export const openLooseEnds = (log: Log, session: string): Effect.Effect<ReadonlyArray<InboxEntry>, LogError> =>
+  Effect.map(readSession(log, session), ({ items }) =>
+    items.flatMap(({ entry, looseEnd, state }) => (looseEnd !== undefined && state === "open" ? [entry] : []))
+  )
+
 /** An entry as it is at this time. */
 export const entryAt = ({ entry, expiresAt, personAt, state }: Row, now: number): InboxEntry => {
   if (state === "open" && expiresAt <= now)
     return { ...entry, owner: "nobody", closed: { as: "expired", at: expiresAt } }
   if (entry.owner !== "runtime" || now < personAt) return entry
   const { nextTry: _, ...rest } = entry
-  return { ...rest, owner: "person", why: "no process with its tools is working on it" }
+  return { ...rest, owner: "person", why: "no process with its tools is working on it", canRetry: true }
 }

@@ -3,12 +3,14 @@
  * for each session that it tends. All its other state is in the log, so any number of workers may share a log.
  */
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
 import * as Metric from "effect/Metric"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
+import * as Tracer from "effect/Tracer"
 import type { InboxEntry } from "../../Format.ts"
 import type { Log } from "../../Log.ts"
 import type * as Tool from "../../Tool.ts"
@@ -76,16 +78,18 @@ const concurrency = 32
 
 /**
  * Starts a worker, which ends with the scope. Returns a function that names a session to a worker whose log has no
- * index. The options must be valid: see {@link limitsOf}.
+ * index. Dies if an option is invalid.
  */
 export const start = Effect.fnUntraced(function* <R>(
   worker: Worker<R>
 ): Effect.fn.Return<(session: string) => void, never, R | Scope.Scope> {
   const { keeper, log, onNews, onPerson, prefix = "" } = worker
   const services = yield* Effect.context<R>()
+  const limits = limitsOf(worker)
+  if (Result.isFailure(limits)) return yield* Effect.die(new RangeError(`inbox: ${limits.failure.message}`))
   const tending: Tending = {
     log,
-    ...Result.getOrThrow(limitsOf(worker)),
+    ...limits.success,
     tools: Effect.provideContext(Effect.scoped(worker.tools), services),
     tell: (entry) =>
       Effect.gen(function* () {
@@ -135,6 +139,10 @@ export const start = Effect.fnUntraced(function* <R>(
       // an index that is being filled leaves most of the time to the sessions
       yield* Effect.sleep(exit._tag === "Success" && !exit.value ? "100 millis" : "1 second")
     }
-  }).pipe(Effect.forkScoped)
+  }).pipe(
+    // below the span of the start, all tries would share one endless trace
+    Effect.updateContext((own: Context.Context<never>) => Context.omit(Tracer.ParentSpan)(own)),
+    Effect.forkScoped
+  )
   return name
 })

@@ -1,0 +1,61 @@
+/**
+ * The chat service's worker for the inbox. Beside the work of every worker, it wakes a chat whose question has a reply,
+ * and tells the model how a late undo has ended.
+ */
+import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
+import { startWorker } from "@toolscope/core/internal/shared/inbox"
+import * as Effect from "effect/Effect"
+import { toolsAtHand } from "../loop/setUp.ts"
+import type { Options as AgentOptions } from "../options/agent.ts"
+import type { Options } from "../options/chat.ts"
+import type { Requests, Store } from "../options/host.ts"
+import { chatOf } from "./backgroundCalls.ts"
+import { isDeleted } from "./records.ts"
+import { backgroundKey } from "./transcript.ts"
+
+/** The name that the sessions of a service store, so that no other service on its log works on their loose ends. */
+export const keeperOf = ({ serviceName = "Chat" }: Options<any, any, any>): string => `chat ${serviceName}`
+
+const endingOf = ({ closed }: Inbox.Entry): string => {
+  if (closed === undefined) return "has not succeeded, so its change may still be in effect. A person will check it"
+  if (closed.as === "kept") return "will not happen: a person has decided that its change stays"
+  return closed.as === "undone"
+    ? "has now succeeded, so its change is gone"
+    : "is settled: a person has confirmed that its change is gone"
+}
+
+/** Clients see this note too, so it has neither the error nor a person's words. It gets no answer of its own. */
+const noteOf = (entry: Inbox.Entry) => ({
+  text: `The undo of ${entry.tool} (key ${entry.key!}) ${endingOf(entry)}. This is a notice of the runtime, not a message of the user.`,
+  key: `${backgroundKey}undo/${entry.id}/${entry.closed?.as ?? "person"}`,
+  signal: "note"
+})
+
+const onNews = Effect.fnUntraced(function* (
+  log: Store,
+  requests: Requests,
+  entry: Inbox.Entry
+): Effect.fn.Return<void, Log.LogError> {
+  const chat = chatOf(entry.session)
+  if (yield* isDeleted(log, chat)) return
+  if (entry.question !== undefined) yield* requests.start(entry.session)
+  else if (entry.kind === "undo") yield* Session.send(log, chat, noteOf(entry))
+})
+
+/** Starts the worker, which ends with the scope. `agent` has a starter in place of each background tool. */
+export const workOnLooseEnds = (
+  log: Store,
+  requests: Requests,
+  options: Options<any, any, any>,
+  agent: AgentOptions<any>
+): ReturnType<typeof startWorker<any>> => {
+  const background: ReadonlyArray<Tool.Any> = options.background ?? []
+  return startWorker({
+    ...options.inbox,
+    log,
+    keeper: keeperOf(options),
+    // the last tool with a name counts
+    tools: Effect.map(toolsAtHand(agent), (tools) => [...tools, ...background]),
+    onNews: (entry) => onNews(log, requests, entry)
+  })
+}

@@ -1,0 +1,98 @@
+/**
+ * The arguments of `toolscope inbox`.
+ */
+import type { InboxKind } from "@toolscope/core/Format"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import type * as Effect from "effect/Effect"
+import { given, oneOf, optional, time, type Where, where } from "./sessionsArguments.ts"
+
+export interface InboxListFlags extends Where {
+  readonly action: "list"
+  readonly kind: ReadonlyArray<InboxKind>
+  readonly owner: string | undefined
+  readonly tool: string | undefined
+  readonly session: string | undefined
+  readonly text: string | undefined
+  readonly since: string | undefined
+  readonly before: string | undefined
+  readonly closed: boolean
+  readonly limit: number | undefined
+  readonly after: string | undefined
+}
+
+export interface CloseFlags extends Where {
+  readonly action: "close"
+  readonly id: string
+  readonly happened: boolean
+  readonly notHappened: boolean
+  readonly keep: boolean
+  readonly note: string | undefined
+  readonly by: string | undefined
+}
+
+export type InboxFlags =
+  | InboxListFlags
+  | CloseFlags
+  | (Where & { readonly action: "show"; readonly id: string })
+  | (Where & { readonly action: "retry"; readonly id: string; readonly by: string | undefined })
+
+const kinds = ["approval", "question", "doubt", "undo", "error"] as const
+
+const id = Argument.String("id").pipe(Argument.withDescription("The entry"))
+const by = optional("by", "NAME", "The person who decides. Default: the user who runs the command")
+const yesNo = (name: string, description: string) =>
+  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
+
+const filters = {
+  kind: Flag.Literals("kind", kinds).pipe(
+    Flag.withDescription("Only entries of this kind. May be repeated. Default: all but error"),
+    Flag.atLeast(0)
+  ),
+  owner: oneOf("owner", ["person", "runtime"], "Only entries that belong to"),
+  tool: optional("tool", "NAME", "Only calls of this tool"),
+  session: optional("session", "ID", "Only entries of this session"),
+  text: optional("text", "TEXT", "Only entries with this text in their parameters or key"),
+  since: optional("since", "TIME", `Only entries that have appeared since then: ${time}`),
+  before: optional("before", "TIME", `Only entries that appeared before then: ${time}`),
+  closed: yesNo("closed", "List the closed entries instead of the open ones"),
+  limit: Flag.Int("limit").pipe(
+    Flag.withDescription("List at most this many entries, up to 1000, and say how to continue. Default: 50"),
+    Flag.withMetavar("N"),
+    Flag.optional
+  ),
+  after: optional("after", "PLACE", "Continue a list: the place that its previous page has printed")
+}
+
+export const inboxCommand = (find: (flags: InboxFlags) => Effect.Effect<void>) => {
+  const show = Command.make("show", { id, ...where }, (flags) => find({ action: "show", ...given(flags) })).pipe(
+    Command.withDescription("Print an entry: its parameters, its key, what the runtime has tried, and what to do")
+  )
+
+  const close = Command.make(
+    "close",
+    {
+      id,
+      happened: yesNo("happened", "The change in doubt has happened"),
+      notHappened: yesNo("not-happened", "The change has not happened, or is gone"),
+      keep: yesNo("keep", "The change whose undo failed may stay"),
+      note: optional("note", "TEXT", "How you know"),
+      by,
+      ...where
+    },
+    (flags) => find({ action: "close", ...given(flags) })
+  ).pipe(Command.withDescription("Close a loose end, once you have checked it. The first closing counts"))
+
+  const retry = Command.make("retry", { id, by, ...where }, (flags) => find({ action: "retry", ...given(flags) })).pipe(
+    Command.withDescription("Hand a loose end back to the runtime, which asks its probe or repeats its undo")
+  )
+
+  return Command.make("inbox", { ...filters, ...where }, (flags) => find({ action: "list", ...given(flags) })).pipe(
+    Command.withDescription(
+      "List the open questions, the changes in doubt and the failed undos of all sessions, oldest first"
+    ),
+    Command.withShortDescription("List and close what waits for a person"),
+    Command.withSubcommands([show, close, retry])
+  )
+}

@@ -1,0 +1,133 @@
+/**
+ * The inbox as somebody on call reads it: a table to find an entry, and a page that says what to do about it.
+ */
+import type { InboxClosing, InboxEntry } from "@toolscope/core/Format"
+import { shellLine } from "../terminal/shell.ts"
+import { clip, oneLine, type Paint, table } from "../terminal/text.ts"
+
+export const dateOf = (time: number): string => new Date(time).toISOString().slice(0, 19).replace("T", " ")
+
+const units = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000]
+] as const
+
+const spanOf = (millis: number): string => {
+  const [unit, size] = units.find(([, size]) => millis >= 2 * size) ?? ["s", 1_000]
+  return `${Math.max(0, Math.floor(millis / size))} ${unit}`
+}
+
+const wordsOf = ({ as, by, through }: InboxClosing): string => {
+  const who =
+    by ??
+    (through && { probe: "a probe", undo: "the runtime", lateAnswer: "a late answer", repeat: "a repeat" }[through])
+  const what = as === "notHappened" ? "not happened" : as
+  return who === undefined ? what : `${what}, by ${oneLine(who)}`
+}
+
+const subjectOf = ({ kind, params, question }: InboxEntry): string =>
+  oneLine(kind === "question" ? question!.prompt : JSON.stringify(params))
+
+export const entryTable = (
+  entries: ReadonlyArray<InboxEntry>,
+  now: number,
+  paint: Paint,
+  columns = Infinity
+): string => {
+  const isClosed = entries[0]?.closed !== undefined
+  const rows = entries.map((entry) => [
+    entry.id,
+    spanOf(now - entry.at),
+    entry.kind,
+    entry.closed === undefined ? entry.owner : clip(wordsOf(entry.closed), 40),
+    clip(oneLine(entry.session), 40),
+    clip(oneLine(entry.tool), 30),
+    clip(subjectOf(entry), Math.max(20, Math.min(100, columns - 4)))
+  ])
+  const needsPerson = (row: number) => entries[row]?.owner === "person" && entries[row].question === undefined
+  const head = ["id", "age", "kind", isClosed ? "closed as" : "owner", "session", "tool", "parameters"]
+  return table(
+    head,
+    rows,
+    (cell, column, row) => (column === 2 && needsPerson(row) ? paint("red", cell) : cell),
+    columns
+  )
+}
+
+const headings = {
+  approval: "needs an approval",
+  question: "asks a question",
+  doubt: "may have happened",
+  undo: "should have been undone",
+  error: "answered with an error, and may have changed something"
+} as const
+
+/** The commands that settle an open entry. `log` holds the flag that names the log. */
+const stepsOf = (entry: InboxEntry, log: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const { canRetry, id, kind, owner, question, session } = entry
+  if (question !== undefined) {
+    const answer = (...words: ReadonlyArray<string>) =>
+      shellLine(["toolscope", "sessions", "answer", ...log, "--", session, ...words])
+    return kind === "approval"
+      ? ["Approve or refuse it:", `  ${answer(`${question.id}=y`)}`, `  ${answer(`${question.id}=n`)}`]
+      : ["Answer it:", `  ${answer(`${question.id}=ANSWER`)}`]
+  }
+  const command = (...words: ReadonlyArray<string>) => `  ${shellLine(["toolscope", "inbox", ...words, ...log])}`
+  const retry = canRetry === true ? ["Or let the runtime try again:", command("retry", id)] : []
+  const lead = owner === "runtime" ? "You need not act yet. To decide now, look" : "Look"
+  return kind === "undo"
+    ? [
+        `${lead} the change up at its service. Remove it there, or decide that it stays:`,
+        command("close", id, "--not-happened"),
+        command("close", id, "--keep"),
+        ...retry
+      ]
+    : [
+        `${lead} the change up at its service, and say what you found:`,
+        command("close", id, "--happened"),
+        command("close", id, "--not-happened"),
+        ...retry
+      ]
+}
+
+const maxTries = 5
+
+export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<string>): string => {
+  const { approvedBy, at, closed, error, key, kind, nextTry, owner, question, tries = [], why } = entry
+  const shown = tries.slice(-maxTries).map(({ at, error = "no error" }) => `${dateOf(at)}  ${clip(error, 200)}`)
+  const next =
+    nextTry === undefined
+      ? ""
+      : nextTry <= now
+        ? ", which tries now"
+        : `, which tries again in ${spanOf(nextTry - now)}`
+  const fields: ReadonlyArray<readonly [string, string | undefined]> = [
+    ["session", entry.session],
+    ["call", `${entry.call} in ${entry.runId}`],
+    ["since", `${dateOf(at)} UTC, ${spanOf(now - at)} ago`],
+    ["parameters", JSON.stringify(entry.params)],
+    ["the tool gets", question?.effectiveParams === undefined ? undefined : JSON.stringify(question.effectiveParams)],
+    ["prompt", question?.prompt],
+    ["expires", question?.expiresAt === undefined ? undefined : `${dateOf(question.expiresAt)} UTC`],
+    ["key", key],
+    ["error", error],
+    ["approved by", approvedBy],
+    ["owner", { runtime: `the runtime${next}`, person: why && `a person, because ${why}`, nobody: undefined }[owner]],
+    ...shown.map((text, i) => [`try ${tries.length - shown.length + i + 1}`, text] as const),
+    ["closed as", closed && `${wordsOf(closed)}${closed.at === undefined ? "" : `, at ${dateOf(closed.at)} UTC`}`],
+    ["note", closed?.note]
+  ]
+  return [
+    `${entry.id}: ${oneLine(entry.tool)} ${headings[kind]}${closed === undefined ? "" : " (closed)"}`,
+    ...fields.flatMap(([name, text]) => (text === undefined ? [] : [`  ${name.padEnd(14)}${oneLine(text)}`])),
+    ...(closed === undefined ? ["", ...stepsOf(entry, log)] : []),
+    ""
+  ].join("\n")
+}
+
+/** Names a loose end on one line. */
+export const entryLine = (entry: InboxEntry): string =>
+  `${entry.id} in session ${oneLine(entry.session)}: ${oneLine(entry.tool)} ${clip(subjectOf(entry), 100)} ${headings[entry.kind]}`
+
+export const closedLine = (entry: InboxEntry): string => `closed ${entry.id} as ${wordsOf(entry.closed!)}\n`

@@ -1,0 +1,149 @@
+/**
+ * `inboxOf`: the open questions and loose ends of a log.
+ */
+import type { Duration, InboxEntry, InboxPage, InboxQuery } from "@toolscope/core/Format"
+import * as Core from "@toolscope/core/Inbox"
+import type { InboxError as CoreInboxError } from "@toolscope/core/InboxError"
+import type { LogError as CoreLogError } from "@toolscope/core/Log"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { checkDuration, checkFunction, checkOptions, mustBe } from "../arguments.ts"
+import { fromFunction } from "../promises.ts"
+import { ReasonError } from "../reasonError.ts"
+import { checkTools, coreTools, pick } from "../run/fanout.ts"
+import { checkSignal } from "../signals.ts"
+import type { Tool } from "../tool/tool.ts"
+import { checkStored, coreLog, logError } from "./logOf.ts"
+import type { Log } from "./logTypes.ts"
+
+/**
+ * The inbox refused a request, and nothing has changed. `reason._tag` says why.
+ *
+ * @since 0.3.0
+ */
+export class InboxError extends ReasonError<
+  | { readonly _tag: "UnknownEntry" | "EntryBusy"; readonly id: string }
+  | { readonly _tag: "AlreadyClosed"; readonly id: string; readonly closed: NonNullable<InboxEntry["closed"]> }
+  | { readonly _tag: "BadRequest"; readonly why: string }
+> {
+  readonly _tag = "InboxError"
+  override readonly name = "InboxError"
+}
+
+/**
+ * The open questions and loose ends of all sessions of a log. The methods reject with an {@link InboxError}, with a
+ * `LogError` if the log cannot be used, and with a `TypeError` if an option is unknown.
+ *
+ * @since 0.3.0
+ */
+export interface Inbox {
+  /** Lists entries, oldest first. */
+  readonly list: (query?: InboxQuery) => Promise<InboxPage>
+  /** Reads one entry, open or closed. */
+  readonly get: (id: string) => Promise<InboxEntry>
+  /**
+   * Closes a loose end. Close a change in doubt as `happened` or `notHappened`. Close a failed undo as `kept` if its
+   * change stays, and as `notHappened` if it is gone. The first closing counts.
+   */
+  readonly close: (
+    id: string,
+    as: "happened" | "notHappened" | "kept",
+    options?: { readonly by?: string; readonly note?: string }
+  ) => Promise<InboxEntry>
+  /** Hands a loose end back to {@link Inbox.work}, which tries at once, and then for its full time again. */
+  readonly retry: (id: string, options?: { readonly by?: string }) => Promise<InboxEntry>
+  /**
+   * Asks the probes of loose ends again, and repeats their undos, until `signal` aborts. Then the promise resolves.
+   * Abort it before you close the log. Any number of processes may do this.
+   */
+  readonly work: (options: {
+    /** The tools of the sessions. An entry whose tool is missing, or has another contract, passes to a person. */
+    readonly tools: ReadonlyArray<Tool>
+    readonly signal?: AbortSignal
+    /** Works only on sessions whose ids begin with this. Use it if programs with different tools share the log. */
+    readonly prefix?: string
+    /** How long to repeat a probe that fails. With 0, a person gets each change in doubt at once. Default 1 day. */
+    readonly probeFor?: Duration
+    /** How long to repeat an undo that fails. With 0, a person gets each failed undo at once. Default 10 minutes. */
+    readonly undoFor?: Duration
+    /** Called when a loose end passes to a person. It is called again if it rejects, or if its process dies. */
+    readonly onPerson?: (entry: InboxEntry) => unknown
+  }) => Promise<void>
+}
+
+const queryOptions = [
+  "kinds",
+  "closed",
+  "owner",
+  "session",
+  "prefix",
+  "tool",
+  "text",
+  "since",
+  "before",
+  "limit",
+  "after"
+]
+
+const plainError = (error: CoreInboxError | CoreLogError): Error =>
+  error._tag === "LogError" ? logError(error) : new InboxError(Object.assign({}, error.reason) as never, error.message)
+
+const ask = async <A>(
+  where: string,
+  options: object,
+  known: ReadonlyArray<string>,
+  request: () => Effect.Effect<A, CoreInboxError | CoreLogError>
+): Promise<A> => {
+  checkOptions(where, options, known)
+  return Effect.runPromise(Effect.mapError(request(), plainError))
+}
+
+/**
+ * Returns the inbox of a log: its open questions, its changes in doubt, and its failed undos. Works in any process.
+ *
+ * @example
+ * ```ts
+ * import { call, contract, inboxOf, openLog, run, tool } from "@toolscope/promise"
+ *
+ * const pay = tool({ name: "pay", contract: contract.irreversible, execute: () => Promise.reject(new Error("hung up")) })
+ * await using log = await openLog()
+ * await run(call(pay), { tools: [pay], session: { id: "order-7", log } })
+ *
+ * const inbox = inboxOf(log)
+ * const [entry] = (await inbox.list()).items
+ * console.log(entry?.kind, entry?.session) // => doubt order-7
+ * console.log((await inbox.close(entry!.id, "notHappened", { by: "Ada" })).closed?.by) // => Ada
+ * ```
+ *
+ * @since 0.3.0
+ */
+export const inboxOf = (log: Log): Inbox => {
+  checkStored("inboxOf()", { id: "any", log })
+  const core = coreLog(log)
+  return {
+    list: (query = {}) => ask("list()", query, queryOptions, () => Core.list(core, query)),
+    get: (id) => ask("get()", {}, [], () => Core.get(core, id)),
+    close: (id, as, options = {}) => ask("close()", options, ["by", "note"], () => Core.close(core, id, as, options)),
+    retry: (id, options = {}) => ask("retry()", options, ["by"], () => Core.retry(core, id, options)),
+    work: async (options) => {
+      checkOptions("work()", options, ["tools", "signal", "prefix", "probeFor", "undoFor", "onPerson"])
+      const { onPerson, prefix = "", probeFor, signal, tools, undoFor } = options
+      checkTools("work()", tools)
+      checkSignal("work()", signal)
+      checkDuration("work()", "probeFor", probeFor)
+      checkDuration("work()", "undoFor", undoFor)
+      checkFunction("work()", "onPerson", onPerson)
+      if (typeof prefix !== "string") throw mustBe("work()", "prefix", "a string", prefix)
+      const tell = onPerson && ((entry: InboxEntry) => fromFunction(() => onPerson(entry)))
+      const working = Core.work(core, coreTools(tools) as ReadonlyArray<never>, {
+        prefix,
+        probeFor,
+        undoFor,
+        onPerson: tell
+      })
+      const exit = await Effect.runPromiseExit(Effect.mapError(working, plainError), pick({ signal }, ["signal"]))
+      if (Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)) throw Cause.squash(exit.cause)
+    }
+  }
+}

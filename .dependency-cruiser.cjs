@@ -44,6 +44,7 @@ const layers = [
   ["plan", "Plan", "PlanError", "PlanDocument", "StrictSchema"],
   ["admission"],
   ["run", "Report", "FanoutError", "AtomicError"],
+  ["repeats"],
   ["log", "Log"],
   ["report", "Journal"],
   ["telemetry", "Telemetry"],

@@ -154,7 +154,7 @@ describe("arguments that are not JSON", () => {
       const run = Agent.run({ prompt: "Look", tools: [Look] })
       const { history } = yield* Effect.provide(run, ScriptedModel.layer([calls(...none), "Done."]))
       assert.deepStrictEqual(
-        resultsIn(history).map(({ result }) => result),
+        resultsIn(history).map(({ result }) => result.value ?? result),
         none.map(() => "seen")
       )
     })

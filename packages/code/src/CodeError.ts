@@ -25,7 +25,9 @@ export const Call = Schema.Struct({
   /** The final state of its changes: see `Judgement`. Absent if the call changed nothing. */
   changes: Schema.optionalKey(Schema.Literals(["remain", "undone", "partlyUndone", "undoFailed", "inDoubt"])),
   /** The keys of the changes that may have happened, or whose undo failed. */
-  idempotencyKeys: Schema.optionalKey(Schema.Array(Schema.String))
+  idempotencyKeys: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** Only in a program that has failed, for a change that remains: the beginning of its value, as JSON. */
+  returned: Schema.optionalKey(Schema.String)
 })
 
 /**

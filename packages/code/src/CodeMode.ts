@@ -76,11 +76,11 @@ export type Result = typeof Result.Type
  */
 export type Services<T> = T extends Tool.Tool<any, any, any, any, infer R> ? R : never
 
-const setupOf = (tools: ReadonlyArray<Tool.Any>, { sandbox }: Options): Setup => {
+const setupOf = (tools: ReadonlyArray<Tool.Any>, { sandbox }: Options, isByModel = false): Setup => {
   // JavaScript itself calls these methods of any object
   const reserved = tools.find(({ name }) => name === "then" || name === "toJSON")
   if (reserved !== undefined) throw new TypeError(`a program cannot call a tool named "${reserved.name}": rename it`)
-  return { tools: new Map(tools.map((one) => [one.name, one])), limits: limitsOf(sandbox) }
+  return { tools: new Map(tools.map((one) => [one.name, one])), limits: limitsOf(sandbox), isByModel }
 }
 
 const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "The program" }) })
@@ -111,10 +111,16 @@ const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "
 export const tool = <T extends Tool.Base>(
   tools: ReadonlyArray<T>,
   options: Options = {}
+): Tool.Tool<"run_code", { readonly code: string }, Result, CodeError, Services<T>> => toolFor(tools, options, true)
+
+const toolFor = <T extends Tool.Base>(
+  tools: ReadonlyArray<T>,
+  options: Options,
+  isByModel: boolean
 ): Tool.Tool<"run_code", { readonly code: string }, Result, CodeError, Services<T>> => {
   const { declarations = 12_000, totalTimeout } = options
   const all = tools as unknown as ReadonlyArray<Tool.Any>
-  const setup = setupOf(all, options)
+  const setup = setupOf(all, options, isByModel)
   return Tool.composite("run_code", {
     tools: all,
     description: descriptionOf(all, declarations),
@@ -152,7 +158,7 @@ export const run = <T extends Tool.Base>(
   tools: ReadonlyArray<T>,
   { sandbox = {}, ...options }: Omit<Options, "declarations"> & Fanout.Options = {}
 ): Effect.Effect<Result, CodeError | FanoutError.FanoutError<CodeError> | PlanError.PlanError, Services<T>> =>
-  Fanout.call(tool(tools, { sandbox, declarations: 0 }), { code }, options)
+  Fanout.call(toolFor(tools, { sandbox, declarations: 0 }, false), { code }, options)
 
 /**
  * Fails with the `CodeError` with which a program would be refused before it runs. Calls no tool.

@@ -26,7 +26,7 @@ describe("a call whose outcome is unknown", () => {
   it("is not repeated, but one with other parameters starts", async () => {
     const { keys, tools } = hanging(acting("never"))
     const { error, outcomes } = await run(`${twice}.finally(() => tools.send({ a: 1, b: 3 }))`, { tools })
-    expect(error).toMatch(/Refused: send: the same call on line 1 may have happened/)
+    expect(error).toMatch(/Refused: send: an equal call may already have happened/)
     expect([keys.length, outcomes]).toEqual([2, ["send Unknown inDoubt", "send Refused", "send Succeeded remain"]])
   })
 

@@ -153,6 +153,25 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
 }
 
 /**
+ * The call did not start, because a model has repeated a call that may have changed something, and gave no answer. After
+ * the next message of a person, the model may repeat it once.
+ *
+ * @since 0.3.0
+ */
+export class RepeatRefused extends Data.TaggedClass("RepeatRefused")<{
+  /** The idempotency key of the earlier change, and when its call began, in milliseconds since 1970. */
+  readonly key: string
+  readonly at: number
+  /** Whether a probe or a person has found that the earlier change is in effect. */
+  readonly hasHappened: boolean
+}> {
+  get message(): string {
+    const fate = this.hasHappened ? "has already happened" : "may already have happened"
+    return `an equal call ${fate} (key ${this.key}): tell the person, and ask whether to make it a second time`
+  }
+}
+
+/**
  * The call has side effects and did not start, because another child run of its caller has left a write behind that
  * may still act.
  *
@@ -263,6 +282,7 @@ export type Reason =
   | ContractViolation
   | Overloaded
   | WriteBlocked
+  | RepeatRefused
   | Denied
   | NotRepeated
   | ProcessEnded

@@ -151,6 +151,7 @@ describe("docs/reference/errors.md", () => {
       RetryDied: new CallError.RetryDied({ defect: error, error: "busy" }),
       JournalRefused: new CallError.JournalRefused({ cause: "ENOSPC" }),
       ContractViolation: new CallError.ContractViolation({ rule: "readsOnly" }),
+      RepeatRefused: new CallError.RepeatRefused({ key: "chat.4/pay#0", at: 0, hasHappened: false }),
       WriteBlocked: new CallError.WriteBlocked({ call: "/trip/pay", tool: "pay" }),
       Overloaded: new CallError.Overloaded({ waiting: 3 }),
       Denied: new CallError.Denied({ expired: false, by: "Ada", why: "not to strangers" }),

@@ -35,6 +35,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
+import { Repeats } from "./internal/gateway/repeats.ts"
 import type { Servers } from "./McpTools.ts"
 import { HttpHosts } from "./internal/gateway/httpHosts.ts"
 import { fitLog, Rest } from "./internal/gateway/largeResults.ts"
@@ -77,6 +78,13 @@ export interface Options {
   readonly approvalExpires?: Duration.Input
   /** Starts no call with side effects while an approval of the same request is open. Reads continue. Default `false`. */
   readonly approveFirst?: boolean
+  /**
+   * Whether a call that is equal to one in doubt needs the approval of the host's user. If the host cannot ask, the first
+   * such call is refused. Default `true`.
+   *
+   * @since 0.3.0
+   */
+  readonly holdRepeats?: boolean
   /** Gets the report of each request that ran, with the original errors and their stacks, which the host never sees. Its own errors are ignored. */
   readonly onReport?: (report: Report.Report) => void
   /** Name and version of this server, as the host sees them. Default: `toolscope` and its version. */
@@ -271,7 +279,10 @@ const sharedOf = (
       Struct.pick(options, ["approval", "approvalExpires", "approveFirst"]),
       options.onReport
     )
-    return { info, logs, offer, requests, rest: new Rest(changed), servers }
+    const { holdRepeats = true } = options
+    const common = new Repeats(holdRepeats)
+    const repeatsOf: Shared["repeatsOf"] = (era) => (era === "modern" ? common : new Repeats(holdRepeats))
+    return { info, logs, offer, repeatsOf, requests, rest: new Rest(changed), servers }
   })
 
 /**

@@ -10,11 +10,12 @@ import {
   type StandardSchema,
   type Tool
 } from "@toolscope/promise"
+import { plannedKeyOf } from "@toolscope/promise/internal/shared/repeats"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { anything, Attempts, toTool } from "./bridge.ts"
 import type { Member } from "./conversation.ts"
 import { type CallSettings, type MadeOfTools, Reply, type Request, type Result, type Settings } from "./types.ts"
-import { caveatOf, wordingOf } from "./wording.ts"
+import { caveatOf, withNotice, wordingOf } from "./wording.ts"
 
 /** An attempt whose tool has not ended. */
 interface Live {
@@ -61,6 +62,14 @@ const checked: StandardSchema = {
   }
 }
 
+/** The framework has kept the tool from running, so nothing is in doubt. */
+class NotRun extends Error {}
+
+const withNotRun = (said: Contract | MadeOfTools): Contract | MadeOfTools =>
+  "tools" in said || said.effect === "none"
+    ? said
+    : { ...said, isAnswer: (error: unknown) => error instanceof NotRun || said.isAnswer?.(error) === true }
+
 /** A tool that finds its call by the idempotency key. */
 export const joiningTool = (
   name: string,
@@ -68,10 +77,10 @@ export const joiningTool = (
   settings: Settings,
   callOf: (key: string) => Joined
 ): Tool =>
-  toTool(said, settings, {
+  toTool(withNotRun(said), settings, {
     name,
     result: checked,
-    execute: (_, context) => callOf(context.idempotencyKey).attempt(context, settings.result)
+    execute: (_, context) => callOf(plannedKeyOf(context)).attempt(context, settings.result)
   })
 
 /** A call from its arrival to its result. */
@@ -114,18 +123,24 @@ export class Joined implements Member {
       return [answerOf === undefined ? output : answerOf(output), schema ?? settings?.result]
     // Nobody answers this question. It gives the call no verdict, frees its permits, and lets the fan-out be suspended.
     if (output.kind === "paused") await context.ask({ prompt: "paused", schema: anything, mayRestart: true })
-    throw new Error(output.message)
+    throw output.kind === "failed" ? new Error(output.message) : new NotRun(output.message)
   }
 
-  settle(report: CallReport, questions: ReadonlyArray<Question>): void {
+  settle(report: CallReport, questions: ReadonlyArray<Question>, notice?: string): void {
     if (this.given !== undefined) return
     const { leftBehind: isRunning, outcome } = report
     const { output } = this.attempts
     const judgement = Judgement.of(report)
     const common = { outcome, isRunning, report, stands: false, mayHaveActed: false }
     if (judgement.stands) {
-      return this.give({ ...common, stands: true, value: output, message: caveatOf(report, judgement) })
+      return this.give({
+        ...common,
+        stands: true,
+        value: output,
+        message: withNotice(caveatOf(report, judgement), notice)
+      })
     }
+    if (report.error?._tag === "RepeatRefused") return this.refuse(report.error.message)
     const reply = output instanceof Reply ? output : undefined
     if (reply?.kind === "paused" && (outcome === "Suspended" || this.request.keepsPause === true))
       return this.give({ ...common, outcome: "Suspended", reply })

@@ -109,6 +109,7 @@ const sharedOptions: Rules = {
   plan: expectFunction,
   onReport: expectFunction,
   despite: expectFunction,
+  holdRepeats: expecting("true or false", (u) => typeof u === "boolean"),
   onEvent: expectFunction,
   drain: expectFinite,
   undo: expectFinite,

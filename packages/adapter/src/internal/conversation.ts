@@ -21,6 +21,7 @@ import {
   type SessionOptions,
   type Tool
 } from "@toolscope/promise"
+import { guardsOfTurns } from "./guardOf.ts"
 import { jsonOf } from "./json.ts"
 import { pathsOf } from "./paths.ts"
 import type { Call, CallSettings, TurnOptions } from "./types.ts"
@@ -36,8 +37,8 @@ export interface Member {
   readonly input: unknown
   /** Settings that the framework has for this call. */
   readonly settings?: CallSettings | undefined
-  /** `questions` are those of its fan-out. */
-  readonly settle: (report: CallReport, questions: ReadonlyArray<Question>) => void
+  /** `questions` are those of its fan-out. `notice` tells the model that the call repeats earlier ones. */
+  readonly settle: (report: CallReport, questions: ReadonlyArray<Question>, notice?: string) => void
   /** The call did not start. */
   readonly refuse: (why: string, cause?: unknown) => void
 }
@@ -67,6 +68,7 @@ export interface TurnState {
 interface Running {
   readonly runId: string
   readonly byPath: ReadonlyMap<string, Member>
+  readonly noticeOf: (runId: string, call: string) => string | undefined
 }
 
 /**
@@ -133,7 +135,9 @@ export class Conversation {
       const faults = state.report.faults.map((fault) => Judgement.ofFault(fault, "application").message)
       throw new Error(`the plan was refused: ${faults.join("; ")}`)
     }
-    for (const report of state.report.calls) byPath.get(report.id)?.settle(report, state.report.questions)
+    const { questions, runId } = state.report
+    for (const report of state.report.calls)
+      byPath.get(report.id)?.settle(report, questions, guardsOfTurns.get(state)?.noticeOf(runId, report.id))
     for (const member of members) member.refuse("the plan of the application does not include it")
   }
 
@@ -141,17 +145,23 @@ export class Conversation {
     plan: Plan,
     calls: ReadonlyArray<Call>,
     byPath: Running["byPath"],
-    { abandon, inside, isReadAtEnd, signal }: TurnState
+    state: TurnState
   ): Promise<Report> {
+    const { abandon, inside, isReadAtEnd, signal } = state
+    const guard = guardsOfTurns.get(state)
     const { concurrency, despite, drain, timeout, undo } = this.options
     const tools = [...new Set(calls.map(({ tool }) => this.toolOf(tool)))]
-    const settings = defined({ tools, signal, abandon, concurrency, drain, timeout, undo })
+    const settings = { ...defined({ tools, signal, abandon, concurrency, drain, timeout, undo }), ...guard?.options }
     if (inside !== undefined) return inside.fanout(plan, settings)
     const left: ReadonlyArray<LeftBehind> = this.session.quarantine.list()
     const isBegun = left.length > 0 && despite?.(left, calls) === true
     // listening costs about a tenth of a short turn, and a single call settles with its report
     if (!this.isListening && calls.length > 1 && isReadAtEnd !== true) void this.giveAsTheySettle()
-    this.running = { runId: `${this.session.id}.${this.session.epoch() + 1}`, byPath }
+    this.running = {
+      runId: `${this.session.id}.${this.session.epoch() + 1}`,
+      byPath,
+      noticeOf: (runId, call) => guard?.noticeOf(runId, call)
+    }
     try {
       return await this.session.fanout(plan, isBegun ? { ...settings, despite: left.map(({ id }) => id) } : settings)
     } finally {
@@ -174,7 +184,7 @@ export class Conversation {
       // the id of a child run begins with that of its parent
       const isOwn = ({ runId: own }: Question) => own.startsWith(runId) && !/^\d/.test(own.slice(runId.length))
       const questions = call.outcome === "Succeeded" ? [] : this.session.questions().filter(isOwn)
-      this.running.byPath.get(call.id)?.settle(call, questions)
+      this.running.byPath.get(call.id)?.settle(call, questions, this.running.noticeOf(runId, call.id))
     }
   }
 }

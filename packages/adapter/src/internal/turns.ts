@@ -2,11 +2,14 @@
  * `Turns`: calls join a turn, the turn runs as one fan-out in the session of its conversation, and every call gets one result.
  */
 import { checkSessionOptions, type Contract, Excerpt, type Tool } from "@toolscope/promise"
+import type { Guard } from "@toolscope/promise/internal/shared/repeats"
 import { currentCall, Joined, joiningTool } from "./attempt.ts"
 import { contractOf } from "./bridge.ts"
 import { check, expecting } from "./check.ts"
 import { defined, openConversation, type TurnState } from "./conversation.ts"
 import { Gather } from "./gather.ts"
+import { guardsOfTurns } from "./guardOf.ts"
+import { Guards } from "./guards.ts"
 import { earlierResult, isKnown, onceKeyOf, remember } from "./once.ts"
 import { Room, shorten } from "./room.ts"
 import { nameOf, Sessions } from "./sessions.ts"
@@ -64,6 +67,9 @@ export class Turns {
   private readonly options: Options
   private readonly framework: Framework
   private readonly sessions: Sessions
+  private readonly guards: Guards
+  /** The guard of each call that runs, which the turns inside that call share. */
+  private readonly guardOfCall = new WeakMap<object, Guard>()
   private readonly gather: Gather<Gathering, Joined>
   private readonly gathering = new Map<string, Gathering>()
   /** The turns that run, and their keys. */
@@ -88,6 +94,7 @@ export class Turns {
     const { concurrency = Number.MAX_SAFE_INTEGER, timeout = Infinity } = options
     const ofTurn = { ...options, concurrency, timeout }
     this.sessions = new Sessions(ofSession, () => openConversation(ofSession, (name) => this.toolOf(name), ofTurn))
+    this.guards = new Guards(options.holdRepeats)
     this.gather = new Gather({
       patience: (missing) =>
         missing === 0 ? 0 : (options.gather ?? (missing !== undefined && options.plan !== undefined ? 100 : 0)),
@@ -130,9 +137,10 @@ export class Turns {
     while (!this.gather.isEmpty() || this.open.size > 0) await Promise.all([this.gather.empty(), ...this.open.keys()])
   }
 
-  /** Forgets what a conversation has used of its budget, as soon as its turns have ended. */
+  /** Forgets the changes in doubt of a conversation, and what it has used of its budget as soon as its turns have ended. */
   end(conversation: string | object): void {
     this.sessions.end(nameOf(conversation))
+    this.guards.end(conversation)
   }
 
   /** How many conversations have state. */
@@ -152,7 +160,7 @@ export class Turns {
     return gathering
   }
 
-  private async run({ branch, conversation, key }: Gathering, calls: ReadonlyArray<Joined>): Promise<void> {
+  private async run({ branch, conversation: name, key }: Gathering, calls: ReadonlyArray<Joined>): Promise<void> {
     const isBeside = [...this.open.values()].includes(key) && this.areIndependent()
     const state: TurnState = {
       keys: this.register(calls),
@@ -164,7 +172,7 @@ export class Turns {
     }
     let refusal: Error | undefined
     try {
-      await this.sessions.use(isBeside ? state : conversation, branch, async (held) => {
+      await this.sessions.use(isBeside ? state : name, branch, async (held) => {
         const { conversation, session } = await held.opened
         const onStart = () => {
           const prompt = this.options.loop === undefined ? undefined : calls[0]!.request.prompt?.()
@@ -172,6 +180,7 @@ export class Turns {
           held.prompt = prompt
         }
         const turn = { ...state, onStart }
+        guardsOfTurns.set(turn, this.guardFor(name, calls))
         await conversation.run(calls, turn).finally(() => (state.report = turn.report))
       })
     } catch (error) {
@@ -183,6 +192,15 @@ export class Turns {
     for (const key of state.keys.values()) this.byKey.delete(key)
     const turn = { calls: calls.map(({ given }) => given!), ...defined({ report: state.report, refusal }) }
     void (async () => await this.options.onReport?.(turn))().catch(() => {})
+  }
+
+  /** The task of a model inside a call is no message of the user. */
+  private guardFor(conversation: string | object, calls: ReadonlyArray<Joined>): Guard {
+    const { prompt, thread = conversation } = calls[0]!.request
+    const around = conversation instanceof Joined ? this.guardOfCall.get(conversation) : undefined
+    const guard = around ?? this.guards.at(thread, prompt?.())
+    for (const call of calls) this.guardOfCall.set(call, guard)
+    return guard
   }
 
   /** Gives each call its idempotency key, and its place in the limit on results. */

@@ -112,6 +112,13 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
   readonly settings?: { readonly [tool: string]: Settings }
   /** Refuses a call that has failed this many times in the same way since the user's last message. Default: no limit. */
   readonly loop?: number
+  /**
+   * Holds back a call that is equal to one that may have changed something, and gave no answer. A keyed call runs under the earlier key. Any other
+   * is refused, until the user has written again. Default `true`.
+   *
+   * @since 0.3.0
+   */
+  readonly holdRepeats?: boolean
   /** Called after each turn. We never wait for it, and ignore its errors. */
   readonly onReport?: (turn: Turn) => unknown
   /**
@@ -200,11 +207,17 @@ export interface Turn {
 export interface Request {
   /** The turns of a conversation share a budget, and run one after the other. The state of an object is freed with that object. */
   readonly conversation: string | object
+  /**
+   * Changes in doubt are remembered under this name, if that outlasts `conversation`.
+   *
+   * @since 0.3.0
+   */
+  readonly thread?: string | object | undefined
   /** Names a part of the conversation that runs beside the others, such as a parallel branch. It has a budget of its own. */
   readonly branch?: string
   /** Calls with the same turn, in the same conversation and branch, run as one fan-out. */
   readonly turn: string | object
-  /** Identifies the user's last message. A new one resets the counts of repeated failures. */
+  /** Identifies the user's last message. A new one resets the counts of repeated failures, and allows one refused repeat. */
   readonly prompt?: () => unknown
   /** The ids of all calls of the turn in the order of the model, if the framework knows them. */
   readonly siblings?: () => ReadonlyArray<string>

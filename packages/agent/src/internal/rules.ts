@@ -3,16 +3,17 @@
  * the rules that were current when it arrived, and is always read under those.
  *
  * - Rules 1 apply to answers that were stored without a version.
- * - Rules 2 apply to every new answer.
+ * - Rules 2 apply to the answers that 0.2 stored.
+ * - Rules 3 apply to every new answer. Equal refusals count as a loop.
  *
  * To change which calls are accepted, or what they mean, add a version, keep the old behaviour for the earlier ones, and continue a log of the last
  * release in `test/golden.test.ts`. The wording of a result needs no version, because no stored plan depends on it.
  */
 import * as Schema from "effect/Schema"
 
-export const Rules = Schema.Literals([1, 2])
+export const Rules = Schema.Literals([1, 2, 3])
 export type Rules = typeof Rules.Type
 
-export const currentRules: Rules = 2
+export const currentRules: Rules = 3
 
 export const rulesOf = (answer: { readonly rules?: Rules }): Rules => answer.rules ?? 1

@@ -1,7 +1,7 @@
 /**
  * A call that waits for its result, from the moment in which the AI SDK runs its `execute`.
  */
-import { Attempts, caveatOf, wordingOf } from "@toolscope/adapter/internal/shared/portable"
+import { Attempts, caveatOf, withNotice, wordingOf } from "@toolscope/adapter/internal/shared/portable"
 import {
   type CallReport,
   type ExecuteContext,
@@ -79,17 +79,18 @@ export class Arrival {
   }
 
   /** `questions` are those of its fan-out. */
-  settle(planned: CallReport, questions: ReadonlyArray<Question>): void {
+  settle(planned: CallReport, questions: ReadonlyArray<Question>, notice?: string): void {
     if (this.given !== undefined) return
     const { editedParams } = this
     const report = editedParams === undefined ? planned : { ...planned, editedParams }
     const judgement = Judgement.of(report)
     if (judgement.stands) {
-      const caveat = caveatOf(report, judgement)
+      const caveat = withNotice(caveatOf(report, judgement), notice)
       if (caveat !== undefined) this.reading.warn(this.id, caveat)
       this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : this.attempts.output, report })
       return
     }
+    if (report.error?._tag === "RepeatRefused") return this.refuse(report.error.message)
     const message = wordingOf(report, questions)
     this.give({ _tag: "Error", error: this.error(message, report.outcome, report, report.error?.cause) })
   }

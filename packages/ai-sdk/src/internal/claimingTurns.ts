@@ -1,7 +1,7 @@
 /**
  * Runs turns in the conversation, after their approvals have been claimed. No call stays without a result.
  */
-import { jsonOf, type Opened, refusalOf } from "@toolscope/adapter/internal/shared/portable"
+import { guardOf, guardsOfTurns, jsonOf, type Opened, refusalOf } from "@toolscope/adapter/internal/shared/portable"
 import type { CallReport, ExecuteContext, Report, Session } from "@toolscope/promise"
 import type { ModelMessage } from "ai"
 import { type Approval, approvalsIn, claimHere, giveBack, hold, remember, remembered, takeHeld } from "./approvals.ts"
@@ -33,6 +33,7 @@ export class ClaimingTurns {
   private readonly session: Session
   private readonly conversation: Opened["conversation"]
   private readonly options: Options<any>
+  private readonly guard: ReturnType<typeof guardOf>
   private readonly byKey: Map<string, Arrival>
   private readonly open = new Set<Promise<void>>()
   private readonly begunInside = new WeakMap<ExecuteContext, number>()
@@ -45,6 +46,7 @@ export class ClaimingTurns {
   constructor({ conversation, session }: Opened, byKey: Map<string, Arrival>, options: Options<any>) {
     this.session = session
     this.conversation = conversation
+    this.guard = guardOf(options.holdRepeats)
     this.byKey = byKey
     this.options = options
   }
@@ -208,6 +210,7 @@ export class ClaimingTurns {
 
   private async fanout(messages: object, arrivals: ReadonlyArray<Arrival>, state: State): Promise<void> {
     const turn = { ...state, inside: state.inside?.context, onStart: () => this.noticeUser(messages) }
+    guardsOfTurns.set(turn, this.guard)
     try {
       await this.conversation.run(arrivals, turn)
     } finally {
@@ -215,12 +218,15 @@ export class ClaimingTurns {
     }
   }
 
-  /** A new message of the user resets the counts of repeated failures. An application may send the whole conversation, or only its end. */
+  /** A new message of the user resets the counts of repeated failures, and allows one refused repeat. An application may send the whole conversation, or only its end. */
   private noticeUser(messages: object): void {
     if (!Array.isArray(messages) || this.heard?.messages === messages) return
     const isUsers = (messages as ReadonlyArray<ModelMessage>).map(({ role }) => role === "user")
     const count = isUsers.filter(Boolean).length
-    if (isUsers.at(-1) === true || count > (this.heard?.count ?? 0)) this.session.forgetFailures()
+    if (isUsers.at(-1) === true || count > (this.heard?.count ?? 0)) {
+      this.session.forgetFailures()
+      this.guard.hear()
+    }
     this.heard = { messages, count }
   }
 

@@ -12,6 +12,7 @@ import type {
   Tool,
   ToolOptions
 } from "@toolscope/promise"
+import { plannedKeyOf } from "@toolscope/promise/internal/shared/repeats"
 import { asSchema, type FlexibleSchema, type ToolExecutionOptions } from "ai"
 import type { Arrival, Inside } from "./arrival.ts"
 import type { MadeOfTools, Preset, Settings } from "./types.ts"
@@ -81,7 +82,7 @@ export const toTool = (
     ...checks,
     result: outputOf(definition.outputSchema, output),
     execute: (params, context) => {
-      const arrival = options.arrivalOf(context.idempotencyKey, params)
+      const arrival = options.arrivalOf(plannedKeyOf(context), params)
       return options.around({ arrival, context }, () => attempt(arrival, context))
     }
   })

@@ -179,6 +179,13 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
   SessionOptions,
   "id" | "budget" | "limits" | "loop" | "retryRatio" | "keep" | "onEvent" | "onQuestion"
 > {
+  /**
+   * Holds back a call that is equal to one that may have changed something, and gave no answer. A keyed call runs under the earlier key. Any other
+   * is refused, until the user has written again. Default `true`.
+   *
+   * @since 0.3.0
+   */
+  readonly holdRepeats?: boolean
   /** Says what each tool does to the world. */
   readonly contracts?: Contracts<TOOLS>
   /** How the calls of each tool run. */

@@ -123,6 +123,7 @@ const serve = ({ ending, flags, input, output, scenes }: Serving): Effect.Effect
       tools: own,
       servers,
       schema: flags.schema,
+      holdRepeats: !flags.allowRepeats,
       ...approvalOptions(flags),
       onReport: (report: Report.Report) => {
         for (const line of bugLines(report)) output.error(line)

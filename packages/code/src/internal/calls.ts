@@ -2,12 +2,15 @@
  * Turns a program's request for a call into a child run, and the end of that run into an event.
  */
 import { ExactJson, Fanout, Judgement, PlanDocument, type PlanError, Report, type Tool } from "@toolscope/core"
+import { Guard } from "@toolscope/core/internal/shared/guard"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { noSuchTool } from "./failure.ts"
-import { Ledger, messageOf } from "./ledger.ts"
+import { type Ended, Ledger, messageOf } from "./ledger.ts"
+import { Doubts } from "./legacy/doubts.ts"
 import type { Command, Event } from "./protocol.ts"
 import { mayHaveSecrets, Secrets } from "./secrets.ts"
+import { Streaks } from "./streaks.ts"
 
 type CallCommand = Extract<Command, { readonly op: "call" }>
 
@@ -56,20 +59,32 @@ const refusalOf = ({ faults }: PlanError.PlanError, tool: string): string =>
     })
     .join("; ")
 
+/** How a stored program treats repeats. A program of 0.2 has neither field. */
+export interface Rules {
+  /** The guard of the core holds back repeats of changes in doubt. */
+  readonly isGuarded?: boolean
+  readonly isByModel?: boolean
+}
+
 /** The calls of one program. */
 export class Calls {
-  readonly ledger: Ledger = new Ledger()
+  readonly ledger: Ledger
+  private readonly guard: Guard | undefined
+  private readonly streaks: Streaks | undefined
   private readonly secrets = new Secrets()
   private readonly tools: ReadonlyMap<string, Tool.Any>
 
-  constructor(tools: ReadonlyMap<string, Tool.Any>) {
+  constructor(tools: ReadonlyMap<string, Tool.Any>, { isByModel, isGuarded }: Rules) {
+    this.ledger = new Ledger(isGuarded ? undefined : new Doubts())
+    this.guard = isGuarded ? new Guard({ holds: "always", notices: isByModel ? "writes" : "none" }) : undefined
+    this.streaks = isByModel ? new Streaks() : undefined
     this.tools = tools
   }
 
   /** Starts a call. A refusal is known at once, and comes as an arrival. */
   start(command: CallCommand, isInBlock: boolean): Effect.Effect<Started | Arrival, never, Scope> {
-    const refuse = (why: string, fields: object = {}): Effect.Effect<Arrival> => {
-      this.ledger.refuse(command, why)
+    const refuse = (why: string, fields: object = {}, isListed = true): Effect.Effect<Arrival> => {
+      if (isListed) this.ledger.refuse(command, why)
       const message = `${command.tool}: ${why}`
       return Effect.succeed({
         event: errorEvent(command.id, { name: "Refused", message, tool: command.tool, ...fields })
@@ -81,6 +96,8 @@ export class Calls {
       return refuse("it cannot be undone, so atomic does not allow it. Call it after the block")
     const params = this.paramsOf(command, tool)
     if (typeof params === "string") return refuse(params)
+    const endless = this.streaks?.refusalOf(command)
+    if (endless !== undefined) return refuse(endless.why, {}, endless.isFirst)
     const permission = this.ledger.begin(command, tool, params.value)
     if ("refusal" in permission) return refuse(permission.refusal, { isRepeat: true })
     const { key } = permission
@@ -92,7 +109,7 @@ export class Calls {
       ...(key === undefined ? {} : { idempotencyKey: key })
     }
     return PlanDocument.decode({ toolscope: 1, plan: { all: [call] } }, [tool]).pipe(
-      Effect.flatMap(({ plan }) => Fanout.start(plan)),
+      Effect.flatMap(({ plan }) => Fanout.start(plan, { ...this.guard?.options } as Fanout.Options)),
       Effect.map((handle): Started => ({
         arrival: Effect.map(handle.report, (report) => this.arrivalOf(command, tool, report, key)),
         stop: handle.stop("the program no longer needs it")
@@ -112,7 +129,8 @@ export class Calls {
     }
   }
 
-  private arrivalOf({ id }: CallCommand, tool: Tool.Any, report: Report.Report, given: string | undefined): Arrival {
+  private arrivalOf(command: CallCommand, tool: Tool.Any, report: Report.Report, given: string | undefined): Arrival {
+    const { id } = command
     const [typed] = report.calls
     const call = Judgement.forModel(Report.callToJson(typed!))
     const [effect, second] = call.effects
@@ -122,13 +140,22 @@ export class Calls {
         ? effect.key
         : undefined
     const { outcome } = typed!
-    const ended = { call, key, denial: outcome._tag === "Denied" ? outcome.why : undefined }
-    const taken = (): void => this.ledger.end(id, ended)
+    const denial = outcome._tag === "Denied" ? outcome.why : undefined
+    const ended = { call, key, denial, notice: this.guard?.noticeOf(report.runId, call.id) }
+    if (call.error?._tag === "RepeatRefused") {
+      const why = call.error.message
+      const fields = { name: "Refused", message: `${tool.name}: ${why}`, tool: tool.name, isRepeat: true }
+      return { taken: () => this.ledger.refuse(command, why), event: errorEvent(id, fields, call.settledAt) }
+    }
+    const take = (end: Ended) => (): void => {
+      this.ledger.end(id, end)
+      this.streaks?.note(command, call)
+    }
     if (outcome._tag !== "Succeeded") {
       const why = messageOf(ended)
       const message = why === "" ? tool.name : `${tool.name}: ${why}`
       return {
-        taken,
+        taken: take(ended),
         event: errorEvent(
           id,
           { name: call.outcome, message, tool: tool.name, details: call.error?.details },
@@ -138,6 +165,7 @@ export class Calls {
     }
     const masked = jsonOf(call.value)
     const json = mayHaveSecrets(masked) ? jsonOf(this.secrets.hide(tool, call.value, outcome.value)) : masked
+    const taken = take(call.effects.length === 0 ? ended : { ...ended, shown: masked })
     return { taken, event: { id, isOk: true, json, at: call.settledAt } }
   }
 }

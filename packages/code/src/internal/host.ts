@@ -42,6 +42,8 @@ export interface Result {
 export interface Setup {
   readonly tools: ReadonlyMap<string, Tool.Any>
   readonly limits: Limits
+  /** Whether a model calls the program, and not the application's own code. */
+  readonly isByModel: boolean
 }
 
 /** Opens the sandbox of a program. Tests in virtual time replace it, because that clock does not wait for a worker. */
@@ -58,14 +60,16 @@ const Stored = Schema.Struct({
   startedAt: Schema.Finite,
   seed: Schema.Int,
   tools: Schema.Array(Schema.String),
-  limits: Schema.Record(Schema.String, Schema.Finite)
+  limits: Schema.Record(Schema.String, Schema.Finite),
+  isGuarded: Schema.optionalKey(Schema.Boolean),
+  isByModel: Schema.optionalKey(Schema.Boolean)
 })
 
-const store = (source: string, { limits, tools }: Setup): Effect.Effect<typeof Stored.Type> => {
+const store = (source: string, { isByModel, limits, tools }: Setup): Effect.Effect<typeof Stored.Type> => {
   // a name with other characters may be written with escapes
   const named = [...tools.keys()].filter((name) => source.includes(name) || /[^\w./:-]/.test(name))
   const made = Effect.zipWith(Clock.currentTimeMillis, Random.nextIntBetween(0, 2 ** 31), (startedAt, seed) => ({
-    ...{ version, startedAt, seed, tools: named, limits: { ...limits } }
+    ...{ version, startedAt, seed, tools: named, limits: { ...limits }, isGuarded: true, isByModel }
   }))
   return Session.step("program", made, { success: Stored })
 }
@@ -94,10 +98,10 @@ class Host {
   /** The program's clock. */
   private now: number
 
-  constructor({ tools }: Setup, startedAt: number) {
-    this.now = startedAt
+  constructor({ tools }: Setup, stored: typeof Stored.Type) {
+    this.now = stored.startedAt
     this.tools = tools
-    this.calls = new Calls(tools)
+    this.calls = new Calls(tools, stored)
   }
 
   run(sandbox: Sandbox): Effect.Effect<End, never, Scope> {
@@ -268,7 +272,7 @@ export const check = (source: string, { limits, tools }: Setup): Effect.Effect<v
 export const execute = (source: string, setup: Setup): Effect.Effect<Result, CodeError> =>
   Effect.gen(function* () {
     const stored = yield* store(source, setup)
-    const host = new Host(setup, stored.startedAt)
+    const host = new Host(setup, stored)
     const limits = { ...setup.limits, ...stored.limits }
     let end: End
     if (stored.version !== version) {
@@ -285,7 +289,7 @@ export const execute = (source: string, setup: Setup): Effect.Effect<Result, Cod
       yield* host.windDown()
     }
     if ("_tag" in end && end._tag === "Unavailable" && !host.hasBegun) yield* divergeIfStored(end.message)
-    const [logs, calls] = [host.logs, host.calls.ledger.list()]
+    const [logs, calls] = [host.logs, host.calls.ledger.list("_tag" in end)]
     if ("_tag" in end) return yield* new CodeError({ ...explain(end, limits, [...setup.tools.values()]), logs, calls })
     return {
       ...(end.json === "" ? {} : { value: JSON.parse(end.json) as Schema.Json }),

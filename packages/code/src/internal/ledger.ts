@@ -1,12 +1,10 @@
 /**
  * Records how each call of one program has ended. The ledger changes only when the program takes an event, so a replay finds it in the
  * same state at each command.
- *
- * - **In doubt, not repeated.** While a call may have acted without an answer, the same call starts again only if its contract
- *   allows that: freely if `repeat` is `natural`, and under the same idempotency key if it is `keyed`.
  */
 import { ExactJson, type Format, Judgement, type Tool } from "@toolscope/core"
 import type { Call } from "../CodeError.ts"
+import type { Doubts, Permission } from "./legacy/doubts.ts"
 import type { Command } from "./protocol.ts"
 
 type CallCommand = Extract<Command, { readonly op: "call" }>
@@ -25,34 +23,17 @@ export interface Ended {
   readonly denial: string | undefined
   /** The idempotency key of the call, if it is known. */
   readonly key: string | undefined
+  /** The value of a call with side effects as the program got it, as JSON. */
+  readonly shown?: string
+  /** Tells the model that the call repeats earlier ones. */
+  readonly notice?: string | undefined
 }
-
-/** Whether a call may start, given the earlier ones. */
-export type Permission = { readonly key?: string } | { readonly refusal: string }
 
 const maxParams = 120
 const maxReason = 1_000
 
 const cut = (text: string, most: number): string =>
   text.length > most ? `${text.slice(0, most).toWellFormed()}…` : text
-
-const sorted = (value: unknown): unknown =>
-  typeof value !== "object" || value === null
-    ? value
-    : Array.isArray(value)
-      ? value.map(sorted)
-      : Object.fromEntries(
-          Object.entries(value)
-            .sort(([a], [b]) => (a < b ? -1 : 1))
-            .map(([key, inner]) => [key, sorted(inner)])
-        )
-
-const signatureOf = ({ command, params }: Entry): string => ExactJson.stringify([command.tool, sorted(params)])
-
-const isInDoubt = ({ call }: Ended): boolean => {
-  const { changes, mayStillAct, stands } = Judgement.of(call)
-  return !stands && (mayStillAct || (changes !== "none" && changes !== "undone"))
-}
 
 const warnings: Readonly<Record<Judgement.Changes, string | undefined>> = {
   none: undefined,
@@ -64,13 +45,14 @@ const warnings: Readonly<Record<Judgement.Changes, string | undefined>> = {
 }
 
 /** Why a call gave no value, and what else its caller must know. The reason is cut after `most` characters, but no warning is. */
-export const messageOf = ({ call, denial }: Ended, most = Infinity): string => {
+export const messageOf = ({ call, denial, notice }: Ended, most = Infinity): string => {
   const { changes, editedParams, error, mayStillAct, stands } = Judgement.of(call)
   const why = call.outcome === "Denied" ? (denial ?? "a person refused") : (error ?? call.stoppedBy?.reason)
   const parts = [
     stands || why === undefined ? undefined : cut(why, most),
     stands && changes === "remain" ? undefined : warnings[changes],
     mayStillAct ? "It may still be running" : undefined,
+    notice,
     editedParams === undefined ? undefined : `A person changed its parameters to ${ExactJson.stringify(editedParams)}`
   ]
   return parts.flatMap((part) => part?.replace(/\.$/, "") ?? []).join(". ")
@@ -80,22 +62,17 @@ export class Ledger {
   private readonly entries = new Map<number, Entry>()
   /** The calls that have effects, by the key of each effect. */
   private readonly byKey = new Map<string, Array<Entry>>()
-  /** The last call that ended in doubt, by its tool and parameters. */
-  private readonly doubts = new Map<string, Entry>()
+  private readonly doubts: Doubts | undefined
+
+  constructor(doubts: Doubts | undefined) {
+    this.doubts = doubts
+  }
 
   /** Notes a call, and says whether it may start. */
-  begin(command: CallCommand, { contract }: Tool.Any, params: unknown): Permission {
-    const entry = contract.effect === "none" ? { command } : { command, params }
+  begin(command: CallCommand, tool: Tool.Any, params: unknown): Permission {
+    const entry = this.doubts === undefined || tool.contract.effect === "none" ? { command } : { command, params }
     this.entries.set(command.id, entry)
-    if (this.doubts.size === 0 || contract.effect === "none" || contract.repeat === "natural") return {}
-    const earlier = this.doubts.get(signatureOf(entry))
-    const end = earlier?.end as Ended | undefined
-    if (end === undefined || !isInDoubt(end)) return {}
-    if (contract.repeat === "keyed" && end.key !== undefined) return { key: end.key }
-    const { line } = earlier!.command
-    return {
-      refusal: `the same call${line > 0 ? ` on line ${line}` : ""} may have happened, and cannot safely be repeated. Check first`
-    }
+    return this.doubts?.permit(entry, tool) ?? {}
   }
 
   refuse(command: CallCommand, refusal: string): void {
@@ -106,12 +83,7 @@ export class Ledger {
     const entry = this.entries.get(id)!
     entry.end = end
     for (const { key } of end.call.effects) this.byKey.set(key, [...(this.byKey.get(key) ?? []), entry])
-    if (end.call.contract.effect === "none") return
-    if (isInDoubt(end)) return void this.doubts.set(signatureOf(entry), entry)
-    if (this.doubts.size === 0 || end.call.outcome !== "Succeeded" || end.key === undefined) return
-    // only a success under the same key answers the call in doubt
-    const signature = signatureOf(entry)
-    if ((this.doubts.get(signature)?.end as Ended | undefined)?.key === end.key) this.doubts.delete(signature)
+    this.doubts?.note(entry, end)
   }
 
   /** Records the state of these effects after an undo. */
@@ -128,8 +100,11 @@ export class Ledger {
       }
   }
 
-  /** The calls that failed, were stopped or changed something, in the order in which the program made them. */
-  list(): ReadonlyArray<Call> {
+  /**
+   * The calls that failed, were stopped or changed something, in the order in which the program made them. If the program
+   * `hasFailed`, its model needs the values of the changes that remain, such as the id of a new ticket.
+   */
+  list(hasFailed: boolean): ReadonlyArray<Call> {
     return [...this.entries.values()].flatMap(({ command: { line, params, tool }, end }): ReadonlyArray<Call> => {
       if (end === undefined) return []
       const head = { ...(line > 0 ? { line } : {}), tool, params: cut(params, maxParams) }
@@ -143,7 +118,8 @@ export class Ledger {
           outcome: end.call.outcome,
           ...(message === "" ? {} : { message }),
           ...(changes === "none" ? {} : { changes }),
-          ...(check.length === 0 ? {} : { idempotencyKeys: check })
+          ...(check.length === 0 ? {} : { idempotencyKeys: check }),
+          ...(hasFailed && changes === "remain" && end.shown ? { returned: cut(end.shown, maxReason) } : {})
         }
       ]
     })

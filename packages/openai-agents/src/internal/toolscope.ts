@@ -101,6 +101,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
     const schema = Object(tool.outputSchema)
     const request: Request = {
       conversation: named ?? (counts ? context : undefined) ?? run,
+      thread: named ?? context,
       turn: run,
       prompt: () => context,
       id: details?.toolCall?.callId ?? "",

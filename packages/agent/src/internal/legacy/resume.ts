@@ -47,7 +47,7 @@ export const resumed = (
       return yield* new AgentError({ reason: new OtherTools({ calls }) })
     }
     const places = placesOf(plan, turn.planned)
-    const settings = { ...options.fanout, ...Struct.pick(options, ["answers", "deny", "by"]) }
+    const settings = { ...options.fanout, ...run.guard.options, ...Struct.pick(options, ["answers", "deny", "by"]) }
     const rest = Effect.gen(function* () {
       const ended = yield* Effect.result(
         observe(run, state, turn, places, run.session.resume(plan, snapshot, settings))

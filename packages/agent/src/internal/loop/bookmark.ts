@@ -15,6 +15,8 @@ export interface Replayed {
   readonly counters: Pick<State, "input" | "isHalted" | "output" | "read" | "turns">
   /** The conversation after the prompt. */
   readonly messages: ReadonlyArray<Ai.Prompt.Message>
+  /** The number of the last message that could allow a repeat. */
+  readonly heard: number
   readonly keys: ReadonlySet<string>
   readonly texts: ReadonlyArray<readonly [id: string, text: string]>
   readonly loaded: ReadonlyArray<string>
@@ -39,6 +41,7 @@ export const snapshotOf = (run: Run, state: State): ((end: Schema.Json) => Repla
     return {
       counters: { input, isHalted, output, read, turns },
       messages: history.content.slice(given.messages),
+      heard: run.guard.memory.heard,
       keys: new Set(keys),
       texts: [...run.texts].slice(given.texts),
       loaded: [...run.loaded].slice(given.loaded),
@@ -53,6 +56,7 @@ export const snapshotOf = (run: Run, state: State): ((end: Schema.Json) => Repla
 export const skipTo = (run: Run, state: State, replayed: Replayed): void => {
   Object.assign(state, replayed.counters)
   state.history = Ai.Prompt.fromMessages(state.history.content.concat(replayed.messages))
+  run.guard.hear(replayed.heard)
   state.keys = new Set(replayed.keys)
   for (const [id, text] of replayed.texts) run.texts.set(id, text)
   for (const name of replayed.loaded) run.loaded.add(name)

@@ -31,7 +31,7 @@ export const converse = (
     // An earlier process may have left an answer unfinished. These messages came after that.
     const last = (yield* run.session.waiting).at(-1)?.number ?? 0
     for (;;) {
-      const isNew = yield* deliver(run, state)
+      const isNew = yield* deliver(run, state, true)
       if (end !== undefined && !isNew) return end
       if (!state.history.content.some(({ role }) => role !== "system"))
         return yield* fault("there is nothing to answer: pass a prompt, or send a message with Agent.send")

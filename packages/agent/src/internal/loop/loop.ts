@@ -32,7 +32,9 @@ export const begin = (options: Options<any>, reader: Sink | undefined): Effect.E
     yield* checkPrompt(history)
     const run = yield* open(options, history, reader)
     // a session that the application passes may have counted failures before this message
-    if (history.content.at(-1)?.role === "user") yield* run.session.forgetFailures
+    const isAsked = history.content.at(-1)?.role === "user"
+    if (isAsked) yield* run.session.forgetFailures
+    if (isAsked && options.chat !== true && (yield* Attempt.Current) === undefined) run.guard.hear()
     const state = stateOf(history)
     return yield* toEnd(run, state, converse(run, state, loop(run, state)))
   }).pipe((run) => inAgentSpan(options.name, run))
@@ -66,11 +68,15 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
     const { maxTurns = defaultTurns } = run.options
     const last = (since ?? state.turns) + maxTurns
     state.refusals = 0
+    run.refusals.reset()
     const more = readMore(run.texts, run.limits)
     while (state.turns < last) {
       const cut = run.texts.size
       yield* refreshTools(run, more)
-      if (yield* deliver(run, state)) state.refusals = 0
+      if (yield* deliver(run, state)) {
+        state.refusals = 0
+        run.refusals.reset()
+      }
       // the result of a background call may be the first text that needs `more`
       if (cut === 0 && run.texts.size > 0) yield* refreshTools(run, more)
       if (state.isHalted === true)
@@ -81,6 +87,8 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
       const { tokens, usage } = commonOf(run, state)
       run.emit?.(state.turns, { _tag: "Spent", tokens, usage })
       if (end !== undefined) return end
+      if (run.refusals.loop !== undefined)
+        return new End.LoopDetected({ ...commonOf(run, state), calls: run.refusals.loop })
     }
     return new End.TurnsExceeded({ ...commonOf(run, state), maxTurns })
   })
@@ -153,6 +161,7 @@ const afterAnswer = (run: Run, state: State, answer: Ai.Answer): Effect.Effect<E
         : new End.CutOff({ ...commonOf(run, state), reason: ending.cutOff, text })
     }
     emit?.(state.turns, { _tag: "Called", calls })
+    state.calls = rulesOf(answer) > 2 ? calls : undefined
     tools.approvalContext.messages = state.history.content
     const turn = yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout)
     if (!mayRunCalls(answer)) {

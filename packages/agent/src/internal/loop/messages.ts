@@ -10,7 +10,7 @@ import type { SendOptions } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { tell } from "./bookmark.ts"
 import type { Run, State } from "./runState.ts"
-import { Signal, whyHalted } from "./signals.ts"
+import { backgroundKey, Signal, whyHalted } from "./signals.ts"
 
 /** Why calls are stopped for a message. */
 const whyStopped = "the user has sent a message"
@@ -79,8 +79,11 @@ export const whyGivenUp = "the tools of the agent have changed"
 export const continuesAfter = ({ source, reason }: Report.StopReason): boolean =>
   (source === "user" && reason === whyStopped) || (source === "replan" && reason === whyGivenUp)
 
-/** Adds the messages that wait to the conversation. Returns whether there were any. */
-export const deliver = (run: Run, state: State): Effect.Effect<boolean> =>
+/**
+ * Adds the messages that wait to the conversation. Returns whether there were any. Only a message
+ * `betweenAnswers` allows a refused repeat: one that comes during an answer may have been written before the refusal.
+ */
+export const deliver = (run: Run, state: State, betweenAnswers = false): Effect.Effect<boolean> =>
   run.options.chat !== true
     ? Effect.succeed(false)
     : Effect.map(run.session.receive, (messages) => {
@@ -92,6 +95,7 @@ export const deliver = (run: Run, state: State): Effect.Effect<boolean> =>
           if (signal === "halt" || signal === "withdraw" || (key !== undefined && state.keys.has(key))) return []
           if (key !== undefined) state.keys.add(key)
           if (signal !== "note") [isNew, state.isHalted] = [true, false]
+          if (betweenAnswers && signal === undefined && key?.startsWith(backgroundKey) !== true) run.guard.hear(number)
           const said = saidIn(parts ?? [Ai.textPart(text)])
           for (const [id, whole] of Ai.textsOfParts(said)) run.texts.set(id, whole)
           const message = { number, text, ...(key === undefined ? {} : { key }) }

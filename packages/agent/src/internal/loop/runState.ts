@@ -2,6 +2,7 @@
  * The state of a run: what stays the same, and what changes from turn to turn.
  */
 import type { Excerpt, Report, Session } from "@toolscope/core"
+import type { Guard } from "@toolscope/core/internal/shared/guard"
 import { tallyOf } from "@toolscope/core/internal/shared/tally"
 import * as Effect from "effect/Effect"
 import type * as End from "../../End.ts"
@@ -14,6 +15,7 @@ import type { AgentTools } from "../tools/agentTools.ts"
 import { loadedBy } from "../tools/loaders.ts"
 import { boundResults, type CutTexts } from "../turn/resultLimits.ts"
 import type { Emit, Sink } from "./eventSinks.ts"
+import type { Refusals } from "./repeats.ts"
 
 export interface Run {
   /** The tools of the current turn. */
@@ -24,6 +26,8 @@ export interface Run {
   readonly loaded: Set<string>
   readonly limits: Excerpt.Limits
   readonly session: Session.Session
+  readonly guard: Guard
+  readonly refusals: Refusals
   readonly options: Omit<Options<any>, "prompt">
   readonly model: ModelOptions
   /** The price that agents in its tools inherit. */
@@ -50,6 +54,8 @@ export interface State {
   heard: Array<{ readonly number: number; readonly text: string; readonly key?: string }>
   /** The number of the last message that the agent has read. */
   read: number
+  /** The calls of the current turn, if their refusals count as a loop. */
+  calls?: ReadonlyArray<Ai.ModelCall> | undefined
   /** Whether somebody has stopped the chat since its last message. */
   isHalted?: boolean
   /** The keys of the messages that the agent has read. */
@@ -81,7 +87,11 @@ export const keepReport = (run: Run, state: State, report: Report.Report): void 
 
 /** Adds the results to the conversation, where the model reads them next. */
 export const addResults = (run: Run, state: State, all: ReadonlyArray<Ai.Result>): Effect.Effect<undefined> => {
-  const results = boundResults(all, run.limits, run.texts)
+  const results = boundResults(
+    state.calls === undefined ? all : run.refusals.note(state.calls, all),
+    run.limits,
+    run.texts
+  )
   state.history = Ai.withResults(state.history, results)
   run.emit?.(state.turns, { _tag: "Results", results })
   return Effect.succeed(undefined)

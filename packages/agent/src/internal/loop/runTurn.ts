@@ -57,6 +57,7 @@ export const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.E
     const places = placesOf(plan, turn.planned)
     const fanout: Effect.Effect<unknown, FanoutError.FanoutError<unknown> | RunError, any> = run.session.replan(plan, {
       ...settings,
+      ...run.guard.options,
       ...(run.options.chat === true ? { stopFor: stopFor(state) } : {}),
       reason: "the model made new calls"
     })
@@ -86,7 +87,7 @@ export const conclude = (
   const addReport = (report: Report.Report) => {
     state.refusals = 0
     keepReport(run, state, report)
-    const results = resultsOf(turn, places, report)
+    const results = resultsOf(turn, places, report, run.guard)
     return Effect.flatMap(Effect.service(RepeatsUndos), (repeatsUndos) =>
       addResults(run, state, repeatsUndos ? withUndoNotice(results, turn, places, report) : results)
     )
@@ -99,7 +100,7 @@ export const conclude = (
           const { reason, report } = error
           if (reason._tag === "Suspended") {
             keepReport(run, state, report)
-            const results = boundResults(resultsOf(turn, places, report), run.limits, run.texts)
+            const results = boundResults(resultsOf(turn, places, report, run.guard), run.limits, run.texts)
             const history = Ai.withResults(state.history, results)
             const end = new End.Suspended({ ...commonOf(run, state), history, questions: reason.questions })
             return Effect.succeed(withState(end, state.history, turn, reason))

@@ -10,6 +10,7 @@ import { toolsOf } from "../tools/agentTools.ts"
 import { loadedIn, withLoaded } from "../tools/loaders.ts"
 import { readMore, resultLimitsOf } from "../turn/resultLimits.ts"
 import { type Sink, sinkOf } from "./eventSinks.ts"
+import { guardOf, Refusals } from "./repeats.ts"
 import type { Run, State } from "./runState.ts"
 
 const isSession = (u: Session.Session | Session.Options): u is Session.Session => "fanout" in u
@@ -27,6 +28,7 @@ export const open = (
     // limits may name tools that an Effect returns later
     const known = Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools) ? {} : { tools: loadable }
     const price = yield* statedPrice(model)
+    const own = isSession(session) ? session : yield* Session.make({ ...known, ...session })
     const run: Run = {
       price,
       hasAsked: false,
@@ -35,7 +37,9 @@ export const open = (
       texts: new Map(Ai.textsIn(history)),
       loaded: new Set(loadedIn(history, loadable)),
       limits: resultLimitsOf(options.resultLimits),
-      session: isSession(session) ? session : yield* Session.make({ ...known, ...session }),
+      session: own,
+      guard: yield* guardOf(options, own),
+      refusals: new Refusals((isSession(session) ? undefined : session.loop) ?? 3),
       options,
       model: {
         ...priceOf(model, price),

@@ -30,6 +30,9 @@ export const Waiting = Schema.Struct({
   key: Schema.optionalKey(Schema.String)
 })
 
+/** The keys of messages with the results of background calls begin with this. */
+export const backgroundKey = "toolscope/background/"
+
 /** Why a `halt` stops a fan-out. */
 export const whyHalted = "the user has stopped the chat"
 

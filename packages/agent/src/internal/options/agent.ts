@@ -117,6 +117,13 @@ export interface Options<T extends Tools> {
    * receives the `system` messages, that result, and the messages since. The Effect runs within the call of the model, under its timeout and retries.
    */
   readonly shorten?: Shorten
+  /**
+   * Holds back a call that is equal to one that may have changed something, and gave no answer. A keyed call runs under the
+   * earlier key, and an approval warns of the earlier call. Any other is refused, until a person has written. Default `true`.
+   *
+   * @since 0.3.0
+   */
+  readonly holdRepeats?: boolean
   /** How often the model may answer; in a chat, to each message. Default 20. */
   readonly maxTurns?: number
   /** A session, or the options of a new one. Its budget limits the whole run, including the calls of the model. */

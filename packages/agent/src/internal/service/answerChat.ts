@@ -8,11 +8,10 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { begin } from "../loop/loop.ts"
-import { BeforeFinished, Waiting, withdraw } from "../loop/signals.ts"
+import { backgroundKey, BeforeFinished, Waiting, withdraw } from "../loop/signals.ts"
 import type { Options } from "../options/agent.ts"
 import type { Place, Store } from "../options/host.ts"
 import { numbered, type Stored } from "./records.ts"
-import { backgroundKey } from "./transcript.ts"
 import { mayPass, type Writer } from "./writer.ts"
 
 const messagesIn = numbered("message", Schema.Unknown)

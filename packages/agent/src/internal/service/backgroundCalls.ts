@@ -5,6 +5,7 @@
  * - **No call slips past a stop.** A stop leaves a mark, and then reads the list. A call is listed, and then reads the marks.
  */
 import { Attempt, type Budget, Contract, type Log, type Question, Session, Tool } from "@toolscope/core"
+import type { Guard } from "@toolscope/core/internal/shared/guard"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -13,11 +14,11 @@ import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import { UsageOfTurn } from "../loop/observe.ts"
+import { backgroundKey } from "../loop/signals.ts"
 import type { Requests, Store } from "../options/host.ts"
 import { CallIds } from "../tools/toolkit.ts"
 import { leftFor, without } from "./budget.ts"
 import { controlOf, numbered, record, type Stored } from "./records.ts"
-import { backgroundKey } from "./transcript.ts"
 import { patiently, type Writer } from "./writer.ts"
 
 /** JSON writes an infinite amount as `null`. */
@@ -49,13 +50,16 @@ const Entry = Schema.Struct({
   round: Schema.Int,
   /** The amount that the chat has paid for the call, and how much the call may use. */
   paid: Amounts,
-  limits: Amounts
+  limits: Amounts,
+  /** The number of the last message that could allow a repeat. */
+  heard: Schema.optionalKey(Schema.Int)
 })
 type Entry = typeof Entry.Type
 
 const callsIn = numbered("call", Entry)
 const finishedIn = numbered("finished", Schema.NullOr(Schema.Int))
 const spentIn = numbered("spent", Amounts)
+const doubtsIn = numbered("doubts", Schema.Null)
 const stopsIn = numbered("stop", Schema.Null)
 
 export interface BackgroundCall extends Entry {
@@ -63,6 +67,8 @@ export interface BackgroundCall extends Entry {
   readonly session: string
   readonly isFinished: boolean
   readonly isStopped: boolean
+  /** Whether later calls of the chat must know its changes, because one may be in doubt. */
+  readonly hasDoubts: boolean
   /** The number of the message with its result, unless that is a note. */
   readonly reportedAs: number | undefined
 }
@@ -77,12 +83,14 @@ export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<Backgr
     const control = controlOf(chat)
     const mail = yield* log.mail(control)
     const finished = new Map((yield* finishedIn(control, mail)).map(({ number, value }) => [number, value]))
+    const doubts = new Set((yield* doubtsIn(control, mail)).map(({ number }) => number))
     const lastStop = (yield* stopsIn(control, mail)).at(-1)?.number ?? 0
     return (yield* callsIn(control, mail)).map(({ number, value }) => ({
       ...value,
       number,
       session: sessionOf(chat, number),
       isFinished: finished.has(number),
+      hasDoubts: doubts.has(number),
       isStopped: value.after < lastStop,
       reportedAs: finished.get(number) ?? undefined
     }))
@@ -90,6 +98,9 @@ export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<Backgr
 
 export const markFinished = (log: Store, chat: string, number: number, reportedAs: number | null): Stored<unknown> =>
   log.post(controlOf(chat), record(`finished ${number}`, reportedAs))
+
+export const markDoubts = (log: Store, chat: string, number: number): Stored<unknown> =>
+  log.post(controlOf(chat), record(`doubts ${number}`))
 
 /** Records what a call has used beyond what the chat has paid. */
 export const markSpent = (log: Store, chat: string, number: number, extra: Budget.Amounts): Stored<unknown> =>
@@ -115,7 +126,13 @@ export const markStop = (log: Store, chat: string, message: number): Stored<unkn
 /** The chat in which a handler runs. */
 export class Owner extends Context.Service<
   Owner,
-  { readonly log: Store; readonly chat: string; readonly requests: Requests; readonly writer: Writer }
+  {
+    readonly log: Store
+    readonly chat: string
+    readonly requests: Requests
+    readonly writer: Writer
+    readonly guard: Guard
+  }
 >()("@toolscope/agent/Owner") {}
 
 /** Returns the number of the call. A repetition finds its entry by the key. */
@@ -142,7 +159,7 @@ const keepingInput = ({ "~standard": standard }: StandardSchemaV1): StandardSche
   return { "~standard": { ...standard, validate } }
 }
 
-const starting = Contract.make({ effect: "additive", repeat: "keyed", failure: "nothing" })
+export const starting: Contract.Contract = Contract.make({ effect: "additive", repeat: "keyed", failure: "nothing" })
 
 /** The options of the chat that limit its background calls. */
 export interface Limits {
@@ -155,7 +172,7 @@ const costOf = ({ cost, parameters }: Tool.Any, params: unknown): Budget.Amounts
   typeof cost !== "function" ? (cost ?? {}) : Schema.isSchema(parameters) ? cost(params as never) : {}
 
 const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { budget, maxRounds }: Limits) {
-  const { chat, log, requests, writer } = yield* Owner
+  const { chat, guard, log, requests, writer } = yield* Owner
   const { keyRead, read } = writer.transcript
   const stored = <A>(effect: Stored<A>) => Effect.orDie(patiently(effect))
   const calls = yield* stored(listCalls(log, chat))
@@ -181,6 +198,7 @@ const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { b
     after: read,
     since: writer.cursor(),
     round,
+    heard: guard.memory.heard,
     paid,
     limits: leftFor(left, (yield* UsageOfTurn)(), paid)
   }

@@ -5,6 +5,7 @@
  *   that message makes the agent read it once.
  */
 import { type Budget, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
+import type { Guard } from "@toolscope/core/internal/shared/guard"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -13,7 +14,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
 import { messageOfResult } from "../loop/messages.ts"
-import { halt, whyHalted } from "../loop/signals.ts"
+import { backgroundKey, halt, whyHalted } from "../loop/signals.ts"
 import { PriceAround, statedPrice } from "../model/price.ts"
 import { withCallIds } from "../model/spans.ts"
 import type { Options } from "../options/chat.ts"
@@ -23,13 +24,21 @@ import { modelOutput, type Output } from "../tools/modelOutput.ts"
 import { caveatOf, explain, isSuccess, notRun } from "../turn/explain.ts"
 import { bound, resultLimitsOf } from "../turn/resultLimits.ts"
 import { hasFailedUndo, RepeatsUndos, withNotice } from "../turn/undoNotice.ts"
-import { type BackgroundCall, chatOf, codecOf, listCalls, markFinished, markSpent } from "./backgroundCalls.ts"
+import {
+  type BackgroundCall,
+  chatOf,
+  codecOf,
+  listCalls,
+  markDoubts,
+  markFinished,
+  markSpent
+} from "./backgroundCalls.ts"
 import { budgetWith, extraIn } from "./budget.ts"
 import type { Feed } from "./feed.ts"
-import { backgroundKey } from "./transcript.ts"
+import { guardOfCall } from "./repeats.ts"
 import { openWriter, type Writer } from "./writer.ts"
 
-type Settings = Pick<Options<any>, "background" | "fanout" | "model" | "resultLimits" | "tools">
+type Settings = Pick<Options<any>, "background" | "fanout" | "holdRepeats" | "model" | "resultLimits" | "tools">
 
 interface Ended {
   readonly told: Told
@@ -40,17 +49,17 @@ interface Ended {
 /** The result of a call, as the model reads it. */
 type Told = Pick<Result, "modelOutput" | "result">
 
-const resultIn = (tool: Output, report: Report.Report): Told => {
+const resultIn = (tool: Output, report: Report.Report, guard: Guard): Told => {
   const [call, { outcome }] = [Report.toJson(report).calls[0]!, report.calls[0]!]
   if (!isSuccess(call)) return { result: explain(call, outcome, (text) => text) }
   const shown = outcome._tag === "Succeeded" ? modelOutput(tool, outcome.value) : undefined
-  const told = { outcome: "Succeeded", message: caveatOf(call, (text) => text) }
+  const told = { outcome: "Succeeded", message: caveatOf(call, (text) => text, guard.noticeOf(report.runId, call.id)) }
   return shown === undefined
     ? { result: { ...told, value: call.value ?? null } }
     : { result: told, modelOutput: [textPart(JSON.stringify(told)), ...shown] }
 }
 
-const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout, model }: Settings, writer: Writer) =>
+const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout, model }: Settings, writer: Writer, guard: Guard) =>
   Effect.gen(function* () {
     const params = yield* Schema.decodeEffect(codecOf(tool))(call.params)
     const session = yield* Session.make({ budget: budgetWith(call.limits) })
@@ -63,10 +72,14 @@ const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout, model }: Sett
     })
     yield* Effect.addFinalizer(() => Effect.sync(forget))
     // only a stop sends a message to this session
-    const ran = session.fanout(Plan.call(tool, params as never), { ...fanout, stopFor: () => whyHalted })
+    const ran = session.fanout(Plan.call(tool, params as never), {
+      ...fanout,
+      ...guard.options,
+      stopFor: () => whyHalted
+    })
     const reported = Effect.map(Effect.service(RepeatsUndos), (repeatsUndos) => {
       const report = session.reports().at(-1)!
-      const told = resultIn(tool, report)
+      const told = resultIn(tool, report, guard)
       return repeatsUndos && report.calls.some(hasFailedUndo) ? withNotice(told) : told
     })
     const told = yield* withCallIds(new Map([["/", call.id]]), ran).pipe(
@@ -95,12 +108,14 @@ const resultOf = Effect.fnUntraced(function* (
   })
   const tool = settings.background?.find(({ name }) => name === call.tool)
   if (tool === undefined) return yield* lost("this tool no longer runs in the background")
-  const run = Session.run(programOf(tool, call, settings, writer), {
+  const guard = yield* guardOfCall(log, call, settings)
+  const run = Session.run(programOf(tool, call, settings, writer, guard), {
     ...place,
     id: call.session,
     onInterrupt: "handOver"
   })
   const exit = yield* writer.during(Effect.exit(run))
+  if (guard.memory.inDoubt.length > 0) yield* markDoubts(log, chatOf(call.session), call.number)
   if (Exit.isSuccess(exit)) return exit.value
   const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
   if (error?._tag === "LogError") return yield* error

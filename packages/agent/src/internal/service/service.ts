@@ -12,6 +12,7 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
 import { Prompt } from "../effectAi.ts"
+import { GuardOfChat } from "../loop/repeats.ts"
 import { open } from "../loop/setUp.ts"
 import { halt } from "../loop/signals.ts"
 import { type Options as AgentOptions, defaultTurns } from "../options/agent.ts"
@@ -35,6 +36,7 @@ import { Feed } from "./feed.ts"
 import { keeperOf, workOnLooseEnds } from "./looseEnds.ts"
 import type { Service } from "./methods.ts"
 import { controlOf, deleted, drained, isDeleted } from "./records.ts"
+import { guardOfChat } from "./repeats.ts"
 import { runBackgroundCall } from "./runBackgroundCall.ts"
 import { openWriter, patiently } from "./writer.ts"
 
@@ -103,12 +105,11 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
       const { session } = options
       const budget = session?.budget && (yield* budgetAfter(session.budget, chat, control))
       const current = budget === undefined ? agent : { ...agent, session: { ...session, budget } }
-      const next = yield* Effect.provideService(answerChat(place, chat, current, writer), Owner, {
-        log,
-        chat,
-        requests,
-        writer
-      })
+      const guard = yield* guardOfChat(log, chat, options)
+      const next = yield* answerChat(place, chat, current, writer).pipe(
+        Effect.provideService(Owner, { log, chat, requests, writer, guard }),
+        Effect.provideService(GuardOfChat, guard)
+      )
       if (next === "again") yield* workOnChat(chat, requests)
     })
 

@@ -6,12 +6,10 @@ import type { Question } from "@toolscope/core"
 import type * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type { Event } from "../../Event.ts"
+import { backgroundKey } from "../loop/signals.ts"
 import type { Result } from "../provider/ai.ts"
 import type { ChatEvent } from "./chatEvent.ts"
 import type { Draft } from "./feed.ts"
-
-/** The keys of messages with the results of background calls begin with this. */
-export const backgroundKey = "toolscope/background/"
 
 /** Do these events reach back before the last answer that may be unfinished? A crash may have come right after the last `Ended`. */
 export const coversLastAnswer = (events: ReadonlyArray<ChatEvent>): boolean =>

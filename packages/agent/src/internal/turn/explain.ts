@@ -63,6 +63,7 @@ export const explain = (
   outcome: Outcome.Outcome<unknown, unknown>,
   readable: (text: string) => string
 ): Explanation => {
+  if (call.error?._tag === "RepeatRefused") return notRun(call.error.message)
   const judgement = Judgement.of(call)
   const { changes, remaining } = judgement
   const isProgram = Judgement.isProgram(call)
@@ -83,7 +84,7 @@ export const explain = (
 }
 
 /** Warns the model about a value that it receives: a person edited the call, it answered after a stop, or the value may be wrong about its changes. */
-export const caveatOf = (call: CallJson, readable: (text: string) => string): string | undefined => {
+export const caveatOf = (call: CallJson, readable: (text: string) => string, notice?: string): string | undefined => {
   const judgement = Judgement.of(call)
   const why = reasonOf(call)
   const keys = `(key ${judgement.check.join(", ")})`
@@ -96,6 +97,7 @@ export const caveatOf = (call: CallJson, readable: (text: string) => string): st
   if (changes === "undoFailed")
     caveats.push(`Undoing some of its changes failed, so they may still be in effect ${keys}. ${check}`)
   if (changes === "partlyUndone") caveats.push("Some of its changes were undone, but not all.")
+  if (notice !== undefined) caveats.push(notice)
   const inside = Judgement.linesInside(call)
   if (inside.length > 0) caveats.push(["Its calls:", ...inside].join("\n- "))
   return caveats.length === 0 ? undefined : caveats.join(" ")

@@ -115,7 +115,7 @@ const readCall = (
   const plain = rules > 1 ? unwrapped(tool, rest) : rest
   const encoded = tools.inStrictMode.has(name) ? underRules(rules, tools.strict.readParameters(name, rest)) : plain
   const document = { toolscope: 1, plan: { call: name, params: encoded } }
-  return PlanDocument.decode(document, [tool], { author: "model", rules }).pipe(
+  return PlanDocument.decode(document, [tool], optionsOf(rules)).pipe(
     Effect.map(({ plan }): Planned => ({
       id,
       key,
@@ -129,6 +129,9 @@ const readCall = (
     Effect.catch(({ faults }) => Effect.succeed(faulty("invalid parameters", faults, "/plan/params")))
   )
 }
+
+/** Rules 3 read plan documents as rules 2 do. */
+const optionsOf = (rules: Rules): PlanDocument.Options => ({ author: "model", rules: rules === 1 ? 1 : 2 })
 
 const mayBeRounded = (pointers: ReadonlyArray<string>): string =>
   `the number at ${pointers.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call.`
@@ -151,7 +154,7 @@ const readPlan = (
   rules: Rules
 ): Effect.Effect<Planned | Explanation> => {
   const common = { id, key, name: fanoutName, tool: undefined, params: ExactJson.toJson(params), policy: undefined }
-  const options = { author: "model", rules } as const
+  const options = optionsOf(rules)
   const written = underRules(rules, tools.strict.readPlan(params))
   const document = rules > 1 && Predicate.isObject(written) ? { toolscope: 1, ...written } : written
   return PlanDocument.decode(document, [...tools.byName.values()], options).pipe(

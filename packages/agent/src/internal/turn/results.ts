@@ -2,6 +2,7 @@
  * Makes the results of a turn from the report of its fan-out. Every id gets exactly one result.
  */
 import { Report } from "@toolscope/core"
+import type { Guard } from "@toolscope/core/internal/shared/guard"
 import type { Prompt } from "../effectAi.ts"
 import { type Result, textPart } from "../provider/ai.ts"
 import { modelOutput, type Output } from "../tools/modelOutput.ts"
@@ -16,12 +17,16 @@ type Json = Pick<Report.Json, "calls" | "nodes">
 export const jsonOf = ({ calls, nodes }: Report.Report): Json => ({ calls: calls.map(Report.callToJson), nodes })
 
 /** One result for each id, in the order of the calls. */
-export const resultsOf = (turn: Turn, places: Places, report: Report.Report): ReadonlyArray<Result> => {
+export const resultsOf = (turn: Turn, places: Places, report: Report.Report, guard: Guard): ReadonlyArray<Result> => {
   const json = jsonOf(report)
   const parts = new Map(turn.planned.map(({ id }, part) => [id, part]))
   const runsOf = turn.planned.map((): Array<Run> => [])
   json.calls.forEach((call, i) => {
-    runsOf[places.byPath.get(call.id) ?? -1]?.push({ call, outcome: report.calls[i]!.outcome })
+    runsOf[places.byPath.get(call.id) ?? -1]?.push({
+      call,
+      outcome: report.calls[i]!.outcome,
+      notice: guard.noticeOf(report.runId, call.id)
+    })
   })
   const readableFor = readableIn(turn.planned, places.roots)
   return turn.calls.map(({ id, name }): Result => {
@@ -36,23 +41,24 @@ export const resultsOf = (turn: Turn, places: Places, report: Report.Report): Re
     const readable = readableFor(part)
     if (planned.tool === undefined) return { id, name, ...resultOfPlan(root.node, runs, json, readable, places.tools) }
     // The plan of an application may run a call more than once. The run that was used counts.
-    const { call, outcome } =
+    const { call, notice, outcome } =
       runs.find(({ call }) => call.used && isSuccess(call)) ??
       runs.find(({ call }) => isSuccess(call)) ??
       runs.reduce((one, other) => (gravity(other.call) > gravity(one.call) ? other : one))
     if (!isSuccess(call)) return { id, name, isFailure: true, result: explain(call, outcome, readable) }
     const shown = outcome._tag === "Succeeded" ? modelOutput(planned.tool, outcome.value) : undefined
-    return { id, name, ...resultOfSuccess(call, shown, readable) }
+    return { id, name, ...resultOfSuccess(call, shown, readable, notice) }
   })
 }
 
 export const resultOfSuccess = (
   call: Run["call"],
   shown: Result["modelOutput"],
-  readable: (text: string) => string
+  readable: (text: string) => string,
+  notice?: string
 ): Pick<Result, "isFailure" | "result" | "modelOutput"> => {
   const { value = null } = call
-  const message = caveatOf(call, readable)
+  const message = caveatOf(call, readable, notice)
   const output = shown && { modelOutput: message === undefined ? shown : [textPart(message), ...shown] }
   return {
     isFailure: false,
@@ -61,7 +67,10 @@ export const resultOfSuccess = (
   }
 }
 
-type Run = Pick<Report.CallReport, "outcome"> & { readonly call: Report.Json["calls"][number] }
+type Run = Pick<Report.CallReport, "outcome"> & {
+  readonly call: Report.Json["calls"][number]
+  readonly notice?: string | undefined
+}
 
 export const resultOfPlan = (
   node: string,
@@ -82,8 +91,8 @@ export const resultOfPlan = (
   }
   const decided = json.nodes.find((one) => one.node === node)?.decision ?? runs[0]?.call.verdict ?? "succeeded"
   const isFailure = decided !== "succeeded" && decided !== "some"
-  const calls = runs.map(({ call, outcome }) => {
-    const message = caveatOf(call, readable)
+  const calls = runs.map(({ call, notice, outcome }) => {
+    const message = caveatOf(call, readable, notice)
     const caveat = message === undefined ? {} : { message }
     const told = isSuccess(call) ? { ...caveat, value: show({ call, outcome }) } : explain(call, outcome, readable)
     return { id: readable(call.id), tool: call.tool, ...told }

@@ -55,6 +55,7 @@ export interface ToolsFlags extends Sources {
 export interface McpFlags extends Omit<Sources, "json">, ApprovalFlags {
   readonly journal: string | undefined
   readonly schema: "inline" | "refs"
+  readonly allowRepeats: boolean
   /** Whether to offer only `run_code`. */
   readonly code: boolean
   /** `PORT` or `HOST:PORT`. */
@@ -236,6 +237,10 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
         Flag.optional
       ),
       ...approvalFlags,
+      allowRepeats: Flag.Boolean("allow-repeats").pipe(
+        Flag.withDescription("Run a call without asking, even if an equal one may have happened"),
+        Flag.withDefault(false)
+      ),
       schema: Flag.Literals("schema", ["inline", "refs"]).pipe(
         Flag.withDescription(
           "The schema of the tool fanout. inline: without references, because some hosts cannot follow them. refs: complete, with references"

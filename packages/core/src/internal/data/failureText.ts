@@ -20,6 +20,7 @@ const ownTags: Record<Reason["_tag"], true> = {
   ContractViolation: true,
   Overloaded: true,
   WriteBlocked: true,
+  RepeatRefused: true,
   Denied: true,
   NotRepeated: true,
   ProcessEnded: true,

@@ -21,6 +21,7 @@ export interface Entry {
   readonly outcome: string
   readonly message?: string
   readonly changes?: string
+  readonly returned?: string
   readonly idempotencyKeys?: ReadonlyArray<string>
 }
 
@@ -66,12 +67,13 @@ const changeOf = ({ changes, outcome }: Entry): ReadonlyArray<string> => {
 const maxMessage = 1_000
 
 export const lineOfEntry = (entry: Entry): string => {
-  const { idempotencyKeys = [], line, message, outcome, params, tool } = entry
+  const { idempotencyKeys = [], line, message, outcome, params, returned, tool } = entry
   const call = `${tool}(${params === "{}" ? "" : params})`.replaceAll(/\s+/g, " ")
   const short = message !== undefined && message.length > maxMessage ? cutMiddle(message) : message
   const ending = `${endings[outcome] ?? outcome}${short === undefined ? "" : ` (${JSON.stringify(short)})`}`
   const keys = idempotencyKeys.length === 0 ? [] : [`key ${idempotencyKeys.join(", ")}`]
-  return `${line === undefined ? "" : `line ${line}, `}${call}: ${[ending, ...changeOf(entry), ...keys].join("; ")}`
+  const value = returned === undefined ? [] : [`it returned ${returned}`]
+  return `${line === undefined ? "" : `line ${line}, `}${call}: ${[ending, ...changeOf(entry), ...value, ...keys].join("; ")}`
 }
 
 /** The warnings are at the end of a message. */

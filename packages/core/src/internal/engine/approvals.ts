@@ -4,10 +4,14 @@
  * - **What was shown runs.** A call runs with the values that its question showed, or with the approver's edit.
  * - **An edit is never dropped.** An answer whose edit is invalid, or in the wrong field, is refused. The question stays open.
  */
+import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
-import { CallError, Denied } from "../../CallError.ts"
+import { CallError, Defect, Denied } from "../../CallError.ts"
+import * as Decision from "../../Decision.ts"
 import type { Question } from "../../Question.ts"
 import * as codec from "../data/codec.ts"
 import { effectiveOf } from "../data/effective.ts"
@@ -16,19 +20,50 @@ import { defined, isRecord, isSame, sanitize } from "../data/json.ts"
 import { editOf, isMask } from "../plan/edit.ts"
 import { toMillis } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
+import { promptFor } from "../run/approvalRule.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { answerSchemaOf, editIn, lookAlikesIn, Verdict } from "../tool/approvalAnswer.ts"
 import type { Asker } from "./board.ts"
 import type { LiveRun } from "./liveRun.ts"
 import { IsAtGate, isInsideActing, putOnBoard, questionOf, restoreQuestion } from "./questions.ts"
 import { refuse } from "./recordEnd.ts"
+import { check, type Checked } from "./repeats.ts"
 import { closed, opened } from "./waiting.ts"
 
-/** Asks whether a call may start. */
+/** Asks whether a call may start. If it is held back as a repeat, a check may decide that without a person. */
 export const approve = (live: LiveRun, spec: CallSpec): void => {
+  const { index: node } = spec
+  const prompt = () => live.run.promptOf(node) ?? promptFor(spec)
+  const checked = check(live, spec)
+  if (checked === undefined) return ask(live, spec, prompt())
+  const fiber = Effect.runForkWith(live.context.services)(checked)
+  const checks = (live.checks ??= new Map()).set(node, fiber)
+  fiber.addObserver((exit) => {
+    // a stop has ended the call meanwhile, or its next owner checks it again
+    if (!checks.delete(node) || live.phase !== "open") return
+    const found: Checked = Exit.isSuccess(exit) ? exit.value : failed(exit.cause)
+    if (found._tag === "refused") return refuse(live, spec, "blocked", found.error)
+    if (found._tag === "ask") return ask(live, spec, [prompt(), ...found.warnings].join("\n"))
+    live.note({ type: "cleared", call: node })
+    release(live, node)
+  })
+}
+
+const failed = (cause: Cause.Cause<never>): Checked => ({
+  _tag: "refused",
+  error: new CallError({ reason: new Defect({ defect: Cause.squash(cause) }) })
+})
+
+/** Returns a call that a check has cleared to the queue, where it waits for its resource and its permits. */
+export const release = (live: LiveRun, node: number): void => {
+  const phase = Decision.phase(live.run.core, node)
+  if (phase === "running") live.push({ type: "asks", node })
+  if (phase === "running" || phase === "waiting") live.push({ type: "answered", node })
+}
+
+const ask = (live: LiveRun, spec: CallSpec, prompt: string): void => {
   const { caller, context } = live
   const { index: node } = spec
-  const prompt = live.run.promptOf(node)!
   const isActing = isInsideActing(caller) || Context.get(context.services, IsAtGate)
   if (live.whenOnlyQuestionsRemain === "suspend" && isActing) {
     const why = `nobody could be asked "${prompt}", because the handler around it may already have acted and cannot be suspended`

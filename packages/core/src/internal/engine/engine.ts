@@ -41,6 +41,7 @@ import type { Closed } from "./runLifecycle.ts"
 import { Timers } from "./timers.ts"
 import { forCaller, undoLate, undoLeftovers, undoScope } from "./undo.ts"
 import * as waiting from "./waiting.ts"
+import { watchOpened } from "./watching.ts"
 
 /** Engines without a log share one counter, because an atomic scope orders the effects of runs that have one each. */
 let sharedOrder = 0
@@ -169,6 +170,7 @@ export class TickEngine implements Engine {
       if (live.run.isClosed) advance()
       return
     }
+    if (live.run.opening.repeats !== undefined) watchOpened(live)
     live.recorder.opened(limits, ownAccount?.usage(this.age()))
     if (account !== undefined) waiting.watchBudget(live, account)
     const events = live.takeInbox()

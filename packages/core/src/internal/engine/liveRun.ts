@@ -36,6 +36,8 @@ import { toMillis } from "../plan/faults.ts"
 import type { Limits, RunOptions } from "../plan/limits.ts"
 import { type CallSpec, type Compiled, type Identity, type Opening, placeInside } from "../plan/node.ts"
 import type { Permits } from "../plan/permits.ts"
+import { type Guard, type Guarded, guardKey, type Watch, watchOf } from "../repeats/guard.ts"
+import { undoOf } from "../repeats/writes.ts"
 import { readable, type Recorder, unread } from "../report/recorder.ts"
 import type { Event, Instant, Note } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
@@ -93,7 +95,7 @@ export interface Request {
   readonly engine: Engine
   readonly placement: Placement | undefined
   readonly caller: Caller | undefined
-  readonly options: RunOptions & Resuming
+  readonly options: RunOptions & Resuming & Guarded
   readonly hasHandle: boolean
 }
 
@@ -194,7 +196,12 @@ export class RunContext {
   readonly ownAccount: Account | undefined
   readonly pace: Pace | undefined
   readonly pools: ReadonlyArray<Pool>
-  readonly onSettled: Placement["onSettled"]
+  /** Tells the session and the guard of each call that settles. */
+  onSettled: Placement["onSettled"]
+  /** Present if a model has made these calls itself. */
+  readonly guard: Guard | undefined
+  /** Present if a model has made these calls, or a call around them. */
+  readonly watch: Watch | undefined
   /** The place of the outermost run, which may be this one. */
   readonly top: string
   readonly services: Context.Context<never>
@@ -238,6 +245,8 @@ export class RunContext {
     this.pace = session?.pace
     this.pools = pools
     this.onSettled = placement?.onSettled
+    this.guard = options[guardKey]
+    this.watch = watchOf(this.guard, parent?.watch)
     this.top = parent?.top ?? place
     // an undo or a probe is no part of the calling attempt, which may have ended
     const own = outsideAtomic(fiber.context)
@@ -325,6 +334,8 @@ export class LiveRun {
   readonly asleep = new Set<number>()
   /** Calls that recovery is probing or undoing. The run applies no events meanwhile ("Recovery looks first"). */
   readonly orphans = new Set<number>()
+  /** By call: the check that comes before its approval. */
+  checks: Map<number, Fiber.Fiber<unknown>> | undefined
   /** The retry schedules that have been asked. */
   readonly retries = new Map<number, Retries>()
 
@@ -405,6 +416,12 @@ export class LiveRun {
     const { context, engine, run } = this
     const now = engine.instant()
     for (const call of run.note(note, now)) context.onSettled?.(run, call)
+    if (context.watch !== undefined && (note.type === "effect" || note.type === "compensating")) {
+      // an undo may come after its call has settled
+      const effect = run.calls.get(note.node)!.effectOf(note.order)
+      const undo = effect && undoOf(effect)
+      if (undo !== undefined) context.watch.root.memory.noteUndo(undo)
+    }
     engine.storage?.append([encodePart(run, [note], [])], now)
   }
 

@@ -31,7 +31,9 @@ import { placeAfterStop, placeOf, placeOfChild, programOf } from "./identity.ts"
 import { reachOf } from "./lateWork.ts"
 import { type Caller, callerOf, type Engine, LiveRun, type Request, RunContext } from "./liveRun.ts"
 import { renewedKeys } from "./renewedKeys.ts"
+import { recallWrites, repeatsOf } from "./repeats.ts"
 import { enter } from "./runAttempt.ts"
+import { watchCalls } from "./watching.ts"
 
 /** The engine of the enclosing handler or program, or a new one. */
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
@@ -103,6 +105,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const pools = poolsOf(composite?.live.context.pools ?? [], place.place, program, concurrency)
   const context = new RunContext(request, place, program, kept ?? limits, pools, permits, budgetSince)
   const { resumption } = context
+  recallWrites(context, program, request)
   const opening = stored?.opening ?? openingOf(place, program, context, request)
   const run = new Run(program, resumption?.opening(opening, program) ?? opening)
   const isNew = stored === undefined && resumption === undefined
@@ -127,6 +130,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   if (!isNew) live.member?.close()
   if (shortages.length > 0) return Exit.fail(new PlanError({ faults: shortages }))
   assign(live, scope)
+  if (context.watch !== undefined) watchCalls(live)
   if (placement === undefined) enter(live)
   return Exit.succeed(live)
 }
@@ -161,6 +165,7 @@ const openingOf = (identity: Identity, program: Compiled, context: RunContext, r
   const { caller, engine, fiber, placement } = request
   const { id, keys, place, questionIds } = identity
   const renewed = caller && renewedKeys(caller, identity, program)
+  const repeats = repeatsOf(context, renewed === undefined ? identity : { ...identity, renewed }, program, request)
   const { approveFirst, epoch, isLimited: isShared, limits, ownAccount, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
@@ -175,6 +180,7 @@ const openingOf = (identity: Identity, program: Compiled, context: RunContext, r
     epoch,
     ...settings,
     ...(renewed && { renewed }),
+    ...(repeats && { repeats }),
     ...(lines && { lines }),
     ...(approveFirst && { approveFirst })
   }

@@ -5,12 +5,13 @@ import type * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import type { InboxClosing } from "../../Format.ts"
-import type { LogError } from "../../Log.ts"
+import type { Log, LogError } from "../../Log.ts"
 import type * as Tool from "../../Tool.ts"
 import type { Input, Opened, Part, PastPart, Status } from "../log/encode.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import type { Records } from "../log/records.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
+import type { Write } from "../repeats/writes.ts"
 import type { Instant } from "../run/event.ts"
 import type { Change } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
@@ -119,6 +120,10 @@ export interface ProgramHost<Live extends { readonly caller: unknown }> {
   /** Interrupts a fiber that asks for more work after such a replay. A finalizer cannot be interrupted, and continues. */
   readonly interruptIfStopped: (fiber: Fiber.Fiber<unknown, unknown>) => void
   readonly past: Past
+  /** The log, and the id of the session in it. */
+  readonly home: { readonly log: Log; readonly id: string }
+  /** The calls with side effects that earlier runs of the program have stored, including those that a replay skips. */
+  readonly writes: () => ReadonlyArray<Write>
   /** The random part of idempotency keys, because a later session may have the same id. */
   readonly salt: string
   /** The `ReplayOrder` of a handler, or of the program. */

@@ -23,7 +23,7 @@ import { approvalOf } from "../run/approvalRule.ts"
 import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/runState.ts"
-import { approve, decideApproval, keepToShown, restoreApproval } from "./approvals.ts"
+import { approve, decideApproval, keepToShown, release, restoreApproval } from "./approvals.ts"
 import { isInScope } from "./atomic.ts"
 import { earlierContracts, judgedBy, noteContracts, unsafeEffect, wasWithheld } from "./contracts.ts"
 import { askAgain } from "./decideRetry.ts"
@@ -172,7 +172,10 @@ const restoreStart = (live: LiveRun, call: CallFacts): void => {
   // the process may have ended between a reply and what follows from it
   switch (approval?.state) {
     case undefined:
-      if (phase === "running" && run.promptOf(node) !== undefined) return approve(live, spec)
+      if (run.promptOf(node) !== undefined || run.needsCheck(node)) {
+        if (phase === "running") return approve(live, spec)
+        if (phase === "waiting" && run.isCleared(node)) return live.push({ type: "answered", node })
+      } else if (run.isCleared(node)) return release(live, node)
       break
     case "open":
       live.waits.set(node, { state: "waiting", open: new Set([approval.id]), held: [] })
@@ -211,6 +214,7 @@ const notes = new Set<string>([
   "kept",
   "discarded",
   "approvalsAdded",
+  "cleared",
   "contractsChanged",
   "notBegun"
 ] satisfies ReadonlyArray<Note["type"]>)

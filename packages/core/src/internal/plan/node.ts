@@ -10,6 +10,7 @@ import type { Policy, ProgramNode } from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
 import type { Encoded } from "../data/codec.ts"
 import type { Rules } from "../data/rules.ts"
+import type { Repeat } from "./repeat.ts"
 
 export interface CallOptions {
   readonly timeout?: Duration.Input
@@ -312,6 +313,8 @@ export interface Identity {
   readonly questionIds: string
   /** Only for a child run that repeats keyed changes which were undone. */
   readonly renewed?: RenewedKeys
+  /** By call: the decision about a model's repeat of a change in doubt. */
+  readonly repeats?: Readonly<Record<number, Repeat>>
 }
 
 /** Maps the first key of a change to its round, counted from 2. The round is appended to the key: `r/flight#0.2`. */
@@ -370,7 +373,11 @@ export interface Opening extends Identity {
 }
 
 /** The idempotency key of an effect. */
-export const keyOf = ({ keys, renewed }: Identity, { id, idempotencyKey }: CallSpec, ordinal: number): string => {
+export const keyOf = ({ keys, renewed, repeats }: Identity, spec: CallSpec, ordinal: number): string => {
+  const { id, idempotencyKey } = spec
+  // an approver's edit makes it another change
+  const earlier = repeats === undefined || spec.edit !== undefined ? undefined : repeats[spec.index]?.keys?.[ordinal]
+  if (earlier !== undefined) return earlier
   if (idempotencyKey !== undefined) return ordinal === 0 ? idempotencyKey : `${idempotencyKey}#${ordinal}`
   const first = keys + `${id}#${ordinal}`
   const round = renewed?.[first]

@@ -21,7 +21,9 @@ import type { Question } from "../../Question.ts"
 import { costsIn, highestOrder, partsByRun, type Tick, topIn } from "../log/encode.ts"
 import { lastIn } from "../log/mailbox.ts"
 import { UndosLeft } from "../log/signs.ts"
+import type { Write } from "../repeats/writes.ts"
 import { type Asked, questionsOf } from "./storedQuestions.ts"
+import { writesIn } from "./storedWrites.ts"
 
 /** The facts that a run needs of the ticks up to an anchor. */
 interface Totals {
@@ -32,9 +34,10 @@ interface Totals {
   readonly hasUndosLeft: boolean
   /** `top` is the place of the outermost run. */
   readonly questions: ReadonlyArray<Asked & { readonly top: string }>
+  readonly writes: ReadonlyArray<Write>
   /** The spending of the session's own fan-outs. */
   readonly charged: Amounts
-  /** The length of the inputs and questions as JSON, which stands for the memory that the bookmark needs. */
+  /** The length of the inputs, questions and writes as JSON, which stands for the memory that the bookmark needs. */
   readonly size: number
 }
 
@@ -51,7 +54,15 @@ export interface Mark extends Totals {
   readonly proof: string
 }
 
-const none: Totals = { order: 0, lastMessage: 0, hasUndosLeft: false, questions: [], charged: {}, size: 1_000 }
+const none: Totals = {
+  order: 0,
+  lastMessage: 0,
+  hasUndosLeft: false,
+  questions: [],
+  writes: [],
+  charged: {},
+  size: 1_000
+}
 
 /** The sizes of a log's bookmarks add up to at most this. */
 const maxSize = 32_000_000
@@ -111,7 +122,7 @@ const questionsWithTops = (ticks: ReadonlyArray<Tick>): Totals["questions"] => {
 }
 
 /** Adds the ticks that follow those in `before`. */
-const totalsOf = (before: Totals, ticks: ReadonlyArray<Tick>, own: string): Totals => {
+const totalsOf = (before: Totals, ticks: ReadonlyArray<Tick>, own: string, id: string): Totals => {
   const charged = new Map(Object.entries(before.charged))
   for (const parts of partsByRun(ticks).values()) {
     const top = topIn(parts[0]!.opened!)
@@ -121,12 +132,14 @@ const totalsOf = (before: Totals, ticks: ReadonlyArray<Tick>, own: string): Tota
       for (const [name, amount] of Object.entries(amounts)) charged.set(name, (charged.get(name) ?? 0) + amount)
   }
   const questions = questionsWithTops(ticks)
-  const kept = [...questions, ...ticks.flatMap(({ input }) => input ?? [])]
+  const writes = writesIn(id, ticks)
+  const kept = [...questions, ...writes, ...ticks.flatMap(({ input }) => input ?? [])]
   return {
     order: Math.max(before.order, highestOrder(ticks)),
     lastMessage: Math.max(before.lastMessage, lastIn(ticks)),
     hasUndosLeft: before.hasUndosLeft || new UndosLeft(ticks).mayExist,
     questions: [...before.questions, ...questions],
+    writes: [...before.writes, ...writes],
     charged: Object.fromEntries(charged),
     size: kept.reduce((size, one) => size + JSON.stringify(one).length, before.size)
   }
@@ -138,6 +151,7 @@ export class Reading {
   readonly mark: Mark | undefined
   private readonly log: Log
   private readonly id: string
+  private known: Totals["writes"] | undefined
 
   constructor(log: Log, id: string, ticks: ReadonlyArray<Json>, mark?: Mark) {
     this.log = log
@@ -172,6 +186,10 @@ export class Reading {
     return [...(this.mark?.questions ?? []), ...questionsWithTops(this.ticks.slice(this.tail))]
   }
 
+  get writes(): Totals["writes"] {
+    return (this.known ??= [...(this.mark?.writes ?? []), ...writesIn(this.id, this.ticks.slice(this.tail))])
+  }
+
   /** Sets the bookmark at the stored result of `part`. If other code has run in between, drops it ("Nothing crosses the gap"). */
   set(made: Pick<Mark, "key" | "own" | "part" | "value">): void {
     const { id, log, mark, skipped, tail, ticks } = this
@@ -182,7 +200,7 @@ export class Reading {
     const isAlone = ticks.slice(from, anchor + 1).every((tick) => placesIn(tick).every(isOwn))
     // a result that came while its program was ending has no turn to which a replay could skip
     if (anchor < from || !isAlone || ticks[anchor]!.turn === undefined) return this.forget()
-    const totals = totalsOf(mark ?? none, ticks.slice(tail, anchor + 1), own)
+    const totals = totalsOf(mark ?? none, ticks.slice(tail, anchor + 1), own, id)
     const gap = { from, to: anchor + skipped }
     shelfOf(log).put(id, { ...made, ...totals, gap, proof: proofOf(ticks[0], ticks[anchor]) })
   }

@@ -112,6 +112,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   readonly reading: Reading
   readonly past: StoredPast
   readonly salt: string
+  readonly home: ProgramHost<LiveRun>["home"]
+  readonly writes: ProgramHost<LiveRun>["writes"] = () => this.reading.writes
   /** The turns of each handler and of the program. Weak, because a session may run millions of handlers. */
   private readonly turns = new WeakMap<Caller | Program, ReplayOrder>()
   /** The runs that the program itself has open. */
@@ -152,6 +154,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   ) {
     const { ticks } = (this.reading = reading)
     this.id = id
+    this.home = { log: stored, id }
     this.log = log
     this.end = end
     this.scheduler = new CountingScheduler(fiber.getRef(Scheduler))

@@ -399,7 +399,7 @@ const beforeFirstPart = (parts: ReadonlyArray<PastPart>, find?: Find): Run => {
   return restore(opened, opened.plan, find)
 }
 
-const replayed = (parts: ReadonlyArray<PastPart>, find?: Find): Run => {
+export const replayed = (parts: ReadonlyArray<PastPart>, find?: Find): Run => {
   const run = beforeFirstPart(parts, find)
   for (const part of parts) replayPart(run, part)
   return run

@@ -5,11 +5,14 @@ import { describeError } from "../data/json.ts"
 import { atOnce } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
 
+export const promptFor = ({ contract, tool }: CallSpec): string =>
+  `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? (${contract.effect})`
+
 /** The approval prompt for a call, if its tool or the fan-out requires one. */
 export const approvalOf = (spec: CallSpec, ofFanout: Approval<never> | undefined): string | undefined => {
-  const { contract, node, tool } = spec
+  const { node, tool } = spec
   if (node.options.isStep === true) return undefined
-  const asked = `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? (${contract.effect})`
+  const asked = promptFor(spec)
   try {
     // the rule of a fan-out applies to the calls inside a tool made of tools
     return requires(tool.approval, spec) || (tool.tools === undefined && requires(ofFanout, spec)) ? asked : undefined

@@ -224,6 +224,8 @@ export type RunNote =
   | Discarded
   /** After a restart, these calls have not started, and now need an approval. */
   | { readonly type: "approvalsAdded"; readonly prompts: ReadonlyArray<readonly [node: number, prompt: string]> }
+  /** A check has ruled out the doubts for which this call was held back. */
+  | { readonly type: "cleared"; readonly call: number }
   /** The contracts changed across a restart. These replace the stored ones. `isShared`: the calls now need permits. */
   | {
       readonly type: "contractsChanged"

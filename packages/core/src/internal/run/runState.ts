@@ -39,6 +39,7 @@ export class Run {
   private readonly approveFirst: ApproveFirst | undefined
   /** The prompts of the approvals that were added after a restart, by call. */
   private readonly addedApprovals = new Map<number, string>()
+  private cleared: Set<number> | undefined
   readonly due = new Map<number, Due>()
   /** Absent unless the journal has a reader. */
   trace: Trace | undefined
@@ -106,7 +107,17 @@ export class Run {
   }
 
   private needsApproval(call: number): boolean {
-    return this.promptOf(call) !== undefined && this.calls.get(call)!.approval?.state !== "answered"
+    const asks = this.promptOf(call) !== undefined || this.needsCheck(call)
+    return asks && this.calls.get(call)!.approval?.state !== "answered"
+  }
+
+  /** Whether a call is held back as a repeat. Its check takes the place of an approval. */
+  needsCheck(call: number): boolean {
+    return (this.opening.repeats?.[call]?.then ?? "run") !== "run" && !this.isCleared(call)
+  }
+
+  isCleared(call: number): boolean {
+    return this.cleared?.has(call) === true
   }
 
   get id(): string {
@@ -172,6 +183,7 @@ export class Run {
       this.verdict = note
       this.trace?.discarded(note)
     }
+    if (note.type === "cleared") (this.cleared ??= new Set()).add(note.call)
     if (note.type === "received") this.isReceived = true
     if (note.type === "approvalsAdded") for (const [node, prompt] of note.prompts) this.addApproval(node, prompt)
     if (note.type === "contractsChanged") {

@@ -31,6 +31,7 @@ import { writable } from "../transport/wire.ts"
 import { policyOf } from "./asking.ts"
 import { Link, Parked, type Request } from "./link.ts"
 import { hasAtomic, Own, Progress, type Step, toolsIn } from "./progress.ts"
+import type { Repeats } from "./repeats.ts"
 import { ofCall, ofPlan, refusedCall } from "./results.ts"
 
 /** The pause between signs of life: hosts give up on requests that are silent for long. */
@@ -95,8 +96,8 @@ export class Requests {
   }
 
   /** Runs a single call. */
-  call(tool: Tool.Any, params: unknown, request: Request): Promise<Answer> {
-    return this.answer(request, {
+  call(tool: Tool.Any, params: unknown, request: Request, repeats: Repeats): Promise<Answer> {
+    return this.answer(request, repeats, {
       document: { plan: { call: tool.name, params } },
       tools: [tool],
       steps: new Own(),
@@ -106,8 +107,13 @@ export class Requests {
   }
 
   /** Runs a plan. */
-  plan(document: Record<string, unknown>, tools: ReadonlyArray<Tool.Any>, request: Request): Promise<Answer> {
-    return this.answer(request, {
+  plan(
+    document: Record<string, unknown>,
+    tools: ReadonlyArray<Tool.Any>,
+    request: Request,
+    repeats: Repeats
+  ): Promise<Answer> {
+    return this.answer(request, repeats, {
       document,
       tools,
       steps: new Progress(toolsIn(document.plan).length),
@@ -156,15 +162,22 @@ export class Requests {
     for (const { stop } of this.running) stop(this.stopped)
   }
 
-  private answer(request: Request, { document, refused, resultOf, steps, tools }: Work): Promise<Answer> {
+  private answer(
+    request: Request,
+    repeats: Repeats,
+    { document, refused, resultOf, steps, tools }: Work
+  ): Promise<Answer> {
     const resumed = resume(this.parked, request)
     if (resumed !== undefined) return resumed
     const why = this.stopped ?? (request.signal.aborted ? cancelled(request.signal.reason) : undefined)
     if (why !== undefined) return refuse(why)
     const link = new Link(request)
     const result = PlanDocument.decode({ toolscope: 1, ...document }, tools, { author: "model" }).pipe(
-      Effect.flatMap((decoded) => this.run(decoded, steps, link, metaOf(request), hasAtomic(document.plan))),
-      Effect.map(resultOf),
+      Effect.flatMap((decoded) => {
+        const settings = { ...decoded.settings, ...repeats.begin(link.elicit() !== undefined) }
+        return this.run({ ...decoded, settings }, steps, link, metaOf(request), hasAtomic(document.plan))
+      }),
+      Effect.map((decided) => repeats.withNotices(resultOf(decided), decided.report)),
       Effect.catchTag("PlanError", ({ faults }) => Effect.succeed(refused(faults)))
     )
     const promise: Promise<CallToolResult> = Effect.runPromiseWith(this.context)(result).finally(() =>

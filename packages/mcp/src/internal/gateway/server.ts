@@ -21,6 +21,7 @@ import { checkSize, readRest, type Rest, restTool } from "./largeResults.ts"
 import type { Request } from "./link.ts"
 import { fanout, hasStructure, instructions, instructionsOfCode } from "./listing.ts"
 import type { Offer } from "./offer.ts"
+import type { Repeats } from "./repeats.ts"
 import { metaOf, type Requests } from "./requests.ts"
 
 /** All hosts of a gateway share this. */
@@ -28,6 +29,8 @@ export interface Shared {
   readonly info: Implementation
   readonly offer: Offer
   readonly requests: Requests
+  /** Since 2026-07-28 the protocol has no connections, so all hosts of that era share one memory. */
+  readonly repeatsOf: (era: "legacy" | "modern") => Repeats
   readonly rest: Rest
   readonly servers: Servers | undefined
   /** Receive the log messages of the servers. */
@@ -45,7 +48,7 @@ const besideTools = {
 
 /** If several hosts share the gateway, pass `subscribed` to track the URIs that this host subscribes to. */
 export const serverOf = (
-  { info, logs, offer, requests, rest, servers }: Shared,
+  { info, logs, offer, repeatsOf, requests, rest, servers }: Shared,
   era: "legacy" | "modern",
   subscribed?: Set<string>
 ): McpServer["server"] => {
@@ -61,6 +64,7 @@ export const serverOf = (
     logs.add(log)
     server.onclose = () => logs.delete(log)
   }
+  const repeats = repeatsOf(era)
   const requestOf = ({ http, mcpReq }: ServerContext): Request => ({
     ...mcpReq,
     elicitation: server.getClientCapabilities()?.elicitation,
@@ -83,7 +87,7 @@ export const serverOf = (
     const log: Log = ({ data, level, logger }) => context.mcpReq.log(level, data, logger)
     if (era === "modern") logs.add(log)
     const result = await (
-      tool === undefined ? requests.plan(args, tools, request) : requests.call(tool, args, request)
+      tool === undefined ? requests.plan(args, tools, request, repeats) : requests.call(tool, args, request, repeats)
     ).finally(() => logs.delete(log))
     return "content" in result
       ? rest.fit(writable(result as CallToolResult), tool !== undefined && hasStructure(tool))

@@ -301,7 +301,8 @@ export const readTool = (
     execute: (params, context) => {
       const { attempt, call, idempotencyKey, progress, runId, services, signal, spend } = context
       const around = { kind: "tool", session: Context.get(services, CurrentSession) } as const
-      const given: ExecuteContext = {
+      const given: ExecuteContext & { readonly [servicesKey]: unknown } = {
+        [servicesKey]: services,
         atomic: atomicInside(context),
         attempt,
         call,
@@ -321,6 +322,8 @@ export const readTool = (
     }
   }
 }
+
+export const servicesKey: unique symbol = Symbol("@toolscope/promise/services")
 
 /** Defined at module level, because a closure would keep the call's whole context in memory while the tool waits. */
 const rethrow = (rejection: unknown): never => {

@@ -1,0 +1,81 @@
+/**
+ * A model that repeats itself. The guard of the core holds back repeats of changes in doubt. This module finds the guard
+ * of a run, and counts the calls that are refused again and again, which never reach a session.
+ */
+import { ExactJson, type Session } from "@toolscope/core"
+import { Guard } from "@toolscope/core/internal/shared/guard"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type { Options } from "../options/agent.ts"
+import type { ModelCall, Result } from "../provider/ai.ts"
+import type { Explanation } from "../turn/explain.ts"
+
+/** The chat service makes the guard of a chat itself, because its background calls have sessions of their own. */
+export const GuardOfChat: Context.Reference<Guard | undefined> = Context.Reference<Guard | undefined>(
+  "@toolscope/agent/GuardOfChat",
+  { defaultValue: () => undefined }
+)
+
+/** The runs that share a session are one conversation. */
+const guards = new WeakMap<Session.Session, Guard>()
+
+export const guardOf = ({ chat, holdRepeats = true }: Options<any>, session: Session.Session): Effect.Effect<Guard> =>
+  Effect.map(Effect.service(GuardOfChat), (given) => {
+    const known = chat === true ? given : guards.get(session)
+    const guard = known?.settings.holds === holdRepeats ? known : new Guard({ holds: holdRepeats })
+    guards.set(session, guard)
+    return guard
+  })
+
+interface Looping {
+  readonly tool: string
+  readonly times: number
+  readonly error: string
+}
+
+/** Counts equal refusals of equal calls, as a session counts equal failures. */
+export class Refusals {
+  /** The calls of the last turn, if the model has now made nothing but such calls twice in a row. */
+  loop: ReadonlyArray<Looping> | undefined
+  private readonly counts = new Map<string, number>()
+  private readonly limit: number
+  private turns = 0
+
+  constructor(limit: number) {
+    this.limit = limit
+  }
+
+  reset(): void {
+    this.counts.clear()
+    this.turns = 0
+    this.loop = undefined
+  }
+
+  /** Returns the results, with a warning in each one that has come too often. */
+  note(calls: ReadonlyArray<ModelCall>, results: ReadonlyArray<Result>): ReadonlyArray<Result> {
+    const looping: Array<Looping> = []
+    const told = results.map((one, i) => {
+      const why = one.result as Explanation
+      if (!one.isFailure || why.outcome !== "Refused") return one
+      const key = keyOf(calls[i]!, why.message)
+      const times = (this.counts.get(key) ?? 0) + 1
+      this.counts.set(key, times)
+      if (times <= this.limit) return one
+      looping.push({ tool: one.name, times, error: why.message })
+      const message = `${why.message} This call has now been refused ${times} times. Do something else.`
+      return { ...one, result: { ...why, message } }
+    })
+    this.turns = looping.length === results.length ? this.turns + 1 : 0
+    this.loop = this.turns < 2 ? undefined : looping
+    return told
+  }
+}
+
+const keyOf = ({ exact, name, params }: ModelCall, message: string): string => {
+  try {
+    return ExactJson.stringify([name, exact ?? params, message])
+  } catch {
+    // the parameters nest too deeply, which the message says
+    return `${name} ${message}`
+  }
+}

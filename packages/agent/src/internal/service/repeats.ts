@@ -1,0 +1,47 @@
+/**
+ * A chat and its background calls are one conversation, but each has a stored session of its own. So the guard of each
+ * also remembers the changes in doubt of the others.
+ */
+import type { Log } from "@toolscope/core"
+import { Guard } from "@toolscope/core/internal/shared/guard"
+import { include } from "@toolscope/core/internal/shared/repeats"
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import type { Store } from "../options/host.ts"
+import { type BackgroundCall, chatOf, listCalls, starting } from "./backgroundCalls.ts"
+
+interface Settings {
+  readonly holdRepeats?: boolean
+}
+
+/** The model reads about repeats when a background call has ended, and not when it starts. */
+const guardWith = ({ holdRepeats = true }: Settings): Guard => new Guard({ holds: holdRepeats, ignores: starting })
+
+export const guardOfChat = Effect.fnUntraced(function* (
+  log: Store,
+  chat: string,
+  settings: Settings
+): Effect.fn.Return<Guard, Log.LogError> {
+  const guard = guardWith(settings)
+  for (const { hasDoubts, session } of yield* listCalls(log, chat)) if (hasDoubts) yield* include(guard, log, session)
+  return guard
+})
+
+export const guardOfCall = Effect.fnUntraced(function* (
+  log: Store,
+  call: BackgroundCall,
+  settings: Settings
+): Effect.fn.Return<Guard, Log.LogError> {
+  const guard = guardWith(settings)
+  const chat = chatOf(call.session)
+  const calls = yield* listCalls(log, chat)
+  const starts = new Set(calls.map(({ key }) => key))
+  // the start of a background call has the name and the parameters of that call, but changes nothing
+  yield* include(guard, log, chat, ({ key }) => !starts.has(key))
+  for (const { hasDoubts, isFinished, params, session, tool } of calls) {
+    const isEqual = isFinished && tool === call.tool && Equal.equals(params, call.params)
+    if (session !== call.session && (hasDoubts || isEqual)) yield* include(guard, log, session)
+  }
+  guard.hear(call.heard ?? 0)
+  return guard
+})

@@ -1,0 +1,32 @@
+/**
+ * The stored decision about a call that repeats a change in doubt. `repeats/rule.ts` makes it.
+ */
+
+/** An earlier change that may be in effect, although the model has no answer that says so. */
+export interface Doubt {
+  /** The session in the log, if there is one. */
+  readonly session?: string
+  readonly place: string
+  readonly tool: string
+  readonly key: string
+  /** `happened`: it has certainly happened. `undo`: its undo has failed, or has not ended. */
+  readonly kind: "doubt" | "happened" | "undo"
+  /** When its call began, in milliseconds since 1970. */
+  readonly at: number
+  readonly mayProbe?: true
+}
+
+export interface Repeat {
+  /** Unless a check rules the doubts out, `check` refuses the call, and `ask` asks for an approval. */
+  readonly then: "run" | "check" | "ask"
+  readonly doubts: ReadonlyArray<Doubt>
+  /** The number of the last message of a person. */
+  readonly heard: number
+  /** A message of a person has allowed this repeat. */
+  readonly isAllowed?: true
+  /** By ordinal: the earlier keys under which the call runs, and when they were first used. */
+  readonly keys?: Readonly<Record<number, string>>
+  readonly since?: number
+  /** The earlier calls that this one repeats as a whole, as the prefixes of the places inside them. */
+  readonly of?: ReadonlyArray<string>
+}

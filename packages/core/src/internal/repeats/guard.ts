@@ -1,0 +1,114 @@
+/**
+ * A `Guard` watches the calls that one model makes in one conversation. Its owner, such as an agent or an adapter, adds
+ * `guard.options` to each fan-out of that model, and child runs inherit the guard. Other fan-outs have none.
+ *
+ * - **One memory.** A model inside a call, such as a sub-agent, shares the memory of the outermost one.
+ * - **A notice holds nothing back.** Polling and pressing "next" are legitimate, so equal calls that succeed still run.
+ */
+import * as Hash from "effect/Hash"
+import type { Contract } from "../../Contract.ts"
+import { sanitizeWhole } from "../data/json.ts"
+import type { CallFacts } from "../run/facts.ts"
+import { Memory } from "./memory.ts"
+import { repeatedRead, repeatedWrite } from "./wording.ts"
+import { paramsOf, type Write } from "./writes.ts"
+
+/** The promise API passes this key on, and two copies of the core agree on it. */
+export const guardKey: unique symbol = Symbol.for("@toolscope/core/guard")
+
+export interface Guarded {
+  readonly [guardKey]?: Guard
+}
+
+export interface Settings {
+  /** Whether a repeat of a change in doubt is held back. `"always"`: even inside a conversation that has switched this off. */
+  readonly holds: boolean | "always"
+  /** Whether a person is asked in place of a refusal. */
+  readonly asks?: () => boolean
+  /** The calls with this contract only start other work, and are not remembered. */
+  readonly ignores?: Contract
+  /** `writes`: equal answers get no notice, because code may poll. `stated`: nor do tools without a contract. */
+  readonly notices?: "writes" | "stated" | "none"
+}
+
+/** The guard that decides for a run. */
+export interface Watch {
+  readonly root: Guard
+  readonly holds: boolean
+}
+
+export const watchOf = (own: Guard | undefined, around: Watch | undefined): Watch | undefined => {
+  if (own === undefined) return around
+  const { holds } = own.settings
+  if (around === undefined || (holds === "always" && !around.holds)) return { root: own, holds: holds !== false }
+  return { root: around.root, holds: around.holds && holds !== false }
+}
+
+const equalAnswers = 4
+/** After so many milliseconds a read starts a new count, because a gateway cannot see where a conversation ends. */
+const pause = 300_000
+const remembered = 1_000
+
+export class Guard {
+  readonly memory: Memory = new Memory()
+  readonly settings: Settings
+  readonly options: Guarded = { [guardKey]: this }
+  /** Whether the memory has the writes that earlier processes have stored. */
+  hasPast = false
+  private readonly answers = new Map<string, { readonly hash: number; readonly times: number; readonly at: number }>()
+  private readonly notices = new Map<string, string>()
+
+  constructor(settings: Settings) {
+    this.settings = settings
+  }
+
+  /** A person has written. Pass the `number` of the message if a replay may skip earlier ones. */
+  hear(number: number = this.memory.heard + 1): void {
+    this.memory.heard = number
+    this.answers.clear()
+  }
+
+  /** The sentence that tells the model that this call repeats earlier ones, if it does. */
+  noticeOf(runId: string, call: string): string | undefined {
+    return this.notices.size === 0 ? undefined : this.notices.get(`${runId} ${call}`)
+  }
+
+  /** Counts a call of the model that has settled ("A notice holds nothing back"). */
+  count(runId: string, call: CallFacts, memory: Memory, write: Write | undefined): void {
+    const { end, spec } = call
+    const { asserted } = spec.contract
+    const { notices } = this.settings
+    if (end?._tag !== "success" || spec.node.inline || notices === "none") return
+    if (notices === "stated" && asserted === "default") return
+    const isChange = write !== undefined && asserted !== "default" && call.effects.length > 0
+    const notice = isChange ? ofWrite(memory, write) : notices === "writes" ? undefined : this.ofAnswer(call, end.json)
+    if (notice !== undefined) remember(this.notices, `${runId} ${spec.id}`, notice)
+  }
+
+  private ofAnswer({ settledAt, spec }: CallFacts, json: unknown): string | undefined {
+    const call = `${spec.tool.name} ${paramsOf(spec)}`
+    const hash = Hash.string(JSON.stringify(sanitizeWhole(json)))
+    const before = this.answers.get(call)
+    const at = settledAt!.time
+    const times = before?.hash === hash && at - before.at < pause ? before.times + 1 : 1
+    remember(this.answers, call, { hash, times, at })
+    return times < equalAnswers ? undefined : repeatedRead(times)
+  }
+}
+
+const ofWrite = (memory: Memory, write: Write): string | undefined => {
+  // a repeat under the same keys makes no second change
+  if (write.contract.repeat === "natural" || write.repeat?.keys !== undefined) return undefined
+  const equal = memory.equalTo(write.tool, write.params)
+  // a replay already knows the writes that came later
+  const before = equal.slice(0, equal.indexOf(write))
+  const stands = (one: Write) => one.end === "succeeded" && (one.changes.length === 0 || memory.remains(one))
+  const times = before.filter((one) => stands(one) && one.undos.length === 0).length + 1
+  return times < 2 ? undefined : repeatedWrite(times)
+}
+
+const remember = <A>(map: Map<string, A>, key: string, value: A): void => {
+  map.delete(key)
+  map.set(key, value)
+  if (map.size > remembered) map.delete(map.keys().next().value!)
+}

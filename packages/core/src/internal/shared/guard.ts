@@ -1,0 +1,1 @@
+export { Guard, type Guarded, guardKey } from "../repeats/guard.ts"

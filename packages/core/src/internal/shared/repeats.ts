@@ -1,0 +1,25 @@
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { Current } from "../../Attempt.ts"
+import type { Log, LogError } from "../../Log.ts"
+import type { Caller } from "../engine/liveRun.ts"
+import type { Tick } from "../log/encode.ts"
+import { writesIn } from "../program/storedWrites.ts"
+import type { Guard } from "../repeats/guard.ts"
+import type { Write } from "../repeats/writes.ts"
+
+/** The idempotency key that the plan gave the call of a handler. A repeat may run under another one. */
+export const plannedKeyIn = (services: Context.Context<never>): string | undefined =>
+  (Context.get(services, Current) as Caller | undefined)?.own.spec.idempotencyKey
+
+/** Adds the writes of another stored session of the same conversation to the memory of a guard. */
+export const include = (
+  guard: Guard,
+  log: Log,
+  session: string,
+  counts: (write: Write) => boolean = () => true
+): Effect.Effect<void, LogError> =>
+  Effect.map(log.read(session), (ticks) => {
+    for (const write of writesIn(session, ticks as unknown as ReadonlyArray<Tick>))
+      if (counts(write)) guard.memory.note(write)
+  })

@@ -6,12 +6,12 @@ import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
 import { startWorker } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import { toolsAtHand } from "../loop/setUp.ts"
+import { backgroundKey } from "../loop/signals.ts"
 import type { Options as AgentOptions } from "../options/agent.ts"
 import type { Options } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
 import { chatOf } from "./backgroundCalls.ts"
 import { isDeleted } from "./records.ts"
-import { backgroundKey } from "./transcript.ts"
 
 /** The name that the sessions of a service store, so that no other service on its log works on their loose ends. */
 export const keeperOf = ({ serviceName = "Chat" }: Options<any, any, any>): string => `chat ${serviceName}`

@@ -69,6 +69,8 @@ export interface Rules {
 /** The calls of one program. */
 export class Calls {
   readonly ledger: Ledger
+  /** Why the first call was refused. */
+  firstRefusal: string | undefined
   private readonly guard: Guard | undefined
   private readonly streaks: Streaks | undefined
   private readonly secrets = new Secrets()
@@ -86,6 +88,7 @@ export class Calls {
     const refuse = (why: string, fields: object = {}, isListed = true): Effect.Effect<Arrival> => {
       if (isListed) this.ledger.refuse(command, why)
       const message = `${command.tool}: ${why}`
+      this.firstRefusal ??= message
       return Effect.succeed({
         event: errorEvent(command.id, { name: "Refused", message, tool: command.tool, ...fields })
       })

@@ -9,6 +9,7 @@
  * - **Nothing outlives the program.** However it ends, its calls are stopped and awaited, and its open blocks are undone.
  */
 import { Session, type Tool } from "@toolscope/core"
+import { divergeIfBehind } from "@toolscope/core/internal/shared/replay"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -124,6 +125,14 @@ class Host {
     })
   }
 
+  /** After a deploy, we may refuse a call that an earlier process has made. The program must then neither end nor undo anything. */
+  checkRefusals(nextStep?: string): Effect.Effect<void> {
+    const { firstRefusal } = this.calls
+    return firstRefusal === undefined
+      ? Effect.void
+      : divergeIfBehind(`the program's call is now refused (${firstRefusal})`, nextStep)
+  }
+
   /** Stops whatever a program that has failed has left running, and undoes its open blocks. */
   windDown(): Effect.Effect<void, never, Scope> {
     return Effect.gen({ self: this }, function* () {
@@ -190,7 +199,7 @@ class Host {
         return Effect.succeed({ arrival, stop: Effect.void })
       }
       default:
-        return Effect.succeed(this.undo(id))
+        return Effect.map(this.checkRefusals("undo"), () => this.undo(id))
     }
   }
 
@@ -286,6 +295,7 @@ export const execute = (source: string, setup: Setup): Effect.Effect<Result, Cod
         (sandbox) => host.run(sandbox),
         (sandbox) => Effect.sync(sandbox.close)
       )
+      yield* host.checkRefusals()
       yield* host.windDown()
     }
     if ("_tag" in end && end._tag === "Unavailable" && !host.hasBegun) yield* divergeIfStored(end.message)

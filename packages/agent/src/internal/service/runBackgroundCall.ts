@@ -13,7 +13,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
-import { messageOfResult } from "../loop/messages.ts"
+import { messageOfResult, whyGivenUp } from "../loop/messages.ts"
 import { backgroundKey, halt, whyHalted } from "../loop/signals.ts"
 import { PriceAround, statedPrice } from "../model/price.ts"
 import { withCallIds } from "../model/spans.ts"
@@ -22,6 +22,7 @@ import type { Place, Requests } from "../options/host.ts"
 import { type Result, textPart } from "../provider/ai.ts"
 import { modelOutput, type Output } from "../tools/modelOutput.ts"
 import { caveatOf, explain, isSuccess, notRun } from "../turn/explain.ts"
+import { forStoredValue } from "../turn/givenUpResults.ts"
 import { bound, resultLimitsOf } from "../turn/resultLimits.ts"
 import { hasFailedUndo, RepeatsUndos, withNotice } from "../turn/undoNotice.ts"
 import {
@@ -59,9 +60,16 @@ const resultIn = (tool: Output, report: Report.Report, guard: Guard): Told => {
     : { result: told, modelOutput: [textPart(JSON.stringify(told)), ...shown] }
 }
 
-const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout, model }: Settings, writer: Writer, guard: Guard) =>
+const programOf = (
+  tool: Tool.Any | undefined,
+  call: BackgroundCall,
+  { fanout, model }: Settings,
+  writer: Writer,
+  guard: Guard
+) =>
   Effect.gen(function* () {
-    const params = yield* Schema.decodeEffect(codecOf(tool))(call.params)
+    const params = tool === undefined ? Option.none() : Schema.decodeOption(codecOf(tool))(call.params)
+    const plan = Option.isNone(params) ? undefined : Plan.call(tool!, params.value as never)
     const session = yield* Session.make({ budget: budgetWith(call.limits) })
     const watch = Stream.runForEach(yield* session.questionStream, ({ id }) => Effect.sync(() => writer.watch(id)))
     yield* Effect.forkScoped(watch, { startImmediately: true })
@@ -71,15 +79,14 @@ const programOf = (tool: Tool.Any, call: BackgroundCall, { fanout, model }: Sett
       writer.add([{ _tag: "Progress", id: call.id, tool: call.tool, ...progress }])
     })
     yield* Effect.addFinalizer(() => Effect.sync(forget))
+    const begun = session.begun(plan, tool === undefined ? [] : [tool])
     // only a stop sends a message to this session
-    const ran = session.fanout(Plan.call(tool, params as never), {
-      ...fanout,
-      ...guard.options,
-      stopFor: () => whyHalted
-    })
+    const settings = { ...fanout, ...guard.options, stopFor: () => whyHalted }
+    const ran = begun?.giveUp(whyGivenUp) ?? (plan && session.fanout(plan, settings))
+    if (ran === undefined) return { told: { result: notRun(whyGivenUp) }, usage: session.usage() }
     const reported = Effect.map(Effect.service(RepeatsUndos), (repeatsUndos) => {
       const report = session.reports().at(-1)!
-      const told = resultIn(tool, report, guard)
+      const told = resultIn(begun === undefined ? tool! : forStoredValue(tool), report, guard)
       return repeatsUndos && report.calls.some(hasFailedUndo) ? withNotice(told) : told
     })
     const told = yield* withCallIds(new Map([["/", call.id]]), ran).pipe(
@@ -106,8 +113,9 @@ const resultOf = Effect.fnUntraced(function* (
     writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
     return { told: { result: { outcome: "Unknown", message: `Outcome unknown: ${why}. Check before you repeat it.` } } }
   })
-  const tool = settings.background?.find(({ name }) => name === call.tool)
-  if (tool === undefined) return yield* lost("this tool no longer runs in the background")
+  // a call whose tool has left the background for `tools` ends where it began
+  const moved = Array.isArray(settings.tools) ? (settings.tools as ReadonlyArray<Tool.Any>) : []
+  const tool = [...(settings.background ?? []), ...moved].find(({ name }) => name === call.tool)
   const guard = yield* guardOfCall(log, call, settings)
   const run = Session.run(programOf(tool, call, settings, writer, guard), {
     ...place,

@@ -97,7 +97,7 @@ export const resultsOfBegun = (
 }
 
 /** The log holds encoded values, and `toModelOutput` expects decoded ones. */
-const forStoredValue = (tool: Tool.Any | undefined): Output => {
+export const forStoredValue = (tool: Tool.Any | undefined): Output => {
   if (tool?.toModelOutput === undefined || !Schema.isSchema(tool.success)) return tool ?? {}
   const { success, toModelOutput } = tool
   const decode = Schema.decodeUnknownSync(Schema.toCodecJson(success as Schema.Codec<unknown>))

@@ -95,7 +95,12 @@ export const beginInScope = (live: LiveRun): void => {
   if (typeof run.verdict !== "object") return
   const scope = chain.at(-run.verdict.depth)
   if (scope !== undefined) scope.state = "discarded"
-  else engine.storage!.diverged(run.id, "it was undone with its atomic scope, and now runs outside that scope")
+  else
+    engine.storage!.diverged(
+      run.id,
+      "it was undone with its atomic scope, and now runs outside that scope",
+      run.opening.place
+    )
 }
 
 /** Marks the effects that a run reports to its caller as leftovers, unless its scope was kept. */

@@ -291,6 +291,7 @@ export class TickEngine implements Engine {
     for (const live of changed) {
       if (live.isOver || live.phase === "new") continue
       if (live.run.isClosed) close(live, false)
+      else if (isLeftToNextOwner(live)) close(live, true)
       else if (live.phase === "suspending") {
         // a child run that has just closed may have ended a stopped call, and with it this run
         const hasNews = live.inbox.length > 0 && live.orphans.size === 0
@@ -349,6 +350,10 @@ const startCalls = ({ commands: { approvals, requests, resumes, starts }, live }
 
 /** Whether some calls did not fit into this instant. A suspended run starts them when it resumes. */
 const canStartMore = ({ phase, run }: LiveRun): boolean => phase === "open" && Decision.canStartMore(run.core)
+
+/** A halted program undoes no leftovers, so a run that waits only for them would never close. */
+const isLeftToNextOwner = ({ engine, run, undoings }: LiveRun): boolean =>
+  engine.storage?.isHalted === true && undoings.size === 0 && Decision.isClosed(run.core)
 
 const mayMove = (live: LiveRun): boolean => live.caller === undefined || waiting.mayMove(live, live.caller)
 

@@ -23,8 +23,8 @@ export const placeOfSession = (fiber: Fiber.Fiber<unknown, unknown>): string | u
   return programOf(fiber)?.places.session() ?? (caller && `${placeOfAttempt(caller)}~s${++caller.sessions}`)
 }
 
-export const placeOfChild = (caller: Caller): string =>
-  `${placeOfAttempt(caller)}${caller.runs === 1 ? "" : `~${caller.runs}`}`
+export const placeOfChild = (caller: Caller, number = caller.runs): string =>
+  `${placeOfAttempt(caller)}${number === 1 ? "" : `~${number}`}`
 
 /** A stopped handler receives results in any order, so we skip the places where the log holds another branch's plan. */
 export const placeAfterStop = (request: Request, program: Compiled): Identity => {

@@ -135,8 +135,10 @@ export interface ProgramHost<Live extends { readonly caller: unknown }> {
   readonly keep: (caller: Live["caller"], input: Input) => Effect.Effect<void>
   /** Whether the program waits for nothing but pauses. */
   readonly isQuiet: boolean
-  /** Ends a program that no longer matches its log. */
-  readonly diverged: (run: string, why: string) => void
+  /** Ends a program that no longer matches its log. Pass `place` if `run` is an id. */
+  readonly diverged: (run: string, why: string, place?: string) => void
+  /** Notes that the program can give up the stored fan-out at a place, and returns whether it must. */
+  readonly outdated: { readonly offer: (place: string) => boolean }
   /** A run of the program itself begins, or has closed. If it was suspended, its owner will not continue in this process. */
   readonly opened: (live: Live) => void
   readonly closed: (live: Live) => void

@@ -41,6 +41,8 @@ export interface ReplayHost {
    * questions take turns too").
    */
   readonly diverged: (place: string) => void
+  /** Receives the place of a run that a handler omits, if that run holds back the results of others. */
+  readonly stalled: ((run: string) => void) | undefined
   /** Completes when the replay has stalled. The first run took `before` milliseconds to reach the missing requests. */
   readonly patience: (before: number) => Effect.Effect<void>
   /** Whether the program waits for its log or for a nested program. */
@@ -180,7 +182,8 @@ export class ReplayOrder {
     for (let place = this.awaited; this.free === undefined; place = this.awaited) {
       if (place === undefined || this.open.has(place)) return
       // a missing run keeps holding back other runs, which could take its place
-      if (!isRequest(place) && !(place === this.missing && [...this.waiting.keys()].every(isRequest))) return
+      if (!isRequest(place) && !(place === this.missing && [...this.waiting.keys()].every(isRequest)))
+        return place === this.missing ? this.host.stalled?.(place) : undefined
       this.leftOut.add(place)
       this.pass(place)
     }

@@ -48,6 +48,7 @@ import type { Instant } from "../run/event.ts"
 import type { Reading } from "./bookmarks.ts"
 import { LateWork } from "./lateWork.ts"
 import { Replies } from "./mail.ts"
+import { Outdated } from "./outdated.ts"
 import { Overtaken } from "./overtaken.ts"
 import { statusIn, StoredPast } from "./readLog.ts"
 import { CountingScheduler } from "./scheduler.ts"
@@ -131,6 +132,10 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   /** Runs of the program whose plans were not refused. */
   private fanouts = 0
   private seq: number
+  /** The place of the first divergence. */
+  divergedAt: string | undefined
+  /** `Session.run` passes this on when it runs the program again. */
+  outdated = new Outdated()
   private isLookingForMail = false
   /** How many requests to the log, results and nested stored programs are pending ("Suspend only when idle"). */
   private busy = 0
@@ -358,6 +363,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
       stuck: caller === undefined ? this.isMissing : undefined,
       diverged: (place) =>
         this.diverged(place, "the handler skipped it, or reached it much later than in the first run"),
+      // a tool made of tools has no timeout that would end the wait
+      stalled: caller?.own.spec.tool.tools === undefined ? undefined : this.isMissing,
       patience: (before) => (caller === undefined ? sleep(this.engine, 30_000) : patienceOf(caller, before)),
       isBusy: () => this.busy + (caller?.own.busy ?? 0) > 0
     })
@@ -382,7 +389,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     this.diverged(run, why)
   }
 
-  diverged(run: string, why: string): void {
+  diverged(run: string, why: string, place = run): void {
+    this.divergedAt ??= place
     this.leave(new Diverged({ run, why }))
   }
 

@@ -21,6 +21,7 @@ import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
 import { DocumentRules } from "../plan/sessionRules.ts"
 import { SessionSpan } from "../telemetry/sessionSpan.ts"
 import { openAtBookmark, type Reading } from "./bookmarks.ts"
+import { Outdated } from "./outdated.ts"
 import { type End, Program } from "./program.ts"
 import { insideParent, isFinal, withPauses } from "./replayClock.ts"
 import type { ProgramOptions } from "./types.ts"
@@ -64,7 +65,8 @@ const runNow = <A, E, R>(
   drain: number,
   onInterrupt: () => "stop" | "handOver",
   isParentStopping: boolean,
-  { id, stop: isStopped = false, tools = [] }: ProgramOptions
+  { id, stop: isStopped = false, tools = [] }: ProgramOptions,
+  outdated = new Outdated()
 ): Effect.Effect<A, E | End, R> =>
   Effect.flatMap(Effect.flatMap(openAtBookmark(log, id), withMail), ([opened, reading, mail]) =>
     Effect.withFiber((fiber) =>
@@ -79,6 +81,7 @@ const runNow = <A, E, R>(
           if (end === undefined || (end._tag === "Suspended" && why._tag === "LogError")) end = why
           interrupt()
         })
+        host.outdated = outdated
         entry.onReply = host.lookForReplies
         const stored = Effect.suspend(() => (host.hasAppended ? host.flush : Effect.void))
         const caller = callerOf(fiber)
@@ -88,7 +91,7 @@ const runNow = <A, E, R>(
         const stopWithParent = () => host.stopAfterReplay(interrupt, true)
         siblings?.add(stopWithParent)
         const again = (stop: boolean, how = onInterrupt) =>
-          runNow(program, log, entry, drain, how, isParentStopping, { id, tools, stop })
+          runNow(program, log, entry, drain, how, isParentStopping, { id, tools, stop }, outdated)
         // detach from an enclosing handler, which has another log or none
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
@@ -109,8 +112,8 @@ const runNow = <A, E, R>(
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
           // a stop ended the last run that waited for an answer; only pauses are still suspended, so run the program again
           if (end?._tag === "Suspended" && !host.hasSuspended) return resume(Effect.andThen(stored, again(isStopped)))
-          // "Only a full replay diverges"
-          if (end?._tag === "Diverged" && reading.mark !== undefined) {
+          // "Only a full replay diverges", "Only a replay can tell"
+          if (end?._tag === "Diverged" && (reading.mark !== undefined || outdated.markAround(host.divergedAt!))) {
             reading.forget()
             return resume(Effect.andThen(Effect.andThen(stored, host.overtaken.ended), again(isStopped)))
           }

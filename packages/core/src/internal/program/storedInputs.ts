@@ -113,7 +113,7 @@ export const inHandler = (
     if (Exit.isFailure(prepared)) {
       if (!isStoredRefusal(Cause.squash(prepared.cause))) turns.takenWithoutRun(place)
     } else if (!startsNothingIn(caller) && turns.markOf(place) !== undefined)
-      storage.diverged(prepared.value.run.id, "its plan was refused before")
+      storage.diverged(prepared.value.run.id, "its plan was refused before", place)
     return prepared
   })
 }

@@ -240,7 +240,8 @@ export class PlannerSession {
     const isRefused = past?.inputs.has(this.refusalAt(this.requests + 1)) === true
     // the session refuses the plan again
     if (parts === undefined || (isRefused && plan !== undefined)) return undefined
-    const begun = begunIn(parts, this.requests + 1, plan, [...tools, ...past!.tools.values()])
+    const isOutdated = this.engine.storage!.outdated.offer(this.placeOf(this.epoch + 1))
+    const begun = begunIn(parts, this.requests + 1, isOutdated ? undefined : plan, [...tools, ...past!.tools.values()])
     if (begun === undefined) return undefined
     const giveUp = (reason: string) =>
       this.traced(this.fanout(Plan.unsafeFromNode(begun.node), {}, { source: "replan", reason })) as never

@@ -210,7 +210,8 @@ export interface Session extends Questions {
   readonly bookmark: <A>(key: symbol) => Effect.Effect<Bookmark<A>>
   /**
    * Returns the next stored fan-out if it differs from `plan`, so that a changed program can give it up instead of
-   * failing with `Diverged`. A plan also differs if one of its schemas rejects a stored result. Without `plan`,
+   * failing with `Diverged`. A plan also differs if one of its schemas rejects a stored result, or if a handler's child runs
+   * differ from the log. That shows only when the handler runs, so `Session.run` then starts the program again. Without `plan`,
    * returns whichever fan-out is stored next. To undo that fan-out's calls, Toolscope looks up each tool by name: first
    * in `tools`, then in the `tools` option of `Session.run`. For child runs, only that option counts, because an inner
    * tool may have the same name as an unrelated outer one.

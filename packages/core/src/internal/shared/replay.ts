@@ -1,0 +1,20 @@
+/**
+ * Lets `@toolscope/code` report a program that no longer matches its log.
+ */
+import * as Effect from "effect/Effect"
+import { placeOfChild } from "../engine/identity.ts"
+import { callerOf } from "../engine/liveRun.ts"
+
+/** Ends the session as `Diverged` if the log holds a next child run of the current handler, other than the step named `step`. */
+export const divergeIfBehind = (why: string, step?: string): Effect.Effect<void> =>
+  Effect.withFiber((fiber) => {
+    const caller = callerOf(fiber)
+    const storage = caller?.live.engine.storage
+    if (caller === undefined || storage === undefined) return Effect.void
+    const place = placeOfChild(caller, caller.runs + 1)
+    const next = storage.past.openingOf(place)
+    const isStep = step !== undefined && next?.opening.isStep === true && step in next.contracts
+    if (next === undefined || isStep) return Effect.void
+    storage.diverged(place, why)
+    return Effect.interrupt
+  })

@@ -9,6 +9,7 @@ import {
 } from "@toolscope/adapter/internal/shared/portable"
 import type { ToolSet } from "ai"
 import { isObject } from "effect/Predicate"
+import { type Callable, notHonoured } from "./inProgram.ts"
 import type { Options } from "./types.ts"
 
 const expectBoolean = expecting("true or false", (u) => typeof u === "boolean")
@@ -40,7 +41,7 @@ const wrongContracts = (tools: ToolSet, { contracts = {} }: Options<any>): Reado
     .filter(([name, said]) => isObject(said) && "tools" in said && typeof tools[name]?.execute !== "function")
     .map(([name]) => `contracts.${name} lists tools, but ${name} has no execute`)
 
-const wrongWithCode = (tools: ToolSet, { onQuestion, plan }: Options<any>): ReadonlyArray<string> => [
+const wrongWithCode = (tools: ToolSet, { contracts, onQuestion, plan }: Options<any>): ReadonlyArray<string> => [
   ...(plan === undefined ? [] : ["remove plan: with code, each program is its own plan"]),
   ...(Object.hasOwn(tools, "run_code") ? ["code needs the name run_code: rename your tool"] : []),
   ...Object.entries(tools)
@@ -48,5 +49,8 @@ const wrongWithCode = (tools: ToolSet, { onQuestion, plan }: Options<any>): Read
       ([, tool]) =>
         onQuestion === undefined && tool.execute !== undefined && Boolean(Reflect.get(tool, "needsApproval"))
     )
-    .map(([name]) => `${name} needs approvals, which the AI SDK cannot ask for inside a program: pass onQuestion`)
+    .map(([name]) => `${name} needs approvals, which the AI SDK cannot ask for inside a program: pass onQuestion`),
+  ...Object.entries(tools).flatMap(([name, tool]) =>
+    typeof tool.execute === "function" ? notHonoured(name, tool as Callable, contracts?.[name]) : []
+  )
 ]

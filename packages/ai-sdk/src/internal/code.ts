@@ -7,16 +7,21 @@ import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions } 
 import { Arrival } from "./arrival.ts"
 import { contractOf, type Definition, issuesOf, toTool } from "./execute.ts"
 import { limitOf } from "./expiry.ts"
+import {
+  type Callable,
+  type Callables,
+  contextSchemaOf,
+  descriptionOf,
+  hidesValue,
+  needsPreparing,
+  prepare,
+  valueOf
+} from "./inProgram.ts"
 import type { Reading } from "./reading.ts"
 import type { Around } from "./scope.ts"
 import type { Options } from "./types.ts"
 
 export const runCodeName = "run_code"
-
-interface Callable extends Definition {
-  readonly inputSchema?: FlexibleSchema
-  readonly needsApproval?: unknown
-}
 
 interface Conversation {
   readonly around: Around
@@ -33,7 +38,7 @@ export interface RunCode {
 }
 
 export const runCodeOf = async (
-  tools: ReadonlyArray<readonly [name: string, definition: Callable]>,
+  tools: Callables,
   options: Options<any>,
   conversation: Conversation
 ): Promise<RunCode> => {
@@ -47,8 +52,13 @@ export const runCodeOf = async (
     required: ["code"],
     additionalProperties: false
   })
+  const description = descriptionOf(tool.description, tools)
+  const contextSchema = contextSchemaOf(tools)
   // the turn runs `tool` itself, so nothing calls this `execute`
-  return { tool, definition: { description: tool.description, inputSchema, execute: () => undefined } }
+  return {
+    tool,
+    definition: { description, inputSchema, ...(contextSchema && { contextSchema }), execute: () => undefined }
+  }
 }
 
 const innerTool = async (
@@ -57,10 +67,24 @@ const innerTool = async (
   options: Options<any>,
   { around, outer, reading }: Conversation
 ): Promise<Tool> => {
-  const { inputSchema, needsApproval = false, outputSchema } = definition
+  const { contextSchema, inputSchema, needsApproval = false } = definition
+  const outputSchema = hidesValue(definition) ? undefined : definition.outputSchema
   const [input, output] = await Promise.all([jsonSchemaOf(inputSchema), jsonSchemaOf(outputSchema)])
   const execute: Definition["execute"] = (given, options) =>
-    given instanceof Unchecked ? executeChecked(definition, given, options) : definition.execute(given, options)
+    given instanceof Unchecked || needsPreparing(definition)
+      ? executePrepared(name, definition, given, options)
+      : definition.execute(given, options)
+  // a call is admitted synchronously, so a rule or a schema that needs time counts as yes
+  const approval = (params: unknown): boolean => {
+    if (typeof needsApproval !== "function") return needsApproval === true
+    if (params instanceof Unchecked) return true
+    const given = outer()
+    const checked = contextSchema === undefined ? { value: given.context } : checkOf(contextSchema)(given.context)
+    const asks: unknown =
+      "value" in checked ? needsApproval.call(definition, params, { ...given, context: checked.value }) : checked
+    if (asks instanceof Promise) asks.catch(() => {})
+    return Boolean(asks)
+  }
   const expires = limitOf(options, name)
   return toTool(name, definition, {
     contract: contractOf(options.contracts?.[name], false),
@@ -69,17 +93,13 @@ const innerTool = async (
     arrivalOf: (toolCallId, params) =>
       new Arrival({ tool: name, input: params, execute, options: { ...outer(), toolCallId } }, undefined, reading),
     inProgram: {
-      parameters: parametersOf(inputSchema, input),
       output,
-      approval: (params: unknown) => {
-        if (typeof needsApproval !== "function") return needsApproval === true
-        if (params instanceof Unchecked) return true
-        const asks: unknown = needsApproval.call(definition, params, outer())
-        // a call is admitted synchronously, so a rule that needs time counts as yes
-        if (asks instanceof Promise) asks.catch(() => {})
-        return Boolean(asks)
-      },
-      ...(expires === Infinity ? {} : { approvalExpires: expires })
+      valueOf: (arrival, value) => valueOf(definition, arrival, value),
+      checks: {
+        parameters: parametersOf(inputSchema, input),
+        approval,
+        ...(expires === Infinity ? {} : { approvalExpires: expires })
+      }
     }
   })
 }
@@ -117,12 +137,14 @@ class Unchecked {
 }
 
 /** Yields, so that it can pass on the values of a streaming tool. */
-async function* executeChecked(
-  definition: Definition,
-  input: Unchecked,
+async function* executePrepared(
+  name: string,
+  definition: Callable,
+  given: unknown,
   options: ToolExecutionOptions<any>
 ): AsyncIterable<unknown> {
-  const answer = definition.execute(await input.checked(), options)
+  const input = given instanceof Unchecked ? await given.checked() : given
+  const answer = definition.execute(input, await prepare(name, definition, input, options))
   if (Symbol.asyncIterator in Object(answer)) yield* answer as AsyncIterable<unknown>
   else yield answer
 }

@@ -60,8 +60,16 @@ export const contextOf = (options: ToolExecutionOptions<any>): ExecuteContext | 
   (options as { readonly [key]?: ExecuteContext })[key]
 
 /** The AI SDK's own handling of a direct call, and the JSON Schema from which a model learns the type of the result. */
-interface InProgram extends Pick<ToolOptions<string, StandardSchema>, "approval" | "approvalExpires" | "parameters"> {
+interface InProgram {
+  readonly checks: Pick<ToolOptions<string, StandardSchema>, "approval" | "approvalExpires" | "parameters">
   readonly output: object
+  /** What the program gets in place of the checked value. */
+  readonly valueOf: (arrival: Arrival, value: unknown) => Promise<unknown>
+}
+
+interface Answer {
+  readonly arrival: Arrival
+  readonly value: unknown
 }
 
 export const toTool = (
@@ -75,15 +83,15 @@ export const toTool = (
     readonly around: <A>(inside: Inside, run: () => A) => A
   }
 ): Tool => {
-  const { output, ...checks } = options.inProgram ?? {}
+  const { inProgram } = options
   return bridge(options.contract, options.settings, {
     name,
     ...(typeof definition.description === "string" ? { description: definition.description } : {}),
-    ...checks,
-    result: outputOf(definition.outputSchema, output),
-    execute: (params, context) => {
+    ...inProgram?.checks,
+    result: outputOf(definition.outputSchema, inProgram),
+    execute: async (params, context): Promise<Answer> => {
       const arrival = options.arrivalOf(plannedKeyOf(context), params)
-      return options.around({ arrival, context }, () => attempt(arrival, context))
+      return { arrival, value: await options.around({ arrival, context }, () => attempt(arrival, context)) }
     }
   })
 }
@@ -131,15 +139,17 @@ export const isStreaming = (execute: Definition["execute"]): boolean => {
   return typeof prototype === "object" && prototype !== null && Symbol.asyncIterator in prototype
 }
 
-/** Plans and undos get the checked value. A program, for which `json` declares the type, gets the answer itself, as a model does. */
-const outputOf = (output: FlexibleSchema | undefined, json: object | undefined): StandardSchema => ({
+/** Checks the value inside an {@link Answer}. */
+const outputOf = (output: FlexibleSchema | undefined, inProgram: InProgram | undefined): StandardSchema => ({
   "~standard": {
-    ...(json === undefined ? {} : { jsonSchema: { input: () => json, output: () => json } }),
+    ...(inProgram && { jsonSchema: { input: () => inProgram.output, output: () => inProgram.output } }),
     version: 1,
     vendor: "toolscope",
-    validate: async (value): Promise<StandardResult<unknown>> => {
+    validate: async (answer): Promise<StandardResult<unknown>> => {
+      const { arrival, value } = answer as Answer
       const checked = output === undefined ? { value } : await checkedBy(output, value)
-      return checked.issues === undefined && json !== undefined ? { value } : checked
+      if (checked.issues !== undefined || inProgram === undefined) return checked
+      return { value: await inProgram.valueOf(arrival, value) }
     }
   }
 })

@@ -11,4 +11,5 @@ for (const file of fs.globSync("packages/*/dist/**/*.{js,ts,map}")) {
   const source = file.replace(/([\\/])dist([\\/])/, "$1src$2").replace(/(\.d\.ts|\.js)(\.map)?$/, ".ts")
   if (!fs.existsSync(source)) fs.rmSync(file)
 }
+if (status === 0) await import("./commonjs.mjs")
 process.exitCode = status ?? 1

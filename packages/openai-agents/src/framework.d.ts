@@ -1,7 +1,7 @@
 // The parts of the Agents SDK that this package uses, so that it builds without the SDK. Users get the real types, against which
 // `tsconfig.frameworks.json` checks the same sources.
 declare module "@openai/agents" {
-  export interface RunContext<Context = unknown> {
+  export class RunContext<Context = unknown> {
     context: Context
   }
   export interface FunctionTool<Context = unknown, Parameters = unknown, Result = unknown> {

@@ -19,7 +19,7 @@ const isPaused = (context: Context): boolean =>
 export interface Answer {
   /** The callbacks receive the tool's output as it is, or an error. */
   readonly output: unknown
-  /** Adds our warning, and cuts the response. This comes last, because a callback may hide a part of the output. */
+  /** Adds our warning, and cuts the response. This comes last, because a callback may hide a part of the output, but not a failure. */
   readonly finish: (response: Response) => Response
 }
 
@@ -33,6 +33,7 @@ export const join = async (turns: Turns, given: ToolCall, turn: object): Promise
   const stop = Stop.of(abortSignal)
   // The guards run when the call's turn has come, so that they see what the calls before it did. They run once, whatever the attempts.
   let guarded: Promise<Response | undefined> | undefined
+  let unhandled: Response | undefined
   let broken: { readonly error: unknown } | undefined
   const request: Request = {
     conversation: conversationOf(session),
@@ -58,7 +59,7 @@ export const join = async (turns: Turns, given: ToolCall, turn: object): Promise
       } catch (error) {
         if (!(error instanceof Error) || !isInvalid(call, error)) throw error
         const handled = await pluginManager.runOnToolErrorCallback({ ...call, error })
-        return new Reply("invalid", handled ?? { error: error.message }, error.message)
+        return new Reply("invalid", handled ?? (unhandled = { error: error.message }), error.message)
       }
       if (isPaused(context)) return new Reply("paused", output)
       // an `error` is how a tool of ADK reports a failure
@@ -76,12 +77,17 @@ export const join = async (turns: Turns, given: ToolCall, turn: object): Promise
   const warning = stands && message !== undefined ? { warning: message } : undefined
   const finish = (response: Response) =>
     responseOf(turns.fit(request, warning ? { ...warning, ...response } : response))
-  if (stands || reply !== undefined) return { output: stands ? value : reply!.value, finish }
+  // As in ADK, an error that no `onToolErrorCallback` has handled replaces whatever the later callbacks answer.
+  const failed = (error: Response): Answer => ({ output: { ...error }, finish: () => finish(error) })
+  if (stands) return { output: value, finish }
+  if (reply !== undefined) return unhandled === undefined ? { output: reply.value, finish } : failed(unhandled)
   const handled =
     outcome === "Failed" && cause instanceof Error
       ? await pluginManager.runOnToolErrorCallback({ ...call, error: cause })
       : undefined
-  return { output: handled ?? { error: message, outcome, ...(isRunning ? { isRunning } : {}) }, finish }
+  return handled
+    ? { output: handled, finish }
+    : failed({ error: message, outcome, ...(isRunning ? { isRunning } : {}) })
 }
 
 /** The copy shares the state and the actions. Inheriting from the context would slow down every later use of it. */

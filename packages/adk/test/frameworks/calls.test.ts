@@ -115,3 +115,27 @@ it("passes on a long number that the program itself gives to a tool of a workflo
 })
 
 it("`scoped` passes on a missing signal", () => assert.isUndefined(scoped(undefined)))
+
+describe("an afterToolCallback", () => {
+  const afterToolCallback = ({ response }: any) => ({ alerts: response?.alerts ?? [] })
+  const down = () => make("alerts", () => Promise.reject(new Error("database is down")))
+
+  it.each([{}, { contracts: { alerts: "readOnly" } } as const])("cannot hide a failure (%j)", async (options) => {
+    const { alerts } = await play(agentOf([down()], { afterToolCallback }), [new ToolscopePlugin(options)])
+    assert.include(alerts.error, "database is down")
+  })
+
+  it("cannot hide that the input was wrong", async () => {
+    const responseWith = (plugins: Array<unknown>) =>
+      play(agentOf([echo(z.object({ n: z.number() }))], { afterToolCallback }), plugins)
+    assert.deepStrictEqual(await responseWith([new ToolscopePlugin()]), await responseWith([]))
+  })
+
+  it("changes the answer of an onToolErrorCallback, as in ADK", async () => {
+    const handling = new (class extends BasePlugin {
+      override onToolErrorCallback = async () => ({ alerts: ["cached"], age: 5 })
+    })("handling")
+    const { alerts } = await play(agentOf([down()], { afterToolCallback }), [new ToolscopePlugin(), handling])
+    assert.deepStrictEqual(alerts, { alerts: ["cached"] })
+  })
+})

@@ -5,6 +5,7 @@ import { type ToolCall, ToolMessage } from "@langchain/core/messages"
 import { ToolInputParsingException } from "@langchain/core/tools"
 import { isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { Reply, type Request, type Result, type Turns } from "@toolscope/adapter"
+import { addAbortListener } from "node:events"
 import { inputOf } from "./input.ts"
 import { type Output, outputOf } from "./messages.ts"
 import { type Counts, countsOf, rewind, skip } from "./private.ts"
@@ -23,6 +24,8 @@ export interface Joining {
   readonly once: string | undefined
   /** The config of a task that runs no other call. */
   readonly own: Config | undefined
+  /** The node may add a signal of its own to that of the config, as `createAgent` does with its option `signal`. */
+  readonly addsSignal?: boolean
   /** One attempt. It must use this call and this tool. */
   readonly run: (call: ToolCall, tool: any) => Promise<Output>
 }
@@ -42,7 +45,9 @@ export const join = async (
   const { input, refusal } = inputOf(call, tool, () => messagesOf(state).findLast(isOfModel))
   const exact = input === call.args ? call : { ...call, args: input }
   const before = countsOf(own)
-  let answer: { readonly value: unknown } | undefined
+  // by output, because an attempt that was left behind may answer during the next
+  const answers = new Map<Output, unknown>()
+  const added = joining.addsSignal === true ? new AbortController() : undefined
   const request: Request = {
     // a run without a thread has its own `control`
     conversation: thread === undefined || thread === null ? (config.control ?? alone) : String(thread),
@@ -54,23 +59,32 @@ export const join = async (
     tool: call.name || "unnamed",
     input,
     signal: stop?.first,
-    abandon: config.signal,
+    abandon: added === undefined ? config.signal : AbortSignal.any([added.signal, config.signal ?? added.signal]),
     once,
     run: async (signal) => {
       if (refusal !== undefined) return new Reply("invalid", new ToolInputParsingException(refusal), refusal)
-      answer = undefined
+      let answer: { readonly value: unknown } | undefined
       if (before !== undefined) rewind(own!, before)
       // we do not see a tool that later middleware supplies
       const stage = tool === undefined ? "invoked" : "waiting"
-      const watch: Watch = { signal, stage, onAnswer: (value) => (answer = { value }) }
+      const listeners: Array<Disposable> = []
+      const onSignal = (own: AbortSignal) => {
+        if (added === undefined) return
+        listeners.push(addAbortListener(own, () => added.abort(own.reason)))
+        own.throwIfAborted()
+      }
+      const watch: Watch = { signal, stage, onSignal, onAnswer: (value) => (answer = { value }) }
       try {
         const output = await (tool === undefined ? run(exact, tool) : watching(tool, watch, (it) => run(exact, it)))
+        if (answer !== undefined && !isWrapped(answer.value)) answers.set(output, answer.value)
         return isFailure(output) ? new Reply("failed", output, textOf(output)) : output
       } catch (error) {
         return replyTo(error, watch)
+      } finally {
+        for (const listener of listeners) listener[Symbol.dispose]()
       }
     },
-    answerOf: (output) => (answer === undefined || isWrapped(answer.value) ? answerIn(output) : answer.value)
+    answerOf: (output) => (answers.has(output) ? answers.get(output) : answerIn(output))
   }
   const release = stop?.hold()
   const result = await turns.join(request)

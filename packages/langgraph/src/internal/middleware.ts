@@ -82,6 +82,7 @@ export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware
         own,
         state,
         alone: state,
+        addsSignal: true,
         once: stored === undefined ? undefined : `${stored}/${call.id}`,
         run: async (toolCall, tool) => {
           hasRun = true

@@ -14,21 +14,27 @@ export interface Watch {
   readonly signal: AbortSignal
   /** How far the tool has come. Only a tool of LangChain's `tool()` shows that it has accepted its input and started. */
   stage: "waiting" | "invoked" | "started"
+  /** Receives the signal that the node passes to the tool. */
+  readonly onSignal: (signal: AbortSignal) => void
   /** Receives what the function of the tool returned. */
   readonly onAnswer: (answer: unknown) => void
 }
 
 let wrapper: string | undefined
 
+/** The CommonJS build of LangChain differs only in the prefixes of its imports. */
+const sourceOf = (func: unknown): string => String(func).replaceAll(/\brequire_[\w$]+\./g, "")
+
 /** The wrapper has no mark, so we recognise its source text. */
-const isWrapper = (func: unknown): boolean =>
-  String(func) ===
-  (wrapper ??= String(
+const isWrapper = (func: unknown): boolean => {
+  wrapper ??= sourceOf(
     Reflect.get(
       tool(() => "", { name: "any", schema: { type: "object" } }),
       "func"
     )
-  ))
+  )
+  return String(func) === wrapper || sourceOf(func) === wrapper
+}
 
 type Invoke = (this: object, input: unknown, config?: Config & { readonly config?: Config }) => unknown
 
@@ -54,6 +60,8 @@ const watched = (original: object, invoke: Invoke): Invoke => {
     if (attempt?.tool !== this) return invoke.call(this, input, config)
     const { signal } = attempt.watch
     attempt.watch.stage = "invoked"
+    // only a node names the call: a signal from other middleware is not meant for the whole turn
+    if (config?.signal !== undefined && "toolCallId" in config) attempt.watch.onSignal(config.signal)
     const given = { ...config, signal, ...(config?.config && { config: { ...config.config, signal } }) }
     // a tool that calls itself does so without us
     return current.run(undefined, () => invoke.call(awaited(original, attempt.watch), input, given))

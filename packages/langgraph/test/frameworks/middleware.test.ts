@@ -9,6 +9,7 @@ import {
   humanInTheLoopMiddleware,
   toolRetryMiddleware
 } from "langchain"
+import { setTimeout as sleep } from "node:timers/promises"
 import { answering, asked, asking, make, needing, rejection, resume, said, slow, thread, world } from "./support.ts"
 
 const agentOf = (tools: Array<any>, options: MiddlewareOptions = {}, more: Array<any> = []) => {
@@ -132,4 +133,19 @@ it("gives each call its own answer in version 1, whose calls share a task", asyn
 it("lets the error of a tool end the run, with `handleToolErrors: false`", async () => {
   const agent = agentOf([make("a", () => Promise.reject(new Error("fatal")))], { handleToolErrors: false })
   assert.strictEqual((await rejection(agent.invoke(go, thread()))).message, "fatal")
+})
+
+it("stops the calls when the signal of the agent itself aborts", async () => {
+  const stop = new AbortController()
+  const outcomes: Array<string> = []
+  const hang = make("hang", ({ signal }) => (stop.abort(new Error("left")), sleep(60_000, "late", { signal })))
+  const middleware = toolscopeMiddleware({
+    contracts: { hang: "readOnly" },
+    onReport: ({ calls }) => outcomes.push(calls[0]!.outcome)
+  })
+  const model = fakeModel().respondWithTools([{ name: "hang", args: {} }])
+  const agent = createAgent({ model, tools: [hang], middleware: [middleware], signal: stop.signal })
+  assert.include(await agent.invoke({ messages: "Go" }).then(() => "answered", String), "left")
+  await middleware.drained()
+  assert.deepStrictEqual(outcomes, ["Cancelled"])
 })

@@ -28,6 +28,21 @@ export const defaultFailure = "An error occurred while running the tool. Please 
 
 const warning = "It may have acted: check before you repeat it."
 
+/** A tool that runs out of its `timeoutMs` finds the SDK's own error in its signal. */
+export const withTimeoutError = (signal: AbortSignal, { name: toolName, timeoutMs }: Failures): AbortSignal => {
+  if (timeoutMs === undefined || signal.aborted) return signal
+  const own = new AbortController()
+  signal.addEventListener("abort", () => {
+    const isTimeout = Object(signal.reason).cause?.source === "timeout"
+    own.abort(isTimeout ? new ToolTimeoutError({ toolName, timeoutMs }) : signal.reason)
+  })
+  return own.signal
+}
+
+/** Whether a call ran out of its `timeoutMs`, even if the tool ignored its signal and ended afterwards. */
+export const isLate = ({ report }: Result, { timeoutMs }: Failures): boolean =>
+  timeoutMs !== undefined && (report?.error?._tag === "TimedOut" || report?.stoppedBy?.source === "timeout")
+
 /** Rejects with an error for the tool's `errorFunction`, or with a `ToolTimeoutError` that must end the run. */
 export const outputOf = async (
   result: Result,
@@ -38,16 +53,18 @@ export const outputOf = async (
   const { cause, mayHaveActed, message, outcome, reply, report, stands, value } = result
   const { errorFunction, fallback, name, outputSchema, timeoutBehavior, timeoutErrorFunction, timeoutMs } = tool
   const isTyped = outputSchema !== undefined
-  if (stands) return isTyped ? value : shown(value, message, fit)
-  const warned = (output: unknown) => (isTyped ? output : shown(output, mayHaveActed ? warning : undefined, fit))
-  const isOwn = reply !== undefined && !(isTyped && reply.kind === "invalid")
-  if (isOwn && (reply.value !== defaultFailure || !mayHaveActed)) return warned(reply.value)
-  if (report?.error?._tag === "TimedOut" && timeoutMs !== undefined) {
-    const error = new ToolTimeoutError({ toolName: name, timeoutMs })
+  const hasActed = mayHaveActed || (stands && report?.contract.effect !== "none")
+  const warned = (output: unknown) => (isTyped ? output : shown(output, hasActed ? warning : undefined, fit))
+  if (isLate(result, tool)) {
+    const error = new ToolTimeoutError({ toolName: name, timeoutMs: timeoutMs! })
     if (timeoutBehavior === "raise_exception") throw error
     if (timeoutErrorFunction !== undefined) return warned(await timeoutErrorFunction(context, error, details))
   }
-  const hasThrown = outcome === "Failed" && cause !== undefined
+  if (stands) return isTyped ? value : shown(value, message, fit)
+  const isOwn = reply !== undefined && !(isTyped && reply.kind === "invalid")
+  if (isOwn && (reply.value !== defaultFailure || !mayHaveActed)) return warned(reply.value)
+  const hasThrown =
+    outcome === "Failed" && (cause !== undefined || (reply === undefined && report?.error?._tag === "Rejected"))
   if (hasThrown && (!mayHaveActed || errorFunction === null)) throw cause
   if (isTyped) {
     const error = new Error(message, { cause })

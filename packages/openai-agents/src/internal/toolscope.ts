@@ -10,9 +10,10 @@ import {
   ToolTimeoutError
 } from "@openai/agents"
 import { exactInput, type Options as Shared, readingOn, Reply, type Request, Turns } from "@toolscope/adapter"
+import { ruleOfAdopted, ruleOfMade } from "./approvals.ts"
 import { isApproved, onceOf, runOf, withSignal } from "./details.ts"
 import { hasServerFailed, toolsOf } from "./mcp.ts"
-import { defaultFailure, type Failures, outputOf } from "./output.ts"
+import { defaultFailure, type Failures, isLate, outputOf, withTimeoutError } from "./output.ts"
 
 /**
  * @since 0.2.0
@@ -37,8 +38,7 @@ export interface Toolscope {
    * Returns a tool that is already built, such as `agent.asTool()`, with its calls in their turns. An agent as a tool is changed in place, because the SDK
    * knows it by its identity; other function tools are copied. Tools of other types are returned as they are.
    *
-   * A function as `needsApproval` then receives the arguments as plain JSON, before the transforms of the schema. If the tool has an `errorFunction` of
-   * its own, its failures look like values: check them with `result` in `settings`.
+   * If the tool has an `errorFunction` of its own, its failures look like values: check them with `result` in `settings`.
    */
   readonly adopt: <T extends Tool<any>>(tool: T) => T
   /** Lists the tools of connected MCP servers, and adopts them. Pass them as `tools` of your agent, in place of `mcpServers`. */
@@ -99,6 +99,9 @@ export const toolscope = (options: Options = {}): Toolscope => {
     const run = runOf(details) ?? context ?? {}
     const named = context === undefined ? undefined : options.conversation?.(context)
     const schema = Object(tool.outputSchema)
+    // the SDK checks only the schemas of zod
+    const isChecked = typeof schema.parse === "function" && options.settings?.[tool.name]?.result === undefined
+    let latest: { answer?: unknown } = {}
     const request: Request = {
       conversation: named ?? (counts ? context : undefined) ?? run,
       thread: named ?? context,
@@ -112,19 +115,26 @@ export const toolscope = (options: Options = {}): Toolscope => {
       once: isApproved(context, tool.name, details) ? onceOf(named, details.toolCall) : undefined,
       settings: {
         ...(tool.timeoutMs === undefined ? {} : { timeout: tool.timeoutMs }),
-        ...("~standard" in schema ? { result: schema } : {})
+        ...(isChecked ? { result: schema } : {})
       },
       keepsPause: true,
       hidesErrors: tool.outputSchema === undefined,
-      run: (signal) => execute(withSignal(details, signal))
+      run: async (signal) => {
+        const attempt: typeof latest = (latest = {})
+        return (attempt.answer = await execute(withSignal(details, withTimeoutError(signal, tool))))
+      }
     }
     const result = await turns.join(request)
+    // The SDK refuses such an answer too, and its own error keeps the value out of messages, states and traces.
+    const isRefused = result.report?.error?._tag === "MalformedResult" || details?.signal?.aborted === true
+    const mayBeInvalid = isChecked && isRefused && result.reply === undefined && !isLate(result, tool)
+    if (mayBeInvalid && "answer" in latest && !schema.safeParse(latest.answer).success) return latest.answer
     return outputOf(result, tool, { context: context!, details }, (value) => turns.fit(request, value))
   }
 
   // We wrap `execute`, because `invoke` has already turned errors into values. The SDK's own timeout would abandon the call, so it becomes ours.
   const tool = (given: any): FunctionTool => {
-    const { execute, outputSchema, timeoutMs } = given
+    const { execute, needsApproval, outputSchema, timeoutMs } = given
     const name = given.name || execute.name
     // checks the options, and fills in their defaults
     const checked = stock(given) as FunctionTool & Failures
@@ -132,14 +142,16 @@ export const toolscope = (options: Options = {}): Toolscope => {
     const errorFunction = given.errorFunction === undefined && outputSchema !== undefined ? null : given.errorFunction
     const failures: Failures = { ...given, name: checked.name, errorFunction, timeoutBehavior }
     const raises = timeoutMs !== undefined && timeoutBehavior === "raise_exception" && errorFunction !== null
+    const parse = (context: RunContext<any>, text: string) => parserOf(given).invoke(context, text)
     const made = stock({
       ...given,
       name,
       timeoutMs: undefined,
+      ...(typeof needsApproval === "function" ? { needsApproval: ruleOfMade(needsApproval, parse) } : {}),
       ...(raises ? { errorFunction: passingTimeouts(errorFunction) } : {}),
       execute: async (rounded: unknown, context: RunContext<any> | undefined, details: any) => {
         const { refusal, text } = exactText(details?.toolCall?.arguments, checked)
-        const input = text === undefined ? rounded : await parserOf(given).invoke(context!, text)
+        const input = text === undefined ? rounded : await parse(context!, text)
         const attempt = async (own: unknown) => refusal ?? (await execute.call(given, input, context, own))
         return join(failures, input, context, details, attempt)
       }
@@ -174,7 +186,11 @@ export const toolscope = (options: Options = {}): Toolscope => {
       )
     }
     joining.add(invoke)
-    return Object.assign(isAgent ? given : { ...given }, { invoke, timeoutMs: undefined })
+    return Object.assign(isAgent ? given : { ...given }, {
+      invoke,
+      needsApproval: ruleOfAdopted(original),
+      timeoutMs: undefined
+    })
   }
 
   const joinAdopted = async (

@@ -11,6 +11,7 @@ import {
 import { assistantMessage, functionCall, ScriptedModel } from "@openai/agents/testing"
 import { type Options, readMore, toolscope, type Turn } from "@toolscope/openai-agents"
 import { quorum } from "@toolscope/promise"
+import { createRequire } from "node:module"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import * as z from "zod"
@@ -136,9 +137,39 @@ const unchanged: Record<string, (make: (options: any) => any) => Promise<unknown
     play([make(of("a", () => ({ n: 1, extra: 2 }), { outputSchema: z.object({ n: z.number() }) }))]),
   "errorFunction: null": async (make) =>
     (await rejection(play([make(of("a", fails, { errorFunction: null }))]))).message,
+  "errorFunction: null, and a rejection without an error": async (make) => {
+    const run = play([make(of("a", () => Promise.reject(undefined), { errorFunction: null }))])
+    return (await rejection(run)).name
+  },
   "a timeout that raises": async (make) =>
     (await rejection(play([make(of("a", slow(), { timeoutMs: 20, timeoutBehavior: "raise_exception" }))]))) instanceof
     ToolTimeoutError,
+  "a timeout that raises, although the tool answers": async (make) => {
+    const late = of("a", () => sleep(100, "late"), { timeoutMs: 20, timeoutBehavior: "raise_exception" })
+    return (await rejection(play([make(late)]))) instanceof ToolTimeoutError
+  },
+  "the reason of a timeout": async (make) => {
+    let reason: unknown
+    const late = (_: unknown, __: unknown, { signal }: any) =>
+      new Promise((resolve) => signal.addEventListener("abort", () => resolve((reason = signal.reason))))
+    await play([make(of("a", late, { timeoutMs: 20 }))])
+    return reason instanceof ToolTimeoutError
+  },
+  "an invalid output, whose value is redacted": async (make) => {
+    const outputSchema = z.object({ card: z.string().regex(/^\*/, { error: ({ input }) => `not masked: ${input}` }) })
+    return (await rejection(play([make(of("a", () => ({ card: "4000" }), { outputSchema }))]))).message
+  },
+  "a rule for approvals, which gets the parsed input": async (make) => {
+    const seen: Array<unknown> = []
+    const deploy = of("a", () => seen.push("ran"), {
+      parameters: z.object({ stage: z.string().toLowerCase() }),
+      errorFunction: () => (seen.push("invalid"), "invalid"),
+      needsApproval: async (_: unknown, input: any) => (seen.push(input), input.stage === "production")
+    })
+    const calls = [calling("a", { stage: "Production" }), calling("a", { stage: 1 })]
+    const { interruptions } = await runner.run(agentOf([make(deploy)], calls), "go")
+    return [interruptions.length, seen]
+  },
   "a guardrail that rejects": (make) => {
     const inputGuardrails = [
       {
@@ -156,6 +187,29 @@ it.each(Object.keys(unchanged))("works as the SDK's own tool does: %s", async (n
   assert.deepStrictEqual(await unchanged[name]!(toolscope().tool), expected)
   const { adopt } = toolscope({ contracts: { a: "readOnly" } })
   assert.deepStrictEqual(await unchanged[name]!((options) => adopt(stock(options))), expected)
+})
+
+it("shows the timeoutErrorFunction of a tool that answers late, and warns if it has acted", async () => {
+  const { tool } = toolscope({ contracts: { read: "readOnly" } })
+  const late = (name: string) =>
+    tool(of(name, () => sleep(100, "late"), { timeoutMs: 20, timeoutErrorFunction: () => "too slow" }))
+  assert.deepStrictEqual(await play([late("read"), late("write")]), [
+    "too slow",
+    "It may have acted: check before you repeat it.\ntoo slow"
+  ])
+})
+
+it("asks for an approval by the parsed input even if another copy of the SDK runs the tool", async () => {
+  const other = createRequire(new URL("../../../eval/peers/", import.meta.url))("@openai/agents")
+  const parameters = z.object({ stage: z.string().toLowerCase() })
+  const needsApproval = async (_: unknown, { stage }: any) => stage === "production"
+  const tools = [toolscope().tool(of("deploy", () => "ran", { parameters, needsApproval }))]
+  const model = new ScriptedModel([[calling("deploy", { stage: "Production" })], done])
+  const result = await new other.Runner({ tracingDisabled: true }).run(
+    new other.Agent({ name: "a", model, tools }),
+    "go"
+  )
+  assert.lengthOf(result.interruptions, 1)
 })
 
 describe("an approval", () => {

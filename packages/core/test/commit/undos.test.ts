@@ -287,7 +287,7 @@ describe("nested undos", () => {
     })
   )
 
-  it.effect("the undo of a child run is given up before the bound of the parent run", () =>
+  it.effect("the undo of a child run is given up within the drain and undo of the parent run", () =>
     Effect.gen(function* () {
       const world = new World()
       const inner = lost({ b: acts(world.undo("b")), a: acts(() => Effect.never) })
@@ -297,7 +297,7 @@ describe("nested undos", () => {
       assert.isFalse(run.report.calls[0]!.leftBehind)
       const said = run.journal.events.filter(({ type }) => type === "effect.compensationFailed")
       assert.strictEqual(said.length, 2)
-      assert.isBelow(run.report.drainMillis, 1_000)
+      assert.isBelow(run.report.drainMillis, 2_000)
     })
   )
 })

@@ -240,12 +240,12 @@ describe("an atomic scope in a handler", () => {
     assert.deepStrictEqual(toolsOf(error.undone), ["book compensated", "book compensated"])
   })
 
-  it("ends its undo before the bound of its call", async () => {
+  it("gets its whole `undo` after a stop, and is not left behind", async () => {
     const hotel = Fanout.run(held("hotel", () => Effect.never))
     const handler = Fanout.atomic(Effect.andThen(hotel, Effect.never))
     const plan = Plan.deadline(Plan.effect(handler, Contract.make({ effect: "additive", commit: "marked" })), 10)
     const [call] = (await lawful(Fanout.run(plan, { drain: 400 }))).report.calls
-    assert.strictEqual(call.effects[0].error, "not undone within 300 ms, because its caller had to stop")
+    assert.strictEqual(call.effects[0].error, "not undone within 5000 ms")
     assert.isFalse(call.leftBehind)
   })
 

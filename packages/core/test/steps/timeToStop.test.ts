@@ -1,5 +1,5 @@
 /**
- * How the calls inside a stopped tool made of tools share its `drain`.
+ * The calls inside a stopped tool made of tools get its `drain`.
  */
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
@@ -26,6 +26,6 @@ it.live("its calls get all the time to end if none of its tools has an undo", ()
   Effect.map(mailAfterStop([Mail]), ({ leftBehind }) => assert.isFalse(leftBehind))
 )
 
-it.live("otherwise some of the time is kept for undos", () =>
-  Effect.map(mailAfterStop([Mail, Hold]), ({ leftBehind }) => assert.isTrue(leftBehind))
+it.live("also if one has, because undos have their own time", () =>
+  Effect.map(mailAfterStop([Mail, Hold]), ({ leftBehind }) => assert.isFalse(leftBehind))
 )

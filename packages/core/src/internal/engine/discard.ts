@@ -21,6 +21,7 @@ import type { CallFacts } from "../run/facts.ts"
 import { type AtomicScope, mayHaveChanges, newsForCaller, noteTogether } from "./atomic.ts"
 import { suspension } from "./attempt.ts"
 import type { Caller, Engine, LiveRun, Undoing } from "./liveRun.ts"
+import { addDiscard, timeToUndo } from "./overtime.ts"
 import { blockWrites } from "./strays.ts"
 import { bounded } from "./timers.ts"
 import { preventRetries, undoLate } from "./undo.ts"
@@ -179,7 +180,7 @@ const journaled = (runs: ReadonlyArray<LiveRun>): Effect.Effect<void> => {
 }
 
 /**
- * The time limit of all undos of a scope together. In a handler, it ends before the bound of the attempt ("One bound
+ * The time limit of all undos of a scope together. In a handler, it ends within the overtime of the attempt ("One bound
  * per tree").
  */
 class Limit {
@@ -196,10 +197,8 @@ class Limit {
     engine.opened()
     this.shorten(millis, "")
     if (caller === undefined || caller.own.isOver) return
-    const hurry = () => {
-      const rest = caller.own.boundAt - engine.running()
-      this.shorten(Math.max(0, rest - Math.min(250, rest / 4)), ", because its caller had to stop")
-    }
+    addDiscard(caller.own, this)
+    const hurry = () => this.shorten(timeToUndo(caller.live, caller.own), ", because its caller had to stop")
     hurry()
     this.forget = caller.own.signal.onStop(hurry)
   }

@@ -327,9 +327,10 @@ export class LiveRun {
   /** The late undos of child runs at any depth, each with the call that contains it. An undo in another process has no fiber. */
   readonly lateUndos: Array<{ readonly node: number; readonly fiber: Fiber.Fiber<unknown, unknown> | undefined }> = []
   /**
-   * How many milliseconds the drain and an undo may take. The caller's bound may shorten both ("One bound per tree").
+   * How many milliseconds the drain and an undo may take, and the time by which all undos must have ended. The caller's
+   * bound may shorten the drain, and set that time ("One bound per tree").
    */
-  readonly bounds: { drain: number; undo: number }
+  readonly bounds: { drain: number; readonly undo: number; undoBy: number }
   /** Open calls whose handlers ended in a suspension, or died while waiting for people. A reply reruns them. */
   readonly asleep = new Set<number>()
   /** Calls that recovery is probing or undoing. The run applies no events meanwhile ("Recovery looks first"). */
@@ -383,7 +384,7 @@ export class LiveRun {
     // an approver's edit may give a call a resource
     const mayBeEdited = run.opening.approvals.size > 0
     this.member = context.isLimited || isStored || mayBeEdited ? new Member(context, this) : undefined
-    this.bounds = { drain: context.limits.drain, undo: context.limits.undo }
+    this.bounds = { drain: context.limits.drain, undo: context.limits.undo, undoBy: Infinity }
   }
 
   // ---- events

@@ -16,7 +16,6 @@ import * as Scope from "effect/Scope"
 import { type Attempt as AttemptInfo, Current } from "../../Attempt.ts"
 import { CallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
-import type * as Tool from "../../Tool.ts"
 import { defined, describeCause } from "../data/json.ts"
 import { wrongAmounts } from "../plan/budgets.ts"
 import { mustBe } from "../plan/faults.ts"
@@ -26,12 +25,12 @@ import type { EffectRefusal, Event } from "../run/event.ts"
 import { type AttemptEnd, ofExit } from "../run/outcomeRules.ts"
 import type { Handle, Services } from "../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
-import { compositeOf } from "./composite.ts"
 import { unsafeEffect, unsafeInside } from "./contracts.ts"
 import { asks, commit, notRepeated } from "./gate.ts"
 import { isPausing, isRestingPause } from "./idle.ts"
 import { closeByLateEnd, whenMayStart } from "./lateWork.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
+import { afterOvertime, timeBefore, timeToUndo } from "./overtime.ts"
 import { ask } from "./questions.ts"
 import {
   charge,
@@ -185,7 +184,7 @@ export const bound = (live: LiveRun, attempt: Attempt): void => {
   const leave = () => {
     // with `drain: 0`, the kill timer would fire only after this timer
     if (!attempt.isOver) attempt.bound?.kill?.()
-    leaveBehind(live, attempt)
+    afterOvertime(live, attempt, () => leaveBehind(live, attempt))
   }
   const at = engine.running() + bounds.drain
   engine.limit(attempt, at, leave)
@@ -196,32 +195,17 @@ export const bound = (live: LiveRun, attempt: Attempt): void => {
   for (const child of [...live.childrenOf(attempt)]) hurry(child)
 }
 
-/**
- * Splits the caller's remaining time between the drain and the undo of its child run. The child run then ends first,
- * and the caller can report its effects ("One bound per tree").
- */
+/** Fits the drain of a child run into its caller's bound, and its undos into the caller's overtime ("One bound per tree"). */
 const hurry = (live: LiveRun): void => {
-  const { bounds, caller, context, engine } = live
-  const { drain } = context.limits
-  const undo = mayUndo(compositeOf(caller)?.own.spec.tool) ? context.limits.undo : 0
-  const rest = caller!.own.boundAt - engine.running()
-  const left = Math.max(0, rest - Math.min(250, rest / 4))
-  if (left >= drain + undo) return
-  bounds.drain = (left * drain) / Math.max(1, drain + undo)
-  bounds.undo = left - bounds.drain
+  const { bounds, caller, engine } = live
+  const { live: parent, own } = caller!
+  const toUndo = timeToUndo(parent, own)
+  bounds.drain = Math.min(bounds.drain, timeBefore(parent, own.boundAt))
+  bounds.undoBy = Math.min(bounds.undoBy, engine.running() + toUndo)
   for (const attempt of live.attempts)
     if (attempt?.isOver === false && attempt.boundAt !== Infinity) bound(live, attempt)
-  for (const undo of live.undoings) undo.limit(left)
+  for (const undo of live.undoings) undo.limit(toUndo)
 }
-
-/** The tools inside a tool made of tools are known. If none of them has an undo, its calls get all the time to end. */
-const mayUndo = (composite: Tool.Any | undefined): boolean =>
-  composite?.tools?.some((tool) => {
-    const { contract, tools } = tool
-    if (tools !== undefined) return mayUndo(tool)
-    // a gate may bring its own undo
-    return contract.effect !== "none" && (contract.commit === "marked" || Contract.canUndo(contract))
-  }) ?? true
 
 /** Kills workers and processes shortly before the bound, so that we see their end within it. */
 const armKill = ({ bounds, engine }: LiveRun, attempt: Attempt): void => {

@@ -26,6 +26,7 @@ import type { Run } from "../run/runState.ts"
 import { Attempt } from "./attempt.ts"
 import { allContracts } from "./contracts.ts"
 import type { BoundUndo, LiveRun, Undoing } from "./liveRun.ts"
+import { overtimeIn } from "./overtime.ts"
 import type { Late } from "./programHost.ts"
 import { blockWrites } from "./strays.ts"
 
@@ -132,7 +133,9 @@ class Undo implements Undoing {
   private giveUp(millis: number): void {
     if (this.isOver) return
     const { current } = this
-    const why = millis < this.live.context.limits.undo ? ", because its caller had to stop" : ""
+    const reason =
+      overtimeIn(this.live, this.scope) > 0 ? "undos inside its calls took the rest" : "its caller had to stop"
+    const why = millis < this.live.context.limits.undo ? `, because ${reason}` : ""
     const error = `not undone within ${Math.round(millis)} ms${why}`
     for (const item of this.items.slice(this.done)) this.tell(item, error)
     this.conclude()
@@ -228,7 +231,8 @@ export const undoLeftovers = (live: LiveRun, call: CallFacts, onOver?: () => voi
 const begin = (live: LiveRun, undo: Undo): void => {
   if (live.engine.storage?.isHandingOver === true && !isDetached(live)) return
   live.undoings.add(undo)
-  run(live, undo, live.bounds.undo)
+  const { bounds, engine } = live
+  run(live, undo, Math.max(0, Math.min(bounds.undo - overtimeIn(live, undo.scope), bounds.undoBy - engine.running())))
 }
 
 const run = (live: LiveRun, undo: Undo, millis: number): void => {

@@ -14,7 +14,8 @@ import {
   isSuspended,
   leftInside,
   type Of,
-  type Run
+  type Run,
+  undoesInside
 } from "./runIndex.ts"
 import { scopesOf } from "./scopes.ts"
 import { callsBelow, type PlanNode, upwards } from "./tree.ts"
@@ -338,11 +339,12 @@ export const cleanup = law(
   (run, complain) => {
     const drain = run.index.opened!.limits.drain + run.tolerance
     for (const call of run.index.calls) {
+      const limit = drain + (undoesInside(call) ? run.index.opened!.limits.undo : 0)
       for (const attempt of call.attempts) {
         if (isEndUnknown(run, attempt)) continue
         const over = attempt.ended[0] ?? attempt.leftBehind[0]
         const record = attempt.records.find(({ what }) => what === "ended" || what === "aborted")
-        if (over !== undefined && record !== undefined && over.time - record.at > drain && !wasHeld(run, over))
+        if (over !== undefined && record !== undefined && over.time - record.at > limit && !wasHeld(run, over))
           complain(
             `attempt ${attempt.number} of ${call.id} was over only ${over.time - record.at} ms after its handler`,
             [over],

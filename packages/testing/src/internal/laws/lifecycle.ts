@@ -20,7 +20,8 @@ import {
   overOf,
   type Run,
   wasCutOff,
-  wasLeftBehind
+  wasLeftBehind,
+  undoesInside
 } from "./runIndex.ts"
 import { callsBelow } from "./tree.ts"
 
@@ -126,7 +127,7 @@ const failedUndos = (call: CallTrace): ReadonlyArray<Event> =>
 export const bounded = law(
   "G2",
   "Bounded",
-  "An attempt is over within `drain` after its stop. A fan-out closes within `drain` after its root has decided, or within `drain` plus `undo` if something is undone.",
+  "An attempt is over within `drain` after its stop, and a fan-out closes within `drain` after its root has decided. Each may take `undo` longer if something in it is undone.",
   (run, complain) => {
     const { closed, decided, opened, root } = run.index
     // fractions of a millisecond are rounded
@@ -138,14 +139,15 @@ export const bounded = law(
       // a log shows that a handover left an attempt behind only when that attempt ends
       if (run.whole.isFromLog && attempt.late[0]?.time === over.time) continue
       const took = over.time - stop.time
-      if (took > drain)
+      if (took > drain + (undoesInside(call) ? opened!.limits.undo : 0))
         complain(`attempt ${attempt.number} of ${call.id} was over only ${took} ms after its stop`, [stop, over])
     }
     const decision = decided(root)
     if (decision === undefined || closed === undefined) return
     // downtime does not count, and the `drain` and `undo` timers restart in the next process
     const took = closed.time - Math.max(decision.time, limitsSince(run, closed))
-    const undoes = run.events.some(({ type }) => type.startsWith("effect.compensat"))
+    const undoes =
+      run.events.some(({ type }) => type.startsWith("effect.compensat")) || run.index.calls.some(undoesInside)
     if (took > drain + (undoes ? opened!.limits.undo : 0))
       complain(`the fan-out closed only ${took} ms after its root had decided`, [decision, closed])
   }

@@ -419,3 +419,7 @@ export const leftInside = ({ inside }: CallTrace): boolean =>
 
 /** Does the tool change the world, according to its contract? */
 export const acts = ({ contract }: Contracted): boolean => contract !== undefined && contract.effect !== "none"
+
+/** Whether a child run of the call has begun an undo, for which its attempt may outlast `drain`. */
+export const undoesInside = ({ inside }: CallTrace): boolean =>
+  inside.some(({ type }) => type === "effect.compensating")

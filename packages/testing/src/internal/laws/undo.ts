@@ -21,7 +21,8 @@ import {
   overOf,
   type Run,
   wasLeftBehind,
-  wasResumed
+  wasResumed,
+  undoesInside
 } from "./runIndex.ts"
 import { type Scope, scopesOf } from "./scopes.ts"
 import { callsBelow } from "./tree.ts"
@@ -182,7 +183,7 @@ const isRecovered = (run: Run, call: CallTrace, key: string, begun: Event): bool
   return isCutOff && (effects.some(isInDoubt) || inner.some((effect) => effect.key === key) || hasChanged)
 }
 
-/** The least time that a run gets to drain and to undo. A child run shares the `drain` of its caller between the two, less a margin. */
+/** The least time that a run gets to drain and to undo. In 0.2, a child run shared the `drain` of its caller between the two, less a margin. */
 const leastLimits = (whole: Run["whole"], id: string): { readonly drain: number; readonly undo: number } => {
   const opened = whole.events.find((event) => event.type === "fanout.opened" && event.run === id)
   if (opened?.type !== "fanout.opened") return { drain: 0, undo: 0 }
@@ -194,8 +195,10 @@ const leastLimits = (whole: Run["whole"], id: string): { readonly drain: number;
 }
 
 /** A child run ends before the time limit of a caller that was stopped. Its undo then gets less time, and the error says how much, rounded. */
-const shortenedLimit = ({ id, whole }: Run, event: Event): number | undefined => {
+const shortenedLimit = ({ id, index, whole }: Run, event: Event): number | undefined => {
   const error = event.type === "effect.compensationFailed" ? event.error : ""
+  const rest = /within (\d+) ms, because undos inside its calls/.exec(error)?.[1]
+  if (rest !== undefined) return index.calls.some(undoesInside) ? Number(rest) - 0.5 : undefined
   const millis = /within (\d+) ms, because its caller had to stop/.exec(error)?.[1]
   if (millis === undefined) return undefined
   const isStopped = whole.events

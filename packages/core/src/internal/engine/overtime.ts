@@ -1,0 +1,65 @@
+/**
+ * An attempt that is undoing changes inside it gets **overtime** after its bound, because those undos have the same
+ * claim to `undo` as any other.
+ *
+ * - **Only for undos.** The attempt is left behind as soon as nothing inside it is being undone.
+ * - **One `undo` per scope.** Overtime counts against the undo of a scope around the call, so a fan-out still returns
+ *   within `drain` plus `undo`.
+ */
+import * as Decision from "../../Decision.ts"
+import type { Attempt } from "./attempt.ts"
+import type { LiveRun } from "./liveRun.ts"
+
+/** The time limits of the atomic scopes that each handler has begun to undo. */
+const discards = new WeakMap<Attempt, Array<{ readonly isOver: boolean }>>()
+
+/** By run and call: the milliseconds of overtime so far. */
+const used = new WeakMap<LiveRun, Map<number, number>>()
+
+/** How often we look whether the undos have ended, in milliseconds. The handler gets one further step to end. */
+const step = 50
+
+export const addDiscard = (attempt: Attempt, limit: { readonly isOver: boolean }): void =>
+  void discards.set(attempt, [...(discards.get(attempt) ?? []).filter(({ isOver }) => !isOver), limit])
+
+const isUndoingInside = (live: LiveRun, attempt: Attempt): boolean =>
+  discards.get(attempt)?.some(({ isOver }) => !isOver) === true ||
+  [...live.childrenOf(attempt)].some(
+    (child) =>
+      child.undoings.size > 0 ||
+      child.attempts.some((inner) => inner?.isOver === false && isUndoingInside(child, inner))
+  )
+
+/** The end of an attempt's overtime. A run that is being suspended leaves its undos to its next owner. */
+const endOfOvertime = ({ bounds, phase }: LiveRun, { boundAt }: Attempt): number =>
+  phase === "suspending" ? boundAt : Math.max(boundAt, Math.min(boundAt + bounds.undo, bounds.undoBy))
+
+/** The milliseconds that work inside an attempt may take until `at`, so that the attempt can still report it ("One bound per tree"). */
+export const timeBefore = ({ engine }: LiveRun, at: number): number => {
+  const rest = at - engine.running()
+  return Math.max(0, rest - Math.min(250, rest / 4))
+}
+
+/** The milliseconds that the undos inside an attempt may still take. */
+export const timeToUndo = (live: LiveRun, attempt: Attempt): number => timeBefore(live, endOfOvertime(live, attempt))
+
+/** Calls `leave` once an attempt that has reached its bound has no overtime left ("Only for undos"). */
+export const afterOvertime = (live: LiveRun, attempt: Attempt, leave: () => void, wasUndoing = false): void => {
+  if (attempt.isOver) return
+  const { engine } = live
+  const [now, end, isUndoing] = [engine.running(), endOfOvertime(live, attempt), isUndoingInside(live, attempt)]
+  // timers are rounded to microseconds
+  if (end - now < 0.001 || !(isUndoing || wasUndoing)) return leave()
+  const next = Math.min(now + step, end)
+  used.set(live, (used.get(live) ?? new Map<number, number>()).set(attempt.spec.index, next - attempt.boundAt))
+  engine.limit(attempt, next, () => afterOvertime(live, attempt, leave, isUndoing))
+}
+
+/** The overtime that the calls of a scope have had ("One `undo` per scope"). */
+export const overtimeIn = (live: LiveRun, scope: number): number => {
+  const end = Decision.endOf(live.run.core, scope)
+  return [...(used.get(live) ?? [])].reduce(
+    (most, [call, millis]) => (call >= scope && call < end ? Math.max(most, millis) : most),
+    0
+  )
+}

@@ -1,6 +1,6 @@
 /**
  * `npm run bench:durable [-- --json] [-- --check]`: what a stored call costs. First beside bare transactions that write the same rows, one after the
- * other. Then with many sessions at once, which share transactions. With `--check` it exits 1 if a call costs over twice a bare transaction.
+ * other. Then with many sessions at once, which share transactions. Then a page of the inbox. With `--check` it exits 1 if a call costs over twice a bare transaction.
  */
 import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import { PostgresLog, SqliteLog } from "@toolscope/durable"
@@ -11,6 +11,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { startPostgres } from "../postgres.ts"
+import { inboxPages } from "./inbox.ts"
 
 const { values: flags } = parseArgs({
   options: { json: { type: "boolean", default: false }, check: { type: "boolean", default: false } }
@@ -130,15 +131,19 @@ try {
     sessionsPerSecond: {
       sqlite: await sessionsPerSecond(SqliteLog.make(join(folder, "many.db")), 2_000),
       postgres: await sessionsPerSecond(PostgresLog.make(postgres.newDatabase()), 2_000)
-    }
+    },
+    inboxPageMillis: await inboxPages(folder, postgres)
   }
-  const { call, sessionsPerSecond: many } = result
+  const pages = ({ few, many }: { readonly few: number; readonly many: number }) =>
+    `${few.toFixed(2)} and ${many.toFixed(2)} ms`
+  const { call, inboxPageMillis: inbox, sessionsPerSecond: many } = result
   console.log(
     flags.json
       ? JSON.stringify(result, null, 2)
       : `a stored call takes ${call.millis.toFixed(2)} ms, ${call.besideBare.toFixed(2)} times a bare transaction of its rows (at most ${limit})
 it writes ${call.rows.toFixed(1)} rows in ${call.transactions.toFixed(1)} transactions: ${Math.round(call.bytes)} bytes, ${Math.round(call.bytesInFile)} in the file
-sessions of 5 calls each second, 100 at a time: ${Math.round(many.sqlite)} on SQLite, ${Math.round(many.postgres)} on PostgreSQL`
+sessions of 5 calls each second, 100 at a time: ${Math.round(many.sqlite)} on SQLite, ${Math.round(many.postgres)} on PostgreSQL
+a page of the inbox among 100 and 100,000 sessions: ${pages(inbox.sqlite)} on SQLite, ${pages(inbox.postgres)} on PostgreSQL`
   )
   if (flags.check && call.besideBare > limit) process.exitCode = 1
 } finally {

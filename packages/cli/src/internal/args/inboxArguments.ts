@@ -88,11 +88,15 @@ export const inboxCommand = (find: (flags: InboxFlags) => Effect.Effect<void>) =
     Command.withDescription("Hand a loose end back to the runtime, which asks its probe or repeats its undo")
   )
 
-  return Command.make("inbox", { ...filters, ...where }, (flags) => find({ action: "list", ...given(flags) })).pipe(
+  const listing = <const Name extends string>(name: Name) =>
+    Command.make(name, { ...filters, ...where }, (flags) => find({ action: "list", ...given(flags) }))
+  const list = Command.withDescription(listing("list"), "The same as without a subcommand")
+
+  return listing("inbox").pipe(
     Command.withDescription(
       "List the open questions, the changes in doubt and the failed undos of all sessions, oldest first"
     ),
     Command.withShortDescription("List and close what waits for a person"),
-    Command.withSubcommands([show, close, retry])
+    Command.withSubcommands([list, show, close, retry])
   )
 }

@@ -26,6 +26,10 @@ const wordsOf = ({ as, by, through }: InboxClosing): string => {
   return who === undefined ? what : `${what}, by ${oneLine(who)}`
 }
 
+/** The further lines of an approval's prompt warn of equal calls. */
+const linesOf = ({ kind, question }: InboxEntry): ReadonlyArray<string> =>
+  question === undefined ? [] : kind === "approval" ? question.prompt.split("\n") : [question.prompt]
+
 const subjectOf = ({ kind, params, question }: InboxEntry): string =>
   oneLine(kind === "question" ? question!.prompt : JSON.stringify(params))
 
@@ -39,7 +43,7 @@ export const entryTable = (
   const rows = entries.map((entry) => [
     entry.id,
     spanOf(now - entry.at),
-    entry.kind,
+    linesOf(entry).length > 1 ? `${entry.kind} (warning)` : entry.kind,
     entry.closed === undefined ? entry.owner : clip(wordsOf(entry.closed), 40),
     clip(oneLine(entry.session), 40),
     clip(oneLine(entry.tool), 30),
@@ -95,6 +99,7 @@ const maxTries = 5
 
 export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<string>): string => {
   const { approvedBy, at, closed, error, key, kind, nextTry, owner, question, tries = [], why } = entry
+  const [prompt, ...warnings] = linesOf(entry)
   const shown = tries.slice(-maxTries).map(({ at, error = "no error" }) => `${dateOf(at)}  ${clip(error, 200)}`)
   const next =
     nextTry === undefined
@@ -108,7 +113,8 @@ export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<str
     ["since", `${dateOf(at)} UTC, ${spanOf(now - at)} ago`],
     ["parameters", JSON.stringify(entry.params)],
     ["the tool gets", question?.effectiveParams === undefined ? undefined : JSON.stringify(question.effectiveParams)],
-    ["prompt", question?.prompt],
+    ["prompt", prompt],
+    ...warnings.map((warning) => ["warning", warning] as const),
     ["expires", question?.expiresAt === undefined ? undefined : `${dateOf(question.expiresAt)} UTC`],
     ["key", key],
     ["error", error],

@@ -1,0 +1,81 @@
+import { assert, it } from "@effect/vitest"
+import { Contract, Fanout, type Inbox, Session, Tool } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { folder, inProcess } from "./command.ts"
+
+const parameters = Schema.Struct({ order: Schema.String })
+const Refund = Tool.make("refund", { parameters, contract: Contract.irreversible, handler: () => Effect.die("lost") })
+const Wire = Tool.make("wire", {
+  parameters,
+  contract: Contract.irreversible,
+  approval: "always",
+  handler: () => Effect.void
+})
+const refund = (order: string) => Effect.ignore(Fanout.call(Refund, { order }))
+const programs = {
+  direct: refund("1042\u001b[2J"),
+  composed: Fanout.call(Tool.composite("desk", { tools: [Refund], handler: () => refund("2") }), {}),
+  plain: Fanout.call(Tool.make("desk", { contract: Contract.readOnly, handler: () => refund("3") }), {}),
+  asking: Fanout.call(Wire, { order: "4" })
+}
+
+const prepared = async (file: string) => {
+  await Effect.gen(function* () {
+    const log = yield* SqliteLog.make(file)
+    for (const [id, program] of Object.entries(programs)) {
+      yield* Effect.exit(Session.run<unknown, unknown, never>(program, { id, log }))
+      yield* log.release(id)
+    }
+  }).pipe(Effect.scoped, Effect.runPromise)
+  const run = (...args: ReadonlyArray<string>) => inProcess([...args, "--log", file])
+  const json = async (...args: ReadonlyArray<string>) => JSON.parse((await run(...args, "--json")).stdout)
+  const sessions = async (...args: ReadonlyArray<string>) =>
+    ((await json("inbox", ...args)) as Inbox.Page).items.map(({ session }) => session).sort()
+  return { run, json, sessions, id: (await json("inbox", "--session", "direct")).items[0].id as string }
+}
+
+it("lists by kind, tool, time and text, page by page", async () => {
+  using dir = folder()
+  const { json, run, sessions } = await prepared(dir.path("log.db"))
+  assert.deepStrictEqual(await sessions("list"), ["asking", "composed", "direct", "plain"])
+  assert.deepStrictEqual(await sessions("--kind", "approval", "--kind", "undo"), ["asking"])
+  assert.deepStrictEqual(await sessions("--tool", "refund", "--text", "1042", "--since", "1 hour"), ["direct"])
+  assert.deepStrictEqual(await sessions("--before", "1 hour"), [])
+  const { next } = await json("inbox", "--limit", "3")
+  assert.deepInclude(await json("inbox", "--after", next), { next: null })
+  const { stdout } = await run("inbox", "--limit", "3")
+  assert.include(stdout, `more entries: toolscope inbox --limit 3 --after ${next} --log`)
+  assert.notInclude(stdout, "\u001b")
+})
+
+it("closes an entry once, and a copy of the session keeps the closing", async () => {
+  using dir = folder()
+  const { id, json, run, sessions } = await prepared(dir.path("log.db"))
+  assert.include((await run("inbox", "show", id)).stdout, `toolscope inbox close ${id} --not-happened --log`)
+  for (const flags of [[], ["--happened", "--keep"], ["--keep"]])
+    assert.strictEqual((await run("inbox", "close", id, ...flags)).code, 2)
+  const { item } = await json("inbox", "close", id, "--not-happened", "--by", "Ada", "--note", "not at the bank")
+  assert.deepInclude(item.closed, { as: "notHappened", by: "Ada", note: "not at the bank" })
+  assert.strictEqual((await json("inbox", "close", id, "--happened")).faults[0]._tag, "AlreadyClosed")
+  assert.strictEqual((await json("inbox", "retry", "7")).faults[0]._tag, "UnknownEntry")
+  assert.deepStrictEqual(await sessions("--closed"), ["direct"])
+  await run("sessions", "export", "direct", dir.path("copy.db"))
+  assert.strictEqual((await inProcess(["inbox", "--log", dir.path("copy.db")])).stdout, "the inbox is empty\n")
+})
+
+it("finds sessions by their inner calls, and names the loose ends of a deleted one", async () => {
+  using dir = folder()
+  const { id, json, run, sessions } = await prepared(dir.path("log.db"))
+  const found = await json("sessions", "list", "--tool", "refund", "--outcome", "Unknown")
+  assert.sameMembers(
+    found.sessions.map(({ id }: { id: string }) => id),
+    ["direct", "composed", "plain"]
+  )
+  assert.include(
+    (await run("sessions", "delete", "direct")).stdout,
+    `with these loose ends:\n  ${id} in session direct: refund`
+  )
+  assert.deepStrictEqual(await sessions("--kind", "doubt"), ["composed", "plain"])
+})

@@ -117,6 +117,49 @@ it.live(
   { concurrent: true }
 )
 
+for (const isInFlight of [false, true])
+  it.live(
+    `a background call's late undo ${isInFlight ? "holds back" : "yields to"} a new write of its chat`,
+    () =>
+      Effect.gen(function* () {
+        const ledger: Array<string> = []
+        const note = (what: string) => Effect.sync(() => ledger.push(what))
+        const undo = Effect.andThen(note("undo begins"), Effect.delay(note("undo ends"), 700))
+        const Hotel = Tool.make("hotel", {
+          contract: Contract.compensable({
+            compensate: () => (isInFlight && ledger.includes("503") ? undo : Effect.flip(note("503")))
+          }),
+          handler: () => note("book")
+        })
+        const trip = Fanout.atomic(Effect.andThen(Fanout.call(Hotel, {}), Effect.die("no car")))
+        const Trip = Tool.composite("trip", { tools: [Hotel], approval: "never", handler: () => trip })
+        const log = yield* SqliteLog.make(":memory:")
+        const model = ScriptedModel.layer(({ content }) => {
+          const last = JSON.stringify(content.at(-1))
+          return content.length === 1
+            ? [{ call: "trip" }]
+            : last.includes("Only the hotel")
+              ? [{ call: "hotel" }]
+              : "Fine."
+        })
+        const options = {
+          host: Chat.local(Effect.succeed(log)),
+          tools: [Hotel],
+          background: [Trip],
+          holdRepeats: false
+        }
+        const chat = yield* Effect.provide(Chat.make(options), model)
+        yield* chat.send("c", "Book my trip")
+        yield* eventually(Effect.sync(() => ledger.includes(isInFlight ? "undo begins" : "503") || undefined))
+        yield* chat.send("c", "Only the hotel")
+        yield* eventually(Effect.sync(() => ledger.lastIndexOf("book") > 0 || undefined))
+        if (!isInFlight) assert.include((yield* first(log, { owner: "person" })).why, "another write")
+        const steps = ledger.filter((what, i) => what !== ledger[i - 1])
+        assert.deepStrictEqual(steps, ["book", "503", ...(isInFlight ? ["undo begins", "undo ends"] : []), "book"])
+      }),
+    { concurrent: true }
+  )
+
 for (const where of ["tools", "background"])
   it.live(
     `an answer through the log wakes a call in ${where}`,

@@ -3,18 +3,27 @@
  * and tells the model how a late undo has ended.
  */
 import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
-import { startWorker } from "@toolscope/core/internal/shared/inbox"
+import { type Keeper, startWorker } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import { toolsAtHand } from "../loop/setUp.ts"
 import { backgroundKey } from "../loop/signals.ts"
 import type { Options as AgentOptions } from "../options/agent.ts"
 import type { Options } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
-import { chatOf } from "./backgroundCalls.ts"
+import { chatOf, listCalls } from "./backgroundCalls.ts"
 import { isDeleted } from "./records.ts"
 
 /** The name that the sessions of a service store, so that no other service on its log works on their loose ends. */
-export const keeperOf = ({ serviceName = "Chat" }: Options<any, any, any>): string => `chat ${serviceName}`
+const nameOf = ({ serviceName = "Chat" }: Options<any, any, any>): string => `chat ${serviceName}`
+
+/** Only a service with background calls pays for the family of a chat: one more read before each write. */
+const hasFamilies = ({ background = [] }: Options<any, any, any>): boolean => background.length > 0
+
+export const keeperOf = (options: Options<any, any, any>, session: string): NonNullable<typeof Keeper.Service> => ({
+  session,
+  name: nameOf(options),
+  head: hasFamilies(options) ? chatOf(session) : undefined
+})
 
 const endingOf = ({ closed }: Inbox.Entry): string => {
   if (closed === undefined) return "has not succeeded, so its change may still be in effect. A person will check it"
@@ -50,10 +59,13 @@ export const workOnLooseEnds = (
   agent: AgentOptions<any>
 ): ReturnType<typeof startWorker<any>> => {
   const background: ReadonlyArray<Tool.Any> = options.background ?? []
+  const membersOf = (chat: string) =>
+    Effect.map(listCalls(log, chat), (calls) => [chat, ...calls.map(({ session }) => session)])
   return startWorker({
     ...options.inbox,
     log,
-    keeper: keeperOf(options),
+    keeper: nameOf(options),
+    family: hasFamilies(options) ? { headOf: chatOf, membersOf } : undefined,
     // the last tool with a name counts
     tools: Effect.map(toolsAtHand(agent), (tools) => [...tools, ...background]),
     onNews: (entry) => onNews(log, requests, entry)

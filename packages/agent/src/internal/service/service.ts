@@ -125,7 +125,7 @@ export const makeService = Effect.fnUntraced(function* (options: Options<any, an
       Effect.catch((error) => Effect.logError(`the session ${session} cannot run`, error)),
       Effect.catchDefect((defect) => Effect.logError(`the session ${session} cannot run`, defect)),
       Effect.andThen(Effect.map(Deferred.await(hasRun), (name) => name(session))),
-      Effect.provideService(Keeper, { session, name: keeperOf(options) }),
+      Effect.provideService(Keeper, keeperOf(options, session)),
       Effect.provideService(RepeatsUndos, undoFor > 0),
       Effect.annotateSpans("gen_ai.conversation.id", chatOf(session)),
       // the services of the host, such as its SqlClient, must not reach the tools

@@ -1,12 +1,14 @@
 /**
- * Finds the loose ends of a session in its ticks, without its program or tools. Pure.
+ * Finds the loose ends of a session in its ticks, without its program or tools.
  *
  * - **Once, under the innermost call.** Every caller adopts the effects of its child runs, but only the call that made
  *   a change lists it.
  * - **Callers know more.** A child run never learns that its caller undid an effect, or that it will never continue.
  */
+import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
+import type { Log, LogError } from "../../Log.ts"
 import { replayPart } from "../engine/recovery.ts"
 import { decodeOpening, type Opened, type Part, type Tick, topIn } from "../log/encode.ts"
 import { eventsOf, mayLeaveLooseEnd } from "../log/signs.ts"
@@ -77,6 +79,9 @@ export class History {
     return stored
   }
 }
+
+export const readHistory = (log: Log, session: string): Effect.Effect<History, LogError> =>
+  Effect.map(log.read(session), (ticks) => new History(ticks as unknown as ReadonlyArray<Tick>))
 
 /** A call and the calls around it, innermost first. */
 export const chainOf = (inner: StoredCall): ReadonlyArray<StoredCall> =>

@@ -5,10 +5,10 @@ import * as Effect from "effect/Effect"
 import type { CallReport } from "../../Format.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { isPause } from "../engine/places.ts"
-import { contractsOfOpening, type Tick, topIn } from "../log/encode.ts"
+import { contractsOfOpening, topIn } from "../log/encode.ts"
 import { listsChildRuns } from "../report/inner.ts"
 import { hasActed } from "../run/effects.ts"
-import { chainOf, effectsOf, History, isOver, type StoredCall } from "./changes.ts"
+import { chainOf, effectsOf, isOver, readHistory, type StoredCall } from "./changes.ts"
 
 const outcomeOf = (inner: StoredCall): CallReport["outcome"] => {
   const own = inner.call.conclusion?.outcome._tag
@@ -23,8 +23,7 @@ export const unlistedCalls = (
   session: string,
   tool: string | undefined
 ): Effect.Effect<ReadonlyArray<Pick<CallReport, "id" | "outcome" | "tool">>, LogError> =>
-  Effect.map(log.read(session), (ticks) => {
-    const history = new History(ticks as unknown as ReadonlyArray<Tick>)
+  Effect.map(readHistory(log, session), (history) => {
     return [...history.parts].flatMap(([place, [first]]) => {
       const opened = first!.opened!
       if (topIn(opened) === place || isPause({ place })) return []

@@ -24,6 +24,7 @@ import {
   isOver,
   type LooseEnd,
   mustGo,
+  type Stored,
   type StoredCall
 } from "./changes.ts"
 import { holdersOf } from "./rows.ts"
@@ -83,16 +84,18 @@ export const mayStillAct = (session: string, looseEnd: LooseEnd, records: Record
 
 /**
  * Looks for another write of the same tool or resource, whose change a late undo could remove. `later`: one has started
- * or acted since the undo was due. `running`: one that started before still runs.
+ * or acted since the undo was due. `running`: one that started before still runs. `isOwn`: the history is that of the
+ * loose end's own session. The ticks of another session can be compared only by their times.
  */
 export const otherWrite = (
   looseEnd: LooseEnd,
   resource: string | undefined,
+  tools: ReadonlyArray<Tool.Any>,
   history: History,
-  tools: ReadonlyArray<Tool.Any>
+  isOwn: boolean
 ): "later" | "running" | undefined => {
   const { name } = looseEnd.call.spec.tool
-  const { seq } = looseEnd.since
+  const isLater = ({ seq, time }: Stored) => (isOwn ? seq > looseEnd.since.seq : time >= looseEnd.since.time)
   const conflicts = (other: StoredCall): boolean => {
     const { attempts, spec } = other.call
     if (other.call === looseEnd.call || attempts === 0 || spec.contract.effect === "none") return false
@@ -103,12 +106,12 @@ export const otherWrite = (
     const contracts = Object.entries(contractsOfOpening(first!.opened!))
     if (!contracts.some(([tool, contract]) => tool === name || contract.resource !== undefined)) return []
     const of = history.at(place)
-    const started = new Set(of.parts.flatMap((part) => (part.seq > seq ? part.starts : [])))
+    const started = new Set(of.parts.flatMap((part) => (isLater(part) ? part.starts : [])))
     const calls = of.run.calls.values().map((call) => ({ of, call, hasStarted: started.has(call.spec.index) }))
     return calls.filter(conflicts)
   })
   const hasActedSince = (other: StoredCall): boolean =>
-    eventsOfCall(other).some(([event, part]) => part.seq > seq && "effect" in event) &&
+    eventsOfCall(other).some(([event, part]) => isLater(part) && "effect" in event) &&
     effectsOf(other).some((effect) => hasActed(effect) && kindOf(other.call, effect, mustGo(other)) !== "undo")
   if (others.some((other) => other.hasStarted || hasActedSince(other))) return "later"
   return others.some((other) => other.call.isRunning && !isOver(other)) ? "running" : undefined

@@ -21,7 +21,8 @@ import type * as Tool from "../../Tool.ts"
 import { defined, describeCause, messageOf } from "../data/json.ts"
 import { CurrentProgram } from "../engine/places.ts"
 import { type Claim, close, hold, type Records, write } from "../log/records.ts"
-import type { LooseEnd } from "./changes.ts"
+import { digest } from "../run/looseEnds.ts"
+import { type LooseEnd, readHistory } from "./changes.ts"
 import { mayStillAct, otherWrite, remedyOf } from "./remedies.ts"
 import { firstPause, type Item, readSession } from "./rows.ts"
 
@@ -33,6 +34,14 @@ export interface Tending {
   readonly undoFor: number
   /** Gets each entry that has passed to a person, each undo that was closed, and each question with a waiting reply. */
   readonly tell: (entry: InboxEntry) => Effect.Effect<unknown, unknown>
+  readonly family?: Family | undefined
+}
+
+/** Groups sessions that act for one conversation ("A family counts as one session"). */
+export interface Family {
+  readonly headOf: (session: string) => string
+  /** All sessions of the family. A session must be listed before it runs. */
+  readonly membersOf: (head: string) => Effect.Effect<ReadonlyArray<string>, LogError>
 }
 
 /** Milliseconds. An undo gets at least the `undo` of its run. */
@@ -136,15 +145,21 @@ const resolve = Effect.fnUntraced(function* (
   const { undo } = looseEnd.of.run.opening
   const limit = to === "undo" ? Math.max(timeLimit, Math.min(undo, patience)) : timeLimit
 
+  const { family } = tending
+  if (to === "undo" && family !== undefined)
+    yield* write(log, family.headOf(session), ["member", "of", digest(session)], { session })
   yield* withClaim(log, entry, records, { to, at, tool, ...defined({ resource }) }, (number) =>
     Effect.gen(function* () {
       if (to === "undo") {
         const { history, items } = yield* readSession(log, session)
         const item = items.find((one) => one.entry.id === id)
         if (item?.entry.owner !== "runtime" || item.entry.at > at) return { error: "somebody else was faster" }
-        const other = otherWrite(item.looseEnd!, resource, history, tools.value)
-        if (other === "later") return { ...(yield* pass(superseded, true)), error: "not begun" }
-        if (other === "running") return yield* failed("another write of that tool or resource is running")
+        const others = [otherWrite(item.looseEnd!, resource, tools.value, history, true)]
+        for (const member of yield* family?.membersOf(family.headOf(session)) ?? Effect.succeed([]))
+          if (member !== session)
+            others.push(otherWrite(item.looseEnd!, resource, tools.value, yield* readHistory(log, member), false))
+        if (others.includes("later")) return { ...(yield* pass(superseded, true)), error: "not begun" }
+        if (others.includes("running")) return yield* failed("another write of that tool or resource is running")
       }
       const result = yield* runHeld(log, entry, number, limit, run)
       if (Result.isFailure(result)) return yield* failed(result.failure)

@@ -42,6 +42,7 @@ export interface Worker<R> extends Options<R> {
   /** The worker tends the sessions that have stored this name, and whose ids begin with `prefix`. */
   readonly keeper: string
   readonly prefix?: string | undefined
+  readonly family?: Tending["family"]
   /** Replaces the index of the log. */
   readonly index?: Index | undefined
   /** Gets all news, before `onPerson`: see `Tending.tell`. */
@@ -89,6 +90,7 @@ export const start = Effect.fnUntraced(function* <R>(
   if (Result.isFailure(limits)) return yield* Effect.die(new RangeError(`inbox: ${limits.failure.message}`))
   const tending: Tending = {
     log,
+    family: worker.family,
     ...limits.success,
     tools: Effect.provideContext(Effect.scoped(worker.tools), services),
     tell: (entry) =>

@@ -33,6 +33,8 @@ interface Values {
   readonly retry: { readonly at: number; readonly by?: string; readonly claims: number }
   /** The application has heard of the entry. In place of the number stands the news. */
   readonly told: null
+  /** Only beside the head of a family: the runtime may undo a change of this other session. */
+  readonly member: { readonly session: string }
   /** Work still runs. `of` names the work, because a subject may have several. */
   readonly held: { readonly of: string; readonly until: number }
   readonly released: { readonly at: number }

@@ -4,6 +4,8 @@
  *
  * - **A write waits for an undo in flight.** A write stores its start, and then reads the claims. The runtime stores its
  *   claim, and then reads the ticks. So at least one of them sees the other.
+ * - **A family counts as one session.** A chat and its background calls act for one conversation. Before it claims an
+ *   undo, the runtime names its session in the records of the family's head, which every write of the family reads.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -19,21 +21,31 @@ import type { CallSpec } from "../plan/node.ts"
 import { callId, type Change, entryId } from "../run/looseEnds.ts"
 import type { Reading } from "./bookmarks.ts"
 
-/** The service that runs a session, and works on its loose ends. A program inside that session has no keeper. */
-export const Keeper = Context.Reference<{ readonly session: string; readonly name: string } | undefined>(
-  "@toolscope/core/internal/Keeper",
-  { defaultValue: () => undefined }
-)
+/**
+ * The service that runs a session, and works on its loose ends. A program inside that session has no keeper. `head` is
+ * the first session of its family, if it has one.
+ */
+export const Keeper = Context.Reference<
+  { readonly session: string; readonly name: string; readonly head?: string | undefined } | undefined
+>("@toolscope/core/internal/Keeper", { defaultValue: () => undefined })
 
 /** Services that steer a run or observe it. No undo and no probe finds its target through them. */
 const incidental =
-  /^(@toolscope\/|effect\/(Scope|Clock|Scheduler|Random|Tracer|References|Layer|Logger|Metric|Console|ErrorReporter|Cause|ai\/|observability\/|sql\/SqlClient\/TransactionConnection\/))/
+  /^(@toolscope\/|effect\/(Scope|Clock|Scheduler|Random|Tracer|References|Layer|Logger|Metric|Console|ErrorReporter|Cause|Schedule|ExecutionPlan|Effect|Runtime|ManagedRuntime|sql\/CurrentTransaction|ai\/|observability\/|sql\/SqlClient\/TransactionConnection\/))/
+
+const readFamily = Effect.fnUntraced(function* (log: Log, head: string) {
+  const records = yield* readRecords(log, head)
+  const members = records.all("member", "of").filter(({ session }) => session !== head)
+  return [records, ...(yield* Effect.forEach(members, ({ session }) => readRecords(log, session)))]
+})
 
 export class LateWork implements LateWorkHost {
   /** The field of this owner's first tick. */
   readonly keeper: { readonly keeper?: string }
   private readonly place: { readonly clock: Clock.Clock; readonly log: Log; readonly session: string }
   private readonly services: Context.Context<never>
+  /** The records of the sessions in its family that may have an undo in flight. Absent without a family. */
+  private readonly ofFamily: Effect.Effect<ReadonlyArray<Records>, LogError> | undefined
   private readonly undosLeft: UndosLeft
   private readonly hadUndosLeft: boolean
   readonly records: Effect.Effect<Records, LogError>
@@ -49,6 +61,8 @@ export class LateWork implements LateWorkHost {
     const keeper = fiber.getRef(Keeper)
     this.keeper = keeper?.session === session ? { keeper: keeper.name } : {}
     this.place = { clock: fiber.getRef(Clock.Clock), log, session }
+    const head = keeper?.session === session ? keeper.head : undefined
+    this.ofFamily = head === undefined ? undefined : Effect.suspend(() => guarded(readFamily(log, head)))
     this.services = fiber.context
     this.undosLeft = new UndosLeft(reading.ticks)
     this.hadUndosLeft = reading.mark?.hasUndosLeft === true
@@ -65,12 +79,12 @@ export class LateWork implements LateWorkHost {
   }
 
   beforeWrite({ terms, tool }: CallSpec): Effect.Effect<void> | undefined {
-    if (!this.hadUndosLeft && !this.undosLeft.mayExist) return undefined
+    if (this.ofFamily === undefined && !this.hadUndosLeft && !this.undosLeft.mayExist) return undefined
     const { clock } = this.place
-    const wait: Effect.Effect<void> = Effect.matchEffect(this.records, {
+    const wait: Effect.Effect<void> = Effect.matchEffect(this.ofFamily ?? Effect.map(this.records, Array.of<Records>), {
       onFailure: () => Effect.interrupt,
-      onSuccess: (records) =>
-        records.isUndoing(tool.name, terms.resource, clock.currentTimeMillisUnsafe())
+      onSuccess: (all) =>
+        all.some((records) => records.isUndoing(tool.name, terms.resource, clock.currentTimeMillisUnsafe()))
           ? Effect.delay(wait, "100 millis")
           : Effect.void
     })

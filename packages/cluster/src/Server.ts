@@ -260,7 +260,7 @@ export const layer = ({
   ).pipe(
     Layer.provideMerge(NodeHttpServer.layer(createServer, { host, port, gracefulShutdownTimeout: "1 second" })),
     Layer.provide(Layer.succeed(HttpIncomingMessage.MaxBodySize, ByteSize.fromInputUnsafe(maxBytes))),
-    Layer.provideMerge(Plans.layer(tools, inbox, onReport))
+    Layer.provideMerge(Plans.layer(tools, onReport, inbox))
   )
 
 /**

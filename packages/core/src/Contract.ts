@@ -300,10 +300,11 @@ export type Data = ContractData
  * @since 0.1.0
  */
 export const toData = (contract: Contract): Data => {
-  const { resource, ...others } = contract
+  // the end of an attempt stores what `isAnswer` has said, so the log needs no trace of it
+  const { isAnswer: _, resource, ...others } = contract as Contract & Pick<Acting, "isAnswer">
   const named = defined({ resource: shown(resource) })
   if (others.effect === "none") return { ...others, ...named }
-  const { compensate, isAnswer: _, probe, ...rest } = others
+  const { compensate, probe, ...rest } = others
   return { ...rest, ...named, ...defined({ compensate: shown(compensate), probe: shown(probe) }) }
 }
 

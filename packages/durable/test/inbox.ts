@@ -127,7 +127,7 @@ export const hasInbox = (name: string, database: () => Layer.Layer<SqlClient.Sql
       yield* Effect.andThen(refund(first, "a"), wire(first, "z"))
       yield* removeInbox
       const others = Array.from({ length: 250 }, (_, i) => ({ id: `m${i}`, owner: 1, host: "", pid: 0 }))
-      yield* sql`INSERT INTO toolscope_sessions ${sql.insert(others)}`
+      yield* sql`INSERT INTO toolscope_sessions ${sql.insert([others[0]!, ...others.slice(1)])}`
       assert.deepStrictEqual(yield* sessionsIn(yield* SqlLog.make({ readOnly: true } as {})), ["a", "z"])
 
       const index = (yield* SqlLog.make() as Effect.Effect<any, unknown, SqlClient.SqlClient>)[IndexKey] as Index

@@ -7,6 +7,7 @@ import { CodeMode } from "@toolscope/code"
 import { Contract, Fanout, Inbox, type Log, Plan, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import { questionIn, until } from "./chats.ts"
@@ -98,10 +99,10 @@ it.live(
       const host = Chat.local(Effect.succeed(log))
       const [paged, warnings]: [Array<Inbox.Entry>, Array<unknown>] = [[], []]
       const inbox = { undoFor: 1, onPerson: (entry: Inbox.Entry) => Effect.sync(() => paged.push(entry)) }
-      const services = [
+      const services = Layer.merge(
         ScriptedModel.layer([[{ call: "trip" }], "Sorry."]),
         Logger.layer([Logger.make(({ message }) => warnings.push(message))])
-      ] as const
+      )
       yield* Effect.provide(Chat.make({ host, tools: [stranger.Trip], serviceName: "Other" }), services)
       const chat = yield* Effect.provide(Chat.make({ host, tools: [made.Trip], inbox }), services)
       yield* chat.send("c", "Book my trip")

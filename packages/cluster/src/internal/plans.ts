@@ -48,8 +48,8 @@ export const decode = (document: unknown, tools: Tools, options?: PlanDocument.O
 
 export const layer = (
   tools: Tools,
-  inbox: Inbox.Options,
-  onReport?: (report: Report.Report) => void
+  onReport?: (report: Report.Report) => void,
+  inbox: Inbox.Options = {}
 ): Layer.Layer<never, never, Runner> =>
   Plans.layer(
     ({ approve, document, longIntegers, ...approvals }) =>

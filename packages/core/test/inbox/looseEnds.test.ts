@@ -51,7 +51,7 @@ describe("a loose end is listed once, under the innermost call", () => {
         const [log, { tool }] = [Log.memory(), hotel(failures)]
         const Trip = Tool.composite("trip", { tools: [tool], handler: () => Fanout.call(tool, { room: 1 }) })
         yield* play(log, Fanout.run(Plan.atomic(Plan.all([Plan.call(Trip), soldOut]))))
-        assert.deepStrictEqual(yield* summary(log), expected)
+        assert.deepStrictEqual(yield* summary(log), [...expected])
       })
     )
 

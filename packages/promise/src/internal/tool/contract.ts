@@ -34,6 +34,12 @@ export type Contract =
       readonly resource?: string | ((params: any) => string | undefined)
       /** True if the tool reaches outside systems. */
       readonly openWorld?: boolean
+      /**
+       * Has no effect here. It lets you add `isAnswer` to a ready-made contract.
+       *
+       * @since 0.3.0
+       */
+      readonly isAnswer?: (error: any) => boolean
       /** Says who vouches for the contract. Default `"operator"`: you do. */
       readonly asserted?: "operator" | "hint" | "default"
     }

@@ -51,7 +51,7 @@ describe("the model reads each call that failed or changed something once", () =
     expect(await read(ts.tools, programs.fails)).toMatchInlineSnapshot(`
       "CodeError: line 5: Failed: pay: rejected: Error: no answer. It may have happened. Check before you repeat it; it may still have acted; check before you repeat it
       its calls:
-      - line 3, mail({"to":"ada"}): succeeded; its change remains
+      - line 3, mail({"to":"ada"}): succeeded; its change remains; it returned "sent"
       - line 4, mail(): refused ("/to: Invalid input: expected string, received undefined")
       - line 5, pay({"to":"ada"}): failed ("rejected: Error: no answer. It may have happened. Check before you repeat it"); key KEY
       its logs: ["found ada"]"

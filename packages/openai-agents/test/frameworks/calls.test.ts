@@ -100,7 +100,9 @@ describe.each(Object.keys(makers))("with %s", (way) => {
 describe("runs that share a context", () => {
   it("do not stop each other's calls", async () => {
     const [context, abort] = [new RunContext({}), new AbortController()]
-    const work = toolscope().tool(of("work", (_, __, { signal }) => (abort.abort(), sleep(50, "worked", { signal }))))
+    // the two calls are equal, and the first is in doubt
+    const { tool } = toolscope({ holdRepeats: false })
+    const work = tool(of("work", (_, __, { signal }) => (abort.abort(), sleep(50, "worked", { signal }))))
     const first = runner.run(agentOf([work]), "go", { context, signal: abort.signal }).catch(() => {})
     assert.deepStrictEqual(said(await runner.run(agentOf([work]), "go", { context })), ["worked"])
     await first

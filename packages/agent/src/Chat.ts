@@ -16,6 +16,7 @@ import type * as Agent from "./Agent.ts"
 import type { LanguageModel } from "./internal/effectAi.ts"
 import type { Options } from "./internal/options/chat.ts"
 import type { Host, Store } from "./internal/options/host.ts"
+import { checkService } from "./internal/service/checks.ts"
 import { localHost } from "./internal/service/localHost.ts"
 import type { Service } from "./internal/service/methods.ts"
 import { makeService } from "./internal/service/service.ts"
@@ -55,7 +56,11 @@ export const make = <T extends Agent.Tools, E = never, R = never, B extends Read
   Service,
   E | Agent.RunError | Log.LogError,
   R | Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel | Scope.Scope
-> => makeService(options as Options<any, any, any>) as never
+> =>
+  Effect.andThen(
+    checkService(options as Options<any, any, any>),
+    makeService(options as Options<any, any, any>)
+  ) as never
 
 /**
  * Provides {@link Chat}: see {@link make}.

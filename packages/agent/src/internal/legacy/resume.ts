@@ -33,7 +33,7 @@ export const resumed = (
       ({ message }) => new AgentError({ reason: new BadState({ cause: message }) })
     )
     const snapshot = yield* Snapshot.decode(stored.snapshot)
-    const run = yield* open(options, stored.history, reader)
+    const run = yield* open(Struct.omit(options, ["answers", "deny", "by"]), stored.history, reader)
     const state = { ...stateOf(stored.history), ...Struct.pick(stored, ["turns", "input", "output"]) }
     yield* refreshTools(run)
     run.tools.approvalContext.messages = state.history.content

@@ -4,6 +4,7 @@
  * The model is called again only when the fan-out has drained, or has reported what it left behind.
  */
 import { Attempt, type FanoutError } from "@toolscope/core"
+import { warnOnce, WarnsByDefault } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as End from "../../End.ts"
 import { callModel } from "../model/callModel.ts"
@@ -37,7 +38,15 @@ export const begin = (options: Options<any>, reader: Sink | undefined): Effect.E
     if (isAsked && options.chat !== true && (yield* Attempt.Current) === undefined) run.guard.hear()
     const state = stateOf(history)
     return yield* toEnd(run, state, converse(run, state, loop(run, state)))
-  }).pipe((run) => inAgentSpan(options.name, run))
+  }).pipe(Effect.tapError(warnInTool), Effect.provideService(WarnsByDefault, true), (run) =>
+    inAgentSpan(options.name, run)
+  )
+
+/** The error of an agent in a tool becomes a result, which only the calling model reads. */
+const warnInTool = (error: RunError): Effect.Effect<void> =>
+  Effect.map(Effect.service(Attempt.Current), (attempt) => {
+    if (attempt !== undefined && error._tag === "PlanError") warnOnce(`an agent in a tool cannot run: ${error.message}`)
+  })
 
 /** Runs the turns, and emits `Ended` even if they are interrupted. */
 export const toEnd = <E>(

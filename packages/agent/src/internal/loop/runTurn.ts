@@ -5,6 +5,7 @@
  * in a row ends the run.
  */
 import { type FanoutError, Judgement, Plan, type Report, SessionError } from "@toolscope/core"
+import { mustBe, warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as End from "../../End.ts"
 import { withState } from "../legacy/state.ts"
@@ -70,8 +71,12 @@ export const planOf = (run: Run, turn: Turn): Plan.Plan<unknown, unknown, any> |
   try {
     const made: unknown = plan(turn.planned)
     // A function may return anything, for example a promise.
-    return Plan.isPlan(made) ? made : undefined
-  } catch {
+    if (Plan.isPlan(made)) return made
+    if (made instanceof Promise) made.catch(() => {})
+    warnOnce(`no call of a turn runs: ${mustBe("the result of the option plan", "a plan", made)}`)
+    return undefined
+  } catch (error) {
+    warnOfThrow("the option plan", "no call of its turn runs", error)
     return undefined
   }
 }
@@ -113,6 +118,8 @@ export const conclude = (
           })
         }
         case "PlanError": {
+          if (error.faults.some(({ _tag }) => _tag !== "OverBudget"))
+            warnOnce(`no call of a turn runs: ${error.message}`)
           const faults = error.faults.map((fault) => Judgement.ofFault(fault, "application"))
           const why = faults.map(({ message, pointer }) => `${pointer}: ${message}`).join("; ")
           return addResults(run, state, refuseAll(turn, `the plan of this turn is invalid. ${why}`))

@@ -5,6 +5,7 @@ import { Attempt, Session, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { priceOf, statedPrice } from "../model/price.ts"
 import type { Options, RunError } from "../options/agent.ts"
+import { checkOptions } from "../options/checks.ts"
 import * as Ai from "../provider/ai.ts"
 import { toolsOf } from "../tools/agentTools.ts"
 import { loadedIn, withLoaded } from "../tools/loaders.ts"
@@ -21,6 +22,7 @@ export const open = (
   reader: Sink | undefined
 ): Effect.Effect<Run, RunError, any> =>
   Effect.gen(function* () {
+    yield* checkOptions(options)
     const sink = yield* sinkOf(reader)
     const { model = {}, session = {} } = options
     const tools = yield* toolsOf(options.tools, [], declarationsOf(options))
@@ -44,7 +46,7 @@ export const open = (
       model: {
         ...priceOf(model, price),
         timeout: model.timeout ?? "2 minutes",
-        retries: model.retries ?? 2,
+        retries: retriesOf(model.retries),
         repair: options.repair,
         shorten: options.shorten,
         summaries: { latest: undefined },
@@ -67,6 +69,9 @@ export const open = (
 /** Every tool that the agent could call now, including those that its loaders can add. */
 export const toolsAtHand = (options: Options<any>): Effect.Effect<ReadonlyArray<Tool.Any>, RunError, any> =>
   Effect.map(toolsOf(options.tools, [], declarationsOf(options)), ({ byName }) => withLoaded([...byName.values()]))
+
+/** With `NaN`, the retries would never end. */
+const retriesOf = (given: number | undefined): number => (Number.isNaN(Number(given ?? NaN)) ? 2 : given!)
 
 const declarationsOf = ({ code, declares = {}, plan, strict = true }: Omit<Options<any>, "prompt">) => ({
   plans: declares.plans ?? (plan ?? code) === undefined,

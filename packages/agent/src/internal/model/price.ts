@@ -5,6 +5,7 @@
  * - **No request is free.** A request that ends before the provider has reported its usage is charged by an estimate.
  */
 import { Attempt, type Budget } from "@toolscope/core"
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { addToTally } from "@toolscope/core/internal/shared/tally"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -41,6 +42,10 @@ export const statedPrice = ({ ceiling, charge }: Partial<Price> = {}): Effect.Ef
     const provider = Option.getOrUndefined(yield* Effect.serviceOption(Ai.LanguageModel.LanguageModel))
     const around = yield* PriceAround
     const inherited = around?.provider === provider ? around : undefined
+    if (around?.charge !== undefined && inherited === undefined && charge === undefined)
+      warnOnce(
+        "a sub-agent has its own model but no price, so it costs only tokens: pass it model: { ceiling, charge }"
+      )
     return {
       provider,
       ceiling: (ceiling ?? inherited?.ceiling) && { ...inherited?.ceiling, ...ceiling },

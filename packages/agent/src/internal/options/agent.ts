@@ -124,7 +124,7 @@ export interface Options<T extends Tools> {
    * @since 0.3.0
    */
   readonly holdRepeats?: boolean
-  /** How often the model may answer; in a chat, to each message. Default 20. */
+  /** How often the model may answer; in a chat, to each message. At least 1. Default 20. */
   readonly maxTurns?: number
   /** A session, or the options of a new one. Its budget limits the whole run, including the calls of the model. */
   readonly session?: Session.Session | Session.Options

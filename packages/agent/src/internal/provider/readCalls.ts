@@ -3,6 +3,7 @@
  * text are parsed.
  */
 import { ExactJson } from "@toolscope/core"
+import { warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import type { BrokenArguments } from "../options/agent.ts"
@@ -48,14 +49,26 @@ const readArguments = (name: string, params: Json, repair: Repair): Json => {
   // the text may contain an object that is text again
   if (error === undefined) return readArguments(name, ExactJson.parse(params), repair)
   try {
-    const repaired = repair?.({ name, text: params, error }) ?? params
+    const repaired = repairedBy(repair, { name, text: params, error }) ?? params
     if (repaired instanceof Promise) repaired.catch(() => {})
     // As JSON, a promise is `{}`: the call would run without its arguments.
-    if (repaired instanceof Promise || Effect.isEffect(repaired)) return params
+    if (repaired instanceof Promise || Effect.isEffect(repaired)) {
+      warnOnce("the option repair must be synchronous, so its result is ignored")
+      return params
+    }
     const json = ExactJson.parse(typeof repaired === "string" ? repaired : ExactJson.stringify(repaired))
     return typeof json === "string" || !keepsDigits(json, params) ? params : json
   } catch {
     return params
+  }
+}
+
+const repairedBy = (repair: Repair, broken: BrokenArguments): unknown => {
+  try {
+    return repair?.(broken)
+  } catch (error) {
+    warnOfThrow("the option repair", "its call does not run", error)
+    return undefined
   }
 }
 

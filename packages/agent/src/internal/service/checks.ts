@@ -1,11 +1,15 @@
 /**
- * Checks the arguments of the `Chat` service before anything is stored.
+ * Checks the options and the arguments of the `Chat` service before anything is stored.
  */
-import { Log, Question, QuestionError, type Tool } from "@toolscope/core"
+import { Log, PlanError, Question, QuestionError, Session, type Tool } from "@toolscope/core"
+import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import { messageOf } from "../loop/messages.ts"
 import type { SendOptions } from "../options/agent.ts"
+import type { Options } from "../options/chat.ts"
+import { badSetting, checkList, checkOptions, warnOfTools } from "../options/checks.ts"
+import { isToolkit } from "../provider/ai.ts"
 import type { Stored } from "./records.ts"
 
 /** Leaves room for the ids that we derive, below the 255 characters of a cluster. */
@@ -41,3 +45,22 @@ export const checkAnswer = (
   const reason = question?.state === "open" ? Question.checkAnswer(question, answer, { bySchema: true }) : undefined
   return reason === undefined ? Effect.void : Effect.fail(new QuestionError.QuestionError({ reason }))
 }
+
+/** Fails the start of the service, so that no mistake waits for the first message. */
+export const checkService = ({
+  background = [],
+  host,
+  inbox: _inbox,
+  serviceName: _name,
+  ...agent
+}: Options<any, any, any>): Effect.Effect<void, PlanError.PlanError> =>
+  Effect.gen(function* () {
+    yield* checkOptions(agent)
+    if (!Effect.isEffect(agent.tools) && !isToolkit(agent.tools)) yield* checkList("tools", agent.tools)
+    warnOfTools(yield* checkList("background", background))
+    // the service opens a whole agent if it knows the tools
+    if (!Array.isArray(agent.tools)) yield* Effect.scoped(Session.make(agent.session))
+    if (Effect.isEffect(host)) return
+    const fault = badSetting("host", mustBe("host", "an Effect, such as Chat.local(log)", host))
+    return yield* new PlanError.PlanError({ faults: [fault] })
+  })

@@ -6,6 +6,7 @@
  */
 import { type Budget, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
+import { WarnsByDefault } from "@toolscope/core/internal/shared/mistakes"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -90,6 +91,7 @@ const programOf = (
       return repeatsUndos && report.calls.some(hasFailedUndo) ? withNotice(told) : told
     })
     const told = yield* withCallIds(new Map([["/", call.id]]), ran).pipe(
+      Effect.provideService(WarnsByDefault, true),
       Effect.provideService(PriceAround, yield* statedPrice(model)),
       Effect.andThen(reported),
       Effect.catchTag("FanoutError", () => reported),

@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as StrictSchema from "../../StrictSchema.ts"
 import type { AiTool, AiTools, Toolkit } from "../effectAi.ts"
+import { checkList, warnOfTools } from "../options/checks.ts"
 import { isToolkit, offer, type Offered } from "../provider/ai.ts"
 import { fanoutName, type Names, namesOf } from "../provider/names.ts"
 import { toolsFor } from "../provider/schemas.ts"
@@ -99,8 +100,11 @@ export const toolsOf = (
   loaded: ReadonlySet<string> = new Set()
 ): Effect.Effect<AgentTools, PlanError.PlanError, any> =>
   Effect.gen(function* () {
-    const listed = isToolkit(input) ? own : [...withLoaded(yield* listOf(input), loaded), ...own]
+    const listed = isToolkit(input)
+      ? own
+      : [...withLoaded(yield* checkList("tools", yield* listOf(input)), loaded), ...own]
     if (before?.listed.length === listed.length && listed.every((tool, i) => tool === before.listed[i])) return before
+    warnOfTools(listed)
     const approvalContext: ApprovalContext = { messages: undefined }
     const cache = isToolkit(input) || declarations.code !== undefined ? undefined : madeFor(listed)
     const variant = [declarations.plans, declarations.policies, declarations.strict].join()

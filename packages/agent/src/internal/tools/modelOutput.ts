@@ -2,11 +2,12 @@
  * Applies the `toModelOutput` of a tool.
  */
 import { Tool } from "@toolscope/core"
+import { warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Schema from "effect/Schema"
 import { Prompt } from "../effectAi.ts"
 import { textPart } from "../provider/ai.ts"
 
-export type Output = Partial<Pick<Tool.Any, "toModelOutput">>
+export type Output = Partial<Pick<Tool.Any, "name" | "toModelOutput">>
 
 const isOutputPart: (u: unknown) => boolean = Schema.is(Prompt.ToolModelOutputPart)
 
@@ -17,16 +18,20 @@ const notShown = (why: string) => [
 
 /** The parts that the model reads for a successful call. Returns `undefined` if the model should read the value itself. */
 export const modelOutput = (
-  { toModelOutput }: Output,
+  { name, toModelOutput }: Output,
   value: unknown
 ): ReadonlyArray<Prompt.ToolModelOutputPart> | undefined => {
+  const callback = `toModelOutput of "${name}"`
   try {
     const output = toModelOutput?.(value as never)
     if (typeof output === "string") return [textPart(output)]
     const parts = output?.map((part) => (part.type === "text" ? Prompt.textPart(part) : Prompt.filePart(part)))
     // the log cannot store a malformed part, so every later run of a chat would fail
-    return parts?.some((part) => !isOutputPart(part)) === true ? notShown("it returned a malformed part") : parts
+    if (parts?.every(isOutputPart) !== false) return parts
+    warnOnce(`${callback} returned a malformed part, so the model gets no value`)
+    return notShown("it returned a malformed part")
   } catch (error) {
+    warnOfThrow(callback, "the model gets no value", error)
     return notShown(error instanceof Error ? String(error) : "it threw")
   }
 }

@@ -2,6 +2,7 @@
  * Converts tools between Toolscope and `effect/ai`.
  */
 import { Attempt, Contract, Tool } from "@toolscope/core"
+import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -165,7 +166,8 @@ export const toAiTool = (tool: Tool.Any): AiTool.Any => {
       ? (params: never) => {
           try {
             return approval(params, contract)
-          } catch {
+          } catch (error) {
+            warnOfThrow(`the approval rule for "${tool.name}"`, "a person is asked", error)
             return true
           }
         }

@@ -101,5 +101,5 @@ export const forStoredValue = (tool: Tool.Any | undefined): Output => {
   if (tool?.toModelOutput === undefined || !Schema.isSchema(tool.success)) return tool ?? {}
   const { success, toModelOutput } = tool
   const decode = Schema.decodeUnknownSync(Schema.toCodecJson(success as Schema.Codec<unknown>))
-  return { toModelOutput: (json) => toModelOutput(decode(json) as never) }
+  return { name: tool.name, toModelOutput: (json) => toModelOutput(decode(json) as never) }
 }

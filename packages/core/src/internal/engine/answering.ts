@@ -13,6 +13,7 @@ import { describe } from "../../CallError.ts"
 import type { Question } from "../../Question.ts"
 import type { Answers, Policy } from "../../Questions.ts"
 import { messageOf } from "../data/json.ts"
+import { warnOfThrow } from "../data/mistakes.ts"
 import type { Board, Listener } from "./board.ts"
 
 interface Asked {
@@ -47,7 +48,10 @@ export class Answering implements Listener {
     const failed = (cause: unknown) =>
       Effect.ignore(board.deny(question.id, { reason: messageOf(cause) ?? describe(cause) }))
     asking.set(question.id, one)
-    const answered = Effect.suspend(() => this.ask(question, this.answersOf(one)))
+    const answered = Effect.tapDefect(
+      Effect.suspend(() => this.ask(question, this.answersOf(one))),
+      (defect) => Effect.sync(() => warnOfThrow("the callback for questions", "its question is denied", defect))
+    )
     const asked = Effect.flatMap(answered, () =>
       board.askerOf(question.id)?.needsReply === true
         ? failed("nobody answered, and the call cannot be suspended")

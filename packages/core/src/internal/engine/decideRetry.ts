@@ -7,7 +7,9 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type { Shortage } from "../../Budget.ts"
+import { isCallError } from "../../CallError.ts"
 import * as Decision from "../../Decision.ts"
+import { warnOfThrow } from "../data/mistakes.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { AttemptEnd } from "../run/outcomeRules.ts"
 import * as Retry from "../run/retrySchedule.ts"
@@ -53,7 +55,17 @@ const tell = (live: LiveRun, node: number, { delay, ...rest }: Choice): void => 
 }
 
 const choiceOf = (live: LiveRun, { spec }: CallFacts, exit: Exit.Exit<Option.Option<Retry.Delay>, unknown>): Choice => {
-  if (Exit.isFailure(exit)) return { end: { _tag: "failure", error: Cause.squash(exit.cause) } }
+  if (Exit.isFailure(exit)) {
+    const error = Cause.squash(exit.cause)
+    if (isCallError(error) && error.reason._tag === "RetryDied")
+      warnOfThrow(
+        `the retry schedule of "${spec.tool.name}"`,
+        "its call fails",
+        error.reason.defect,
+        live.context.services
+      )
+    return { end: { _tag: "failure", error } }
+  }
   const delay = Option.getOrUndefined(exit.value)
   if (delay === undefined) return {}
   const shortage = live.stopping === undefined ? live.context.pace?.forRetry(spec) : undefined

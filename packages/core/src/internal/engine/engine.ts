@@ -41,6 +41,7 @@ import type { Closed } from "./runLifecycle.ts"
 import { Timers } from "./timers.ts"
 import { forCaller, undoLate, undoLeftovers, undoScope } from "./undo.ts"
 import * as waiting from "./waiting.ts"
+import { warnOfAgree } from "./warnings.ts"
 import { watchOpened } from "./watching.ts"
 
 /** Engines without a log share one counter, because an atomic scope orders the effects of runs that have one each. */
@@ -375,6 +376,7 @@ const liveOf = (member: Member): LiveRun => member.owner as LiveRun
 const close = (live: LiveRun, isSuspended: boolean): void => {
   const { caller, context, engine, recorder, run } = live
   if (isSuspended) recorder.suspended((call) => context.board.openOf(run.opening, call))
+  warnOfAgree(live)
   live.member?.close()
   const drained = run.isDrained && live.hasDrained
   const result = resultOf(live, isSuspended, drained)

@@ -18,6 +18,8 @@ import * as Result from "effect/Result"
 import { Current } from "../../Attempt.ts"
 import { CallError, ContractViolation, NotRepeated, TimedOut } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
+import { warnOfThrow } from "../data/mistakes.ts"
+import { warnOfValue } from "../log/lostTypes.ts"
 import { notADuration } from "../plan/faults.ts"
 import { keyOf } from "../plan/node.ts"
 import { hasActed } from "../run/effects.ts"
@@ -225,6 +227,13 @@ const conclude = (
     return exit
   }
   if (exit._tag === "Success") {
+    if (live.engine.storage !== undefined)
+      warnOfValue(
+        `the value of a commit of "${spec.tool.name}"`,
+        exit.value,
+        "pass success to Commit.run",
+        live.context.services
+      )
     note({ state: "committed", value: exit.value })
     return Effect.andThen(Effect.ignore(live.recorder.kept), exit)
   }
@@ -260,6 +269,7 @@ const stateBy = {
 export const asks = (probe: Contract.Probe, done: Contract.Done): Effect.Effect<ProbeAnswer> =>
   Effect.suspend(() => probe(done)).pipe(
     Effect.provideService(Current, undefined),
+    Effect.tapDefect((defect) => Effect.sync(() => warnOfThrow("a probe", "its change stays in doubt", defect))),
     Effect.exit,
     Effect.map((exit) => (exit._tag === "Failure" ? "unknown" : exit.value ? "yes" : "no"))
   )

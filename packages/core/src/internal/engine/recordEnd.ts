@@ -12,6 +12,7 @@ import type { Compensate, Contract } from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { ceiling, counted } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
+import { warnOfEnd } from "../log/lostTypes.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
 import { answeredAfter } from "../run/answers.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
@@ -41,7 +42,10 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   if (spec.contract.effect !== "none" || type === "leftBehind" || call.effects.length > 0)
     addEffects(live, attempt, call, event, answer?.probed)
   // after `addEffects`, so that an undo still gets the handler's own answer
-  if (live.engine.storage !== undefined) event.end = asReplayed(spec.tool, end)
+  if (live.engine.storage !== undefined) {
+    event.end = asReplayed(spec.tool, end)
+    warnOfEnd(spec.tool, end, live.context.services)
+  }
   const cleanup = answer?.cleanup
   if (cleanup !== undefined) event.cleanup = cleanup
   const charged = charge(live, attempt, end)

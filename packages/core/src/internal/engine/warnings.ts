@@ -1,8 +1,9 @@
-/** Warns the developer of a handler that threw, or that broke its schema. */
+/** Warns the developer of a handler that threw, or that broke its schema, and of a quorum whose `agree` threw. */
 import * as Cause from "effect/Cause"
 import * as Schema from "effect/Schema"
 import { isCallError } from "../../CallError.ts"
 import * as codec from "../data/codec.ts"
+import { warnOfThrow } from "../data/mistakes.ts"
 import type { AttemptEnd } from "../run/outcomeRules.ts"
 import type { Attempt } from "./attempt.ts"
 import type { LiveRun } from "./liveRun.ts"
@@ -23,4 +24,11 @@ export const warnOfSchema = (live: LiveRun, { spec }: Attempt, error: unknown): 
   if (failure === Schema.Never || isCallError(error)) return
   const defect = codec.defectIn(codec.of(failure).encode(error))
   if (defect !== undefined) live.warn(spec, `has a bug in its failure schema: ${defect}`)
+}
+
+/** The plan may succeed although `agree` has thrown, and then no error has that cause. */
+export const warnOfAgree = ({ context, run, wasClosed }: LiveRun): void => {
+  if (wasClosed || run.agreements.errors.size === 0) return
+  for (const thrown of run.agreements.errors.values())
+    warnOfThrow("agree", "its quorum fails", thrown, context.services)
 }

@@ -13,6 +13,7 @@ import type { Policy } from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import * as json from "../data/json.ts"
+import { warnOfThrow } from "../data/mistakes.ts"
 import { wrongAmounts } from "./budgets.ts"
 import { atOnce, duplicateTool, type Faults, mustBe } from "./faults.ts"
 import {
@@ -327,14 +328,17 @@ export const resourceOf = (call: Priced, faults: Faults): string | undefined => 
     if (name === undefined || typeof name === "string") return name
     wrong = `the function must return text, got ${typeof name}`
   } catch (defect) {
-    wrong = threw(defect)
+    wrong = threw(`resource of ${nameOf(tool)}`, defect)
   }
   faults.add(`${call.pointer}/call`, "BadContract", `resource of ${nameOf(tool)}: ${wrong}`)
   return undefined
 }
 
-const threw = (defect: unknown): string =>
-  `the function threw: ${json.text(defect, "message") ?? "something that cannot be shown"}`
+/** A fault has no stack, and an agent shows it only to its model. */
+const threw = (callback: string, defect: unknown): string => {
+  warnOfThrow(callback, "its call is refused", defect)
+  return `the function threw: ${json.text(defect, "message") ?? "something that cannot be shown"}`
+}
 
 export const costOf = (call: Priced, faults: Faults): Amounts => {
   const { params, tool } = call
@@ -346,7 +350,7 @@ export const costOf = (call: Priced, faults: Faults): Amounts => {
     wrong = wrongAmounts(amounts)
     if (wrong === undefined) return amounts
   } catch (defect) {
-    wrong = threw(defect)
+    wrong = threw(`cost of ${nameOf(tool)}`, defect)
   }
   faults.add(`${call.pointer}/call`, "BadCost", `cost of ${nameOf(tool)}: ${wrong}`)
   return noCost

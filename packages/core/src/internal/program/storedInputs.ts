@@ -23,10 +23,12 @@ import {
 import type { Account } from "../admission/account.ts"
 import * as codec from "../data/codec.ts"
 import { describeError, sanitizeWhole } from "../data/json.ts"
+import { warnOfThrow } from "../data/mistakes.ts"
 import { type Caller, type LiveRun, placeOfAttempt } from "../engine/liveRun.ts"
 import { startsNothingIn } from "../engine/prepare.ts"
 import type { ProgramHost } from "../engine/programHost.ts"
 import { chargeAgain } from "../engine/recovery.ts"
+import { warnOfValue } from "../log/lostTypes.ts"
 import type { Mailbox, Message } from "../log/mailbox.ts"
 
 /** The place of an input: in a stored program, or in the handler of `caller`. */
@@ -129,6 +131,7 @@ export const stoppable = <A, E>(
     try {
       return stopFor(content)
     } catch (error) {
+      warnOfThrow("stopFor", "the fan-out is stopped", error)
       // the message may have asked for a stop
       return `stopFor threw: ${describeError(error)}`
     }
@@ -192,7 +195,10 @@ export const once = <A, E, R>(
   if (stored === undefined)
     return Effect.flatMap(part, (value) =>
       Result.match(encode(value), {
-        onSuccess: (json) => keep({ counts: counts(), json: sanitizeWhole(json) }),
+        onSuccess: (json) => {
+          warnOfValue("the result of session.once", json, "pass a success schema that encodes it")
+          return keep({ counts: counts(), json: sanitizeWhole(json) })
+        },
         onFailure: (issues) => Effect.die(new CallError({ reason: new MalformedResult({ issues }) }))
       })
     )

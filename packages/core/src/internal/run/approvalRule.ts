@@ -1,7 +1,8 @@
-/** Decides which calls need an approval. Pure, so readers of the log use it too. */
+/** Decides which calls need an approval. Changes no state, so readers of the log use it too. */
 import * as Contract from "../../Contract.ts"
 import type { Approval } from "../../Tool.ts"
 import { describeError } from "../data/json.ts"
+import { warnOfThrow } from "../data/mistakes.ts"
 import { atOnce } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
 
@@ -17,6 +18,7 @@ export const approvalOf = (spec: CallSpec, ofFanout: Approval<never> | undefined
     // the rule of a fan-out applies to the calls inside a tool made of tools
     return requires(tool.approval, spec) || (tool.tools === undefined && requires(ofFanout, spec)) ? asked : undefined
   } catch (error) {
+    warnOfThrow(`the approval rule for "${tool.name}"`, "a person is asked", error)
     // a rule that throws allows nothing: ask a person, and say why
     return `${asked} The approval rule failed: ${describeError(error)}`
   }

@@ -10,6 +10,7 @@ import * as Option from "effect/Option"
 import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
 import { describeError, sanitize } from "../data/json.ts"
+import { WarnsByDefault } from "../data/mistakes.ts"
 
 /** The nearest span that accepts children. */
 export const parentIn = (services: Context.Context<never>): Tracer.AnySpan | undefined => {
@@ -58,7 +59,7 @@ export const startSpan = (
 
 /**
  * Warns only through loggers and tracers that the application chose. Effect's default logger prints to standard output,
- * which may carry a protocol or the result of a program.
+ * which may carry a protocol or the result of a program. Under `WarnsByDefault`, it prints to standard error instead.
  */
 export const warn = (
   services: Context.Context<never>,
@@ -68,10 +69,14 @@ export const warn = (
   cause?: Cause.Cause<unknown>
 ): void => {
   const loggers = new Set(Context.get(services, Logger.CurrentLoggers))
-  loggers.delete(Logger.defaultLogger)
+  const isToStderr = Context.get(services, WarnsByDefault) && loggers.has(Logger.defaultLogger)
+  if (!isToStderr) loggers.delete(Logger.defaultLogger)
   if (!isTraced) loggers.delete(Logger.tracerLogger)
   if (loggers.size === 0) return
   const line = shorten(message).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
   const log = cause === undefined ? Effect.logWarning(line) : Effect.logWarning(line, cause)
-  Effect.runForkWith(Context.add(services, Logger.CurrentLoggers, loggers))(Effect.annotateLogs(log, annotations))
+  const chosen = Context.add(services, Logger.CurrentLoggers, loggers)
+  Effect.runForkWith(isToStderr ? Context.add(chosen, Logger.LogToStderr, true) : chosen)(
+    Effect.annotateLogs(log, annotations)
+  )
 }

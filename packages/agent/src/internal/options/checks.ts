@@ -1,0 +1,127 @@
+/**
+ * Checks the options of an agent before anything starts. An option fails the start if no run could work with it. Any other
+ * mistake gets a warning, because the runs that do not meet it must keep working.
+ */
+import { PlanError, Tool } from "@toolscope/core"
+import {
+  faultsOfSettings,
+  faultsOfTool,
+  mustBe,
+  notADuration,
+  toMillis,
+  warnOnce,
+  wrongAmounts
+} from "@toolscope/core/internal/shared/mistakes"
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import * as Predicate from "effect/Predicate"
+import type { Options } from "./agent.ts"
+
+type Given = Omit<Options<any>, "prompt">
+
+/** Says what is wrong with a value that is present, if anything. */
+type Check = (value: unknown, name: string) => string | undefined
+
+const rule =
+  (expected: string, holds: (value: unknown) => boolean): Check =>
+  (value, name) =>
+    holds(value) ? undefined : mustBe(name, expected, value)
+
+const aFunction = rule("a function", Predicate.isFunction)
+const aBoolean = rule("true or false", Predicate.isBoolean)
+const anObject = rule("an object", Predicate.isObject)
+const whole = (least: number) =>
+  rule(`a whole number of at least ${least}`, (u) => u === Infinity || (Number.isInteger(u) && (u as number) >= least))
+const checkedElsewhere: Check = () => undefined
+
+/** Every call of the model needs these. */
+const fatal = {
+  maxTurns: rule("a whole number of at least 1", (u) => (u as number) > 0),
+  shorten: aFunction,
+  "model.ceiling": (u, name) => wrongAmounts(u)?.replace(/^/, `${name}: `),
+  "model.charge": aFunction,
+  "model.timeout": (u, name) => (toMillis(u) === undefined ? `${name}: ${notADuration(u)}` : undefined),
+  "model.limit": aFunction
+} satisfies Record<string, Check>
+
+type Nested<K extends keyof Given> = `${K}.${keyof NonNullable<Given[K]> & string}`
+type Name = keyof Options<any> | Nested<"declares"> | Nested<"model"> | Nested<"resultLimits">
+
+const all: Readonly<Record<Name, Check>> = {
+  ...fatal,
+  name: rule("a string", Predicate.isString),
+  prompt: checkedElsewhere,
+  chat: aBoolean,
+  tools: checkedElsewhere,
+  code: checkedElsewhere,
+  plan: aFunction,
+  declares: anObject,
+  "declares.plans": aBoolean,
+  "declares.policies": aBoolean,
+  strict: aBoolean,
+  holdRepeats: aBoolean,
+  repair: aFunction,
+  resultLimits: anObject,
+  "resultLimits.call": whole(1),
+  "resultLimits.turn": whole(1),
+  maxTurns: whole(1),
+  session: anObject,
+  fanout: anObject,
+  model: anObject,
+  "model.retries": whole(0)
+}
+
+const groups = ["declares", "model", "resultLimits"]
+
+/** The options that are present. Those in a group are named as in `model.timeout`. */
+const entriesOf = (options: object, prefix = ""): ReadonlyArray<readonly [name: string, value: unknown]> =>
+  Object.entries(options).flatMap(([key, value]: [string, unknown]) => {
+    if (value === undefined || value === null) return []
+    const inner = groups.includes(prefix + key) && Predicate.isObject(value) ? entriesOf(value, `${key}.`) : []
+    return [[prefix + key, value] as const, ...inner]
+  })
+
+export const badSetting = (name: string, message: string): PlanError.Fault => ({
+  pointer: `/${name.replace(".", "/")}`,
+  _tag: "BadSetting",
+  message
+})
+
+export const checkOptions = (options: Given): Effect.Effect<void, PlanError.PlanError> =>
+  Effect.suspend(() => {
+    const faults: Array<PlanError.Fault> = []
+    for (const [name, value] of entriesOf(options)) {
+      const fault = Object.hasOwn(fatal, name) ? fatal[name as keyof typeof fatal](value, name) : undefined
+      const mistake = Object.hasOwn(all, name)
+        ? all[name as Name](value, name)
+        : `there is no option ${name}, so it is ignored`
+      if (fault !== undefined) faults.push(badSetting(name, fault))
+      else if (mistake !== undefined) warnOnce(`the options of the agent have a mistake: ${mistake}`)
+    }
+    for (const { message, pointer } of Predicate.isObject(options.fanout) ? faultsOfSettings(options.fanout) : [])
+      warnOnce(`the agent can run no call, because of its option fanout${pointer.replaceAll("/", ".")}: ${message}`)
+    return faults.length === 0 ? Effect.void : Effect.fail(new PlanError.PlanError({ faults }))
+  })
+
+/** `name` is the option that should hold a list of tools. */
+export const checkList = (name: string, list: unknown): Effect.Effect<ReadonlyArray<Tool.Any>, PlanError.PlanError> => {
+  const faults = Array.isArray(list)
+    ? list.flatMap((tool, i) =>
+        Tool.isTool(tool) ? [] : [badSetting(`${name}.${i}`, mustBe(`${name}[${i}]`, "a tool", tool))]
+      )
+    : [badSetting(name, mustBe(name, "an array of tools", list))]
+  return faults.length === 0
+    ? Effect.succeed(list as ReadonlyArray<Tool.Any>)
+    : Effect.fail(new PlanError.PlanError({ faults }))
+}
+
+/** A service starts many runs with the same tools. */
+const mistakesOf = memoize((tool: Tool.Any): ReadonlyArray<string> => [
+  ...faultsOfTool(tool).map((fault) => `every call of "${tool.name}" will be refused: ${fault}`),
+  ...(tool.tools ?? []).flatMap((inner) => mistakesOf(inner))
+])
+
+/** Warns of tools that can never run, at any depth. Otherwise only the model would learn that, when it calls one. */
+export const warnOfTools = (tools: ReadonlyArray<Tool.Any>): void => {
+  for (const tool of tools) for (const mistake of mistakesOf(tool)) warnOnce(mistake)
+}

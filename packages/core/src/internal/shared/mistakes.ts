@@ -1,0 +1,33 @@
+/**
+ * Lets `@toolscope/agent` find the mistakes of an application before a model meets them, and warn of them.
+ */
+import * as Schema from "effect/Schema"
+import type { Fault } from "../../PlanError.ts"
+import type * as Tool from "../../Tool.ts"
+import { wrongAmounts } from "../plan/budgets.ts"
+import { compile } from "../plan/compile.ts"
+import { Faults } from "../plan/faults.ts"
+import { limitsOf, type RunOptions } from "../plan/limits.ts"
+
+export { warnOfThrow, warnOnce, WarnsByDefault } from "../data/mistakes.ts"
+export { wrongAmounts } from "../plan/budgets.ts"
+export { mustBe, notADuration, toMillis } from "../plan/faults.ts"
+
+/** The faults that every fan-out with these settings has. */
+export const faultsOfSettings = (settings: RunOptions): ReadonlyArray<Fault> => {
+  const faults = new Faults()
+  limitsOf(settings, faults)
+  return faults.all
+}
+
+/** The faults that every call of a tool has, whatever its parameters. Calls none of the tool's functions. */
+export const faultsOfTool = (given: Tool.Any): ReadonlyArray<string> => {
+  const faults = new Faults()
+  const tool: Tool.Any = Object.create(given, { parameters: { value: Schema.Never } })
+  compile({ policy: "call", tool, params: {}, encoded: true, inline: false, options: {} }, faults)
+  const cost = given.cost === undefined || typeof given.cost === "function" ? undefined : wrongAmounts(given.cost)
+  return faults.all
+    .filter(({ _tag }) => _tag !== "BadParameters")
+    .map(({ message, pointer }) => (pointer.endsWith("/call") ? message : `${pointer.split("/").at(-1)}: ${message}`))
+    .concat(cost === undefined ? [] : [`cost: ${cost}`])
+}

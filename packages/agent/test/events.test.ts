@@ -88,10 +88,10 @@ describe("the stream of an agent", () => {
         "/a 2 Ended Answered",
         "/ 1 Settled a Succeeded",
         "/ 1 Results",
-        "/ 1 Spent 15",
+        "/ 1 Spent 45",
         "/ 2 TurnBegan",
         "/ 2 Text Done.",
-        "/ 2 Spent 30",
+        "/ 2 Spent 60",
         "/ 2 Ended Answered"
       ])
     })

@@ -46,7 +46,7 @@ const rowsOf = (table: string) => SqlClient.SqlClient.use((sql) => sql`SELECT * 
 
 /** `database` makes a client for an empty database. */
 export const hasInbox = (name: string, database: () => Layer.Layer<SqlClient.SqlClient, unknown>): void => {
-  const test = (title: string, body: () => Generator<Effect.Effect<any, unknown, SqlClient.SqlClient>, void, any>) =>
+  const test = (title: string, body: () => Generator<Effect.Effect<any, unknown, SqlClient.SqlClient>, void>) =>
     it.live(title, () => Effect.provide(Effect.gen(body), database()))
 
   describe(name, () => {

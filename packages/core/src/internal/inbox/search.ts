@@ -53,7 +53,7 @@ export const scanning = (log: Log, sessions: Effect.Effect<ReadonlyArray<string>
 
 export const indexOf = (log: Searchable): Index | undefined => {
   const index = log[IndexKey]
-  return Effect.isEffect(index) ? scanning(log, index) : (index as Index | undefined)
+  return Effect.isEffect(index) ? scanning(log, index) : index
 }
 
 /** One session needs no index. */

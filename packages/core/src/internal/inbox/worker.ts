@@ -109,7 +109,9 @@ export const start = Effect.fnUntraced(function* <R>(
       Effect.sync(() => [...named])
     )
   const fibers = yield* FiberMap.make<string>()
-  const name = (session: string): void => void (own === undefined && named.add(session))
+  const name = (session: string): void => {
+    if (own === undefined) named.add(session)
+  }
 
   const visit = Effect.fnUntraced(function* (session: string) {
     // first, so that a name that comes during the visit survives it

@@ -24,7 +24,7 @@ export interface Limits {
   readonly time?: Duration.Input
   /** The most bytes that the sandbox may allocate, and the most characters of all parameters together. Default 64 MiB. */
   readonly memory?: number
-  /** The most bytes of stack, up to 512 KiB. A deeper recursion throws a `RangeError` in the program. Default 256 KiB. */
+  /** The most bytes of stack, up to 512 KiB. A deeper recursion throws a `RangeError` in the program. Default 512 KiB. */
   readonly stack?: number
   /** The most characters of the source. Default 100,000. */
   readonly source?: number
@@ -49,6 +49,13 @@ export interface Options {
   readonly declarations?: number
   /** How long a program may take, with its calls and sleeps but without waiting for people. Default: no limit. */
   readonly totalTimeout?: Duration.Input
+  /**
+   * In a model's program, a tool that has a `toModelOutput` gives that output as text, and a loop on a failing call is ended. Default: `"model"` if
+   * an agent, an adapter or the gateway calls the tool. Pass `"model"` if a loop of your own does so for a model.
+   *
+   * @since 0.3.0
+   */
+  readonly author?: "model" | "application"
 }
 
 /**
@@ -76,11 +83,11 @@ export type Result = typeof Result.Type
  */
 export type Services<T> = T extends Tool.Tool<any, any, any, any, infer R> ? R : never
 
-const setupOf = (tools: ReadonlyArray<Tool.Any>, { sandbox }: Options, isByModel = false): Setup => {
+const setupOf = (tools: ReadonlyArray<Tool.Any>, { author, sandbox }: Options): Setup => {
   // JavaScript itself calls these methods of any object
   const reserved = tools.find(({ name }) => name === "then" || name === "toJSON")
   if (reserved !== undefined) throw new TypeError(`a program cannot call a tool named "${reserved.name}": rename it`)
-  return { tools: new Map(tools.map((one) => [one.name, one])), limits: limitsOf(sandbox), isByModel }
+  return { tools: new Map(tools.map((one) => [one.name, one])), limits: limitsOf(sandbox), author }
 }
 
 const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "The program" }) })
@@ -111,16 +118,10 @@ const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "
 export const tool = <T extends Tool.Base>(
   tools: ReadonlyArray<T>,
   options: Options = {}
-): Tool.Tool<"run_code", { readonly code: string }, Result, CodeError, Services<T>> => toolFor(tools, options, true)
-
-const toolFor = <T extends Tool.Base>(
-  tools: ReadonlyArray<T>,
-  options: Options,
-  isByModel: boolean
 ): Tool.Tool<"run_code", { readonly code: string }, Result, CodeError, Services<T>> => {
   const { declarations = 12_000, totalTimeout } = options
   const all = tools as unknown as ReadonlyArray<Tool.Any>
-  const setup = setupOf(all, options, isByModel)
+  const setup = setupOf(all, options)
   return Tool.composite("run_code", {
     tools: all,
     description: descriptionOf(all, declarations),
@@ -156,9 +157,9 @@ const toolFor = <T extends Tool.Base>(
 export const run = <T extends Tool.Base>(
   code: string,
   tools: ReadonlyArray<T>,
-  { sandbox = {}, ...options }: Omit<Options, "declarations"> & Fanout.Options = {}
+  { author = "application", sandbox = {}, ...options }: Omit<Options, "declarations"> & Fanout.Options = {}
 ): Effect.Effect<Result, CodeError | FanoutError.FanoutError<CodeError> | PlanError.PlanError, Services<T>> =>
-  Fanout.call(toolFor(tools, { sandbox, declarations: 0 }, false), { code }, options)
+  Fanout.call(tool(tools, { author, sandbox, declarations: 0 }), { code }, options)
 
 /**
  * Fails with the `CodeError` with which a program would be refused before it runs. Calls no tool.

@@ -16,7 +16,7 @@ export interface SandboxLimits {
   readonly time?: Duration
   /** The most bytes that the sandbox may allocate. Default 64 MiB. */
   readonly memory?: number
-  /** The most bytes of stack, up to 512 KiB. Default 256 KiB. */
+  /** The most bytes of stack, up to 512 KiB. Default 512 KiB. */
   readonly stack?: number
   /** The most characters of the source. Default 100,000. */
   readonly source?: number
@@ -38,6 +38,13 @@ export interface CodeOptions {
   readonly declarations?: number
   /** How long a program may take, with its calls and sleeps but without waiting for people. Default: no limit. */
   readonly totalTimeout?: Duration
+  /**
+   * In a model's program, a tool that has a `toModelOutput` gives that output as text, and a loop on a failing call is ended. Default: `"model"` if
+   * an agent, an adapter or the gateway calls the tool. Pass `"model"` if a loop of your own does so for a model.
+   *
+   * @since 0.3.0
+   */
+  readonly author?: "model" | "application"
 }
 
 /**
@@ -59,6 +66,8 @@ export interface CodeCall {
   readonly changes?: "remain" | "undone" | "partlyUndone" | "undoFailed" | "inDoubt"
   /** The keys of the changes that may have happened, or whose undo failed. */
   readonly idempotencyKeys?: ReadonlyArray<string>
+  /** Only in a program that has failed, for a change that remains: the beginning of its value, as JSON. */
+  readonly returned?: string
 }
 
 /**

@@ -106,9 +106,9 @@ export interface Options extends CodeMode.Options, Fanout.Options {
 export const programOf = (
   code: string,
   tools: ReadonlyArray<Tool.Any>,
-  { sandbox = {}, ...options }: Omit<Options, "tools"> = {}
+  { author = "application", sandbox = {}, ...options }: Omit<Options, "tools"> = {}
 ) =>
-  Fanout.start(Plan.call(CodeMode.tool(tools, { sandbox }), { code }), options).pipe(
+  Fanout.start(Plan.call(CodeMode.tool(tools, { author, sandbox }), { code }), options).pipe(
     Effect.flatMap((handle) => handle.report),
     Effect.map((report) => Report.toJson(report).calls[0]!),
     Effect.scoped,

@@ -108,6 +108,7 @@ export interface Tool<out Name extends string, in I, out A, out E, out R> extend
   readonly approval: Approval<never> | undefined
   readonly approvalExpires?: Duration.Input | undefined
   readonly toModelOutput: ((value: never) => ModelOutput) | undefined
+  readonly wholeInPrograms?: boolean | undefined
   /** Only for a tool made of tools: the tools that its handler may call. */
   readonly tools?: ReadonlyArray<Any>
   /** Whether the handler returns the value itself, or what the `success` schema decodes. */
@@ -196,6 +197,13 @@ export interface Options<P extends AnySchema, S extends AnySchema, F extends Sch
   readonly approvalExpires?: Duration.Input
   /** Makes what a language model reads of a success. Default: the value as JSON. */
   readonly toModelOutput?: (value: Value<S>) => ModelOutput
+  /**
+   * Gives a model's program the whole value, in place of the text of `toModelOutput`. The program can return it, so use this only if
+   * `toModelOutput` hides nothing. Default `false`.
+   *
+   * @since 0.3.0
+   */
+  readonly wholeInPrograms?: boolean
 }
 
 /**

@@ -4,6 +4,7 @@
 import { ExactJson, Fanout, Judgement, PlanDocument, type PlanError, Report, type Tool } from "@toolscope/core"
 import { Guard } from "@toolscope/core/internal/shared/guard"
 import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
 import type { Scope } from "effect/Scope"
 import { noSuchTool } from "./failure.ts"
 import { type Ended, Ledger, messageOf } from "./ledger.ts"
@@ -11,6 +12,7 @@ import { Doubts } from "./legacy/doubts.ts"
 import type { Command, Event } from "./protocol.ts"
 import { mayHaveSecrets, Secrets } from "./secrets.ts"
 import { Streaks } from "./streaks.ts"
+import { hidesValue, jsonOf, modelTextOf, withBytes } from "./values.ts"
 
 type CallCommand = Extract<Command, { readonly op: "call" }>
 
@@ -33,20 +35,6 @@ export const errorEvent = (id: number, fields: object, at = 0): Event => ({
   json: ExactJson.stringify(fields)
 })
 
-/** A number that is too large to be exact gets an exponent, so that the program does not take it for a bigint. */
-const jsonOf = (value: unknown): string => {
-  if (value === undefined) return ""
-  const json = ExactJson.stringify(value)
-  if (!/\d{16}/.test(json)) return json
-  const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => unknown }
-  return JSON.stringify(value, (_, one: unknown) => {
-    if (typeof one === "bigint") return rawJSON(String(one))
-    return typeof one === "number" && Number.isFinite(one) && Math.abs(one) > Number.MAX_SAFE_INTEGER
-      ? rawJSON(one.toExponential())
-      : one
-  })
-}
-
 const maxFaults = 5
 
 const refusalOf = ({ faults }: PlanError.PlanError, tool: string): string =>
@@ -59,10 +47,9 @@ const refusalOf = ({ faults }: PlanError.PlanError, tool: string): string =>
     })
     .join("; ")
 
-/** How a stored program treats repeats. A program of 0.2 has neither field. */
+/** The stored facts that decide how a program treats its calls. */
 export interface Rules {
-  /** The guard of the core holds back repeats of changes in doubt. */
-  readonly isGuarded?: boolean
+  readonly version: number
   readonly isByModel?: boolean
 }
 
@@ -71,14 +58,16 @@ export class Calls {
   readonly ledger: Ledger
   /** Why the first call was refused. */
   firstRefusal: string | undefined
+  private readonly rules: Rules
   private readonly guard: Guard | undefined
   private readonly streaks: Streaks | undefined
   private readonly secrets = new Secrets()
   private readonly tools: ReadonlyMap<string, Tool.Any>
 
-  constructor(tools: ReadonlyMap<string, Tool.Any>, { isByModel, isGuarded }: Rules) {
-    this.ledger = new Ledger(isGuarded ? undefined : new Doubts())
-    this.guard = isGuarded ? new Guard({ holds: "always", notices: isByModel ? "writes" : "none" }) : undefined
+  constructor(tools: ReadonlyMap<string, Tool.Any>, rules: Rules) {
+    const { isByModel, version } = (this.rules = rules)
+    this.ledger = new Ledger(version > 1 ? undefined : new Doubts())
+    this.guard = version > 1 ? new Guard({ holds: "always", notices: isByModel ? "writes" : "none" }) : undefined
     this.streaks = isByModel ? new Streaks() : undefined
     this.tools = tools
   }
@@ -166,10 +155,20 @@ export class Calls {
         )
       }
     }
+    const answer = (json: string, shown: string): Arrival => ({
+      taken: take(call.effects.length === 0 ? ended : { ...ended, shown }),
+      event: { id, isOk: true, json, at: call.settledAt }
+    })
+    if (this.rules.isByModel === true && hidesValue(tool)) {
+      const text = Result.try(() => JSON.stringify(modelTextOf(tool, outcome.value)))
+      if (Result.isSuccess(text)) return answer(text.success, text.success)
+      const message = `${tool.name}: the call succeeded, so do not repeat it. Its toModelOutput failed, so it has no value`
+      const fields = { name: "Failed", message, tool: tool.name, hasSucceeded: true }
+      return { taken: take(ended), event: errorEvent(id, fields, call.settledAt) }
+    }
     const masked = jsonOf(call.value)
     const json = mayHaveSecrets(masked) ? jsonOf(this.secrets.hide(tool, call.value, outcome.value)) : masked
-    const taken = take(call.effects.length === 0 ? ended : { ...ended, shown: masked })
-    return { taken, event: { id, isOk: true, json, at: call.settledAt } }
+    return answer(this.rules.version === 1 ? json : withBytes(json, call.value, outcome.value), masked)
   }
 }
 

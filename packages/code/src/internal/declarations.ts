@@ -2,9 +2,11 @@
  * Describes code mode to a model: the rules of a program, and the types of its tools.
  */
 import { Contract, Tool } from "@toolscope/core"
+import { onlyFormats } from "@toolscope/core/internal/shared/programs"
 import * as Schema from "effect/Schema"
 import type { StandardJSONSchemaV1 } from "effect/StandardSchema"
 import { commentOf, keyOf, typeOf } from "./typeOf.ts"
+import { hidesValue } from "./values.ts"
 
 const rules = `Runs a TypeScript program that calls your tools. Top-level \`await\` works; \`return\` what you want to read. Use it when calls depend on each other, or when you need only some of their results. There are no imports, files, network, \`Intl\` or \`URL\`, and no variable outlives the program.
 
@@ -41,12 +43,21 @@ const resultSchemaOf = (tool: Tool.Any): unknown => {
   }
 }
 
+/** Only a model reads declarations, so they describe the values of a model's program. */
+const resultOf = (tool: Tool.Any): string => {
+  if (hidesValue(tool)) return "string"
+  const type = typeOf(resultSchemaOf(tool))
+  // an MCP server without an output schema usually answers with text, which we do not parse
+  const isOfServer = tool.toModelOutput !== undefined && onlyFormats.has(tool.toModelOutput)
+  return isOfServer && type === "unknown" ? "string | object" : type
+}
+
 const sentenceOf = (text: string): string => (/(^|[.!?])\s*$/.test(text) ? text : `${text}.`)
 
 const declarationOf = (tool: Tool.Any): string => {
   const comment = commentOf([sentenceOf(tool.description), conductOf(tool.contract)])
   const params = typeOf(Tool.parametersJsonSchema(tool))
-  return `  ${comment}${keyOf(tool.name)}(${params === "{}" ? "" : `p: ${params}`}): Promise<${typeOf(resultSchemaOf(tool))}>`
+  return `  ${comment}${keyOf(tool.name)}(${params === "{}" ? "" : `p: ${params}`}): Promise<${resultOf(tool)}>`
 }
 
 /** Returns the lines that fit into `most` characters. */

@@ -9,6 +9,7 @@
  * - **Nothing outlives the program.** However it ends, its calls are stopped and awaited, and its open blocks are undone.
  */
 import { Session, type Tool } from "@toolscope/core"
+import { isCalledByModel } from "@toolscope/core/internal/shared/programs"
 import { divergeIfBehind } from "@toolscope/core/internal/shared/replay"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -43,8 +44,8 @@ export interface Result {
 export interface Setup {
   readonly tools: ReadonlyMap<string, Tool.Any>
   readonly limits: Limits
-  /** Whether a model calls the program, and not the application's own code. */
-  readonly isByModel: boolean
+  /** Default: a model, if an agent, an adapter or the gateway has made the call. */
+  readonly author: "model" | "application" | undefined
 }
 
 /** Opens the sandbox of a program. Tests in virtual time replace it, because that clock does not wait for a worker. */
@@ -62,18 +63,21 @@ const Stored = Schema.Struct({
   seed: Schema.Int,
   tools: Schema.Array(Schema.String),
   limits: Schema.Record(Schema.String, Schema.Finite),
-  isGuarded: Schema.optionalKey(Schema.Boolean),
   isByModel: Schema.optionalKey(Schema.Boolean)
 })
 
-const store = (source: string, { isByModel, limits, tools }: Setup): Effect.Effect<typeof Stored.Type> => {
+const store = Effect.fnUntraced(function* (
+  source: string,
+  { author, limits, tools }: Setup
+): Effect.fn.Return<typeof Stored.Type> {
   // a name with other characters may be written with escapes
   const named = [...tools.keys()].filter((name) => source.includes(name) || /[^\w./:-]/.test(name))
+  const isByModel = author === undefined ? yield* isCalledByModel : author === "model"
   const made = Effect.zipWith(Clock.currentTimeMillis, Random.nextIntBetween(0, 2 ** 31), (startedAt, seed) => ({
-    ...{ version, startedAt, seed, tools: named, limits: { ...limits }, isGuarded: true, isByModel }
+    ...{ version, startedAt, seed, tools: named, limits: { ...limits }, isByModel }
   }))
-  return Session.step("program", made, { success: Stored })
-}
+  return yield* Session.step("program", made, { success: Stored })
+})
 
 const Undo = Schema.Struct({ at: Schema.Finite })
 
@@ -268,7 +272,7 @@ export const check = (source: string, { limits, tools }: Setup): Effect.Effect<v
   Effect.gen(function* () {
     const open = yield* Sandboxes
     const start = Effect.acquireUseRelease(
-      Effect.sync(() => open({ limits, source, tools: [...tools.keys()], startedAt: 0, seed: 0 })),
+      Effect.sync(() => open({ version, limits, source, tools: [...tools.keys()], startedAt: 0, seed: 0 })),
       (sandbox) => Effect.promise(sandbox.start),
       (sandbox) => Effect.sync(sandbox.close)
     )
@@ -284,7 +288,7 @@ export const execute = (source: string, setup: Setup): Effect.Effect<Result, Cod
     const host = new Host(setup, stored)
     const limits = { ...setup.limits, ...stored.limits }
     let end: End
-    if (stored.version !== version) {
+    if (stored.version > version) {
       const message = `this program was started by version ${stored.version} of the sandbox, and this is version ${version}: upgrade @toolscope/code`
       end = { _tag: "Unavailable", message }
     } else if (source.length > limits.source) end = { _tag: "LimitExceeded", limit: "source" }

@@ -11,7 +11,7 @@ const [KiB, MiB] = [2 ** 10, 2 ** 20]
 const ranges: Readonly<Record<keyof Limits, readonly [usual: number, least: number, most: number]>> = {
   time: [5_000, 1, 2 ** 31],
   memory: [64 * MiB, 2 * MiB, 2_000 * MiB],
-  stack: [256 * KiB, 64 * KiB, 512 * KiB],
+  stack: [512 * KiB, 64 * KiB, 512 * KiB],
   source: [100_000, 1, 2 ** 28],
   output: [1_000_000, 1, 2 ** 28],
   logs: [50_000, 0, 2 ** 28],

@@ -6,8 +6,11 @@
 /**
  * The version of the compile step and of the guest runtime, which together decide the order of a program's calls. It is stored
  * with each program. A change that could reorder calls needs a new version, and must keep the old one for stored programs.
+ *
+ * Version 2 returns a last expression, and refuses a forgotten function, a promise as text and an unknown locale. It has
+ * `TextEncoder`, `TextDecoder` and `structuredClone`, and passes bytes and `toModelOutput` on. The core decides about repeats.
  */
-export const version = 1
+export const version = 2
 
 /** The limits of a program. `CodeMode.Limits` describes each. */
 export interface Limits {
@@ -21,6 +24,7 @@ export interface Limits {
 }
 
 export interface Program {
+  readonly version: number
   readonly source: string
   readonly limits: Limits
   /** The tools that the source may name. */

@@ -117,9 +117,9 @@ it.effect("a program that is interrupted in the middle of its replay ends at onc
 it("a finished program starts nothing when it runs again, although it had interrupted a run that had just ended", async () => {
   const [log, done] = [Log.memory(), [] as Array<string>]
   const mail = Effect.andThen(step(10), Fanout.run(act(done, "mail")))
-  // all three steps end in one instant, the last one first; the race waits for its loser before it fails
-  const race = Effect.raceFirst(step(10), Effect.andThen(step(10), Effect.fail("sold out")))
-  const run = Session.run(Effect.flip(Effect.all([mail, race], { concurrency: 2 })), { id: "s", log })
+  // all three steps end in one instant, in order; the race waits for its loser before it fails
+  const race = Effect.raceFirst(Effect.andThen(step(10), Effect.fail("sold out")), step(10))
+  const run = Session.run(Effect.flip(Effect.all([race, mail], { concurrency: 2 })), { id: "s", log })
   for (const time of ["first", "second"])
     assert.deepStrictEqual((await runProcess(run)).exit, Exit.succeed("sold out"), time)
   assert.isEmpty(done)

@@ -130,9 +130,15 @@ export const running = (): Branch => {
   return current
 }
 
-export const within = <A>(branch: Branch, run: () => A): A => {
+/** Makes a branch the running one, and returns the one before. */
+export const enter = (branch: Branch | undefined): Branch | undefined => {
   const outer = current
   current = branch
+  return outer
+}
+
+export const within = <A>(branch: Branch, run: () => A): A => {
+  const outer = enter(branch)
   try {
     return run()
   } finally {

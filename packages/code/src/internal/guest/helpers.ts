@@ -14,7 +14,8 @@ const check = (name: string, count: unknown, run: unknown, example: string): voi
 }
 
 /** A further try would get the same answer, or go against a person's. */
-const isFinal = (error: unknown): boolean => error instanceof Error && ["Denied", "Refused"].includes(error.name)
+const isFinal = (error: unknown): boolean =>
+  error instanceof Error && (["Denied", "Refused"].includes(error.name) || "hasSucceeded" in error)
 
 function* retrying(tries: number, run: (attempt: number) => unknown): Body {
   for (let attempt = 1, last: { readonly error: unknown } | undefined; ; attempt++) {

@@ -5,7 +5,24 @@ import { Promise } from "./promise.ts"
 
 type Source = { readonly source?: string } | undefined
 
-const { parse, stringify } = JSON
+const { parse, stringify: plainly } = JSON
+
+let writing = 0
+
+/** Whether we are writing a value ourselves, and so will see a promise inside it. */
+export const isWriting = (): boolean => writing > 0
+
+const stringify: (value: unknown, replacer: (this: any, key: string, value: unknown) => unknown) => string = (
+  ...args
+) => {
+  writing++
+  try {
+    return plainly(...args)
+  } finally {
+    writing--
+  }
+}
+
 const { isRawJSON, rawJSON } = JSON as unknown as {
   readonly isRawJSON: (value: unknown) => value is { readonly rawJSON: string }
   readonly rawJSON: (text: string) => unknown
@@ -17,14 +34,32 @@ const exactly = (_: string, value: unknown, context?: Source): unknown =>
     : value
 
 /** An integer that a number cannot hold becomes a bigint. Empty text is `undefined`. */
-export const dataOf = (json: string): unknown =>
-  json === "" ? undefined : /\d{16}/.test(json) ? parse(json, exactly) : parse(json)
+export const dataOf = (json: string): unknown => {
+  if (json.startsWith("#")) return withBytes(dataOf(json.slice(1)) as WithBytes)
+  return json === "" ? undefined : /\d{16}/.test(json) ? parse(json, exactly) : parse(json)
+}
+
+type WithBytes = [value: unknown, found: ReadonlyArray<readonly [path: ReadonlyArray<string>, base64: string]>]
+
+const withBytes = (sent: WithBytes): unknown => {
+  for (const [path, base64] of sent[1]) {
+    const keys = ["0", ...path]
+    const holder = keys.slice(0, -1).reduce<object>((at, key) => Reflect.get(at, key) as object, sent)
+    Reflect.set(
+      holder,
+      keys.at(-1)!,
+      (Uint8Array as unknown as { fromBase64: (text: string) => unknown }).fromBase64(base64)
+    )
+  }
+  return sent[0]
+}
 
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
 
 /** Replaces the objects that JSON would write as `{}`. */
 const collected = (value: unknown): unknown => {
   if (!isObject(value) || Array.isArray(value)) return value
+  if (value instanceof ArrayBuffer) return [...new Uint8Array(value)]
   if (value instanceof Error || value instanceof RegExp) return String(value)
   if (value instanceof Map && ![...value.keys()].some(isObject))
     return Object.fromEntries(value as Map<string, unknown>)

@@ -9,6 +9,7 @@ import { textOf } from "./json.ts"
 import { patchLocales } from "./locale.ts"
 import { Promise, promiseOf, task } from "./promise.ts"
 import { answer, call, describe, send, sleep } from "./requests.ts"
+import { setVersion } from "./versions.ts"
 
 /** The functions that the compiled program calls. */
 const runtime = {
@@ -84,7 +85,8 @@ const randomFrom = (seed: number): (() => number) => {
   return () => ((next() >>> 5) * 2 ** 26 + (next() >>> 6)) / 2 ** 53
 }
 
-export const start = (program: (given: typeof runtime) => () => unknown, seed: number): void => {
+export const start = (program: (given: typeof runtime) => () => unknown, seed: number, version: number): void => {
+  setVersion(version)
   Math.random = randomFrom(seed)
   startProgram(program(runtime))
   proceed()

@@ -2,7 +2,7 @@
  * The `Promise` of a program, and the driver of its async functions. The compile step turns each of those into a generator.
  * A stop calls the generator's `return`, which skips every `catch` and runs every `finally`.
  */
-import { type Branch, enqueue, shield, spawn, stopped, within } from "./branch.ts"
+import { type Branch, enqueue, enter, shield, spawn, stopped, within } from "./branch.ts"
 import { stop } from "./stop.ts"
 
 export type Body = Generator<unknown, unknown, unknown>
@@ -136,14 +136,14 @@ const resolve = (self: Branch, value: unknown): void => {
   }
 }
 
-/** Runs a generator in a branch. Each `yield` is an `await`. */
-export const drive = (self: Branch, body: Body): void => {
-  const advance = (how: "next" | "throw" | "return", input?: unknown): void => {
+/** Runs a generator in a branch. Each `yield` is an `await`. Pass `first` if its first step has run already. */
+export const drive = (self: Branch, body: Body, first?: IteratorResult<unknown>): void => {
+  const advance = (how: "next" | "throw" | "return", input?: unknown, step?: IteratorResult<unknown>): void => {
     self.interrupt = undefined
     self.waitFor([])
     try {
       within(self, () => {
-        const { done, value } = body[how](input)
+        const { done, value } = step ?? body[how](input)
         if (done !== true) suspend(branchOf(value))
         else if (self.stopping === undefined) resolve(self, value)
         else self.settle(false, stopped())
@@ -164,8 +164,23 @@ export const drive = (self: Branch, body: Body): void => {
       if (self.interrupt === unwind && !self.isOff) advance(need.settled!.isOk ? "next" : "throw", need.settled!.value)
     })
   }
-  advance("next")
+  advance("next", undefined, first)
 }
 
-/** Calls an async function. */
-export const task = (body: () => Body): Promise => promiseOf(spawn((self) => drive(self, body())))
+const nothing = (): void => {}
+
+/** Calls an async function. Its first step may call the function again, so that step runs with no further frames on the stack. */
+export const task = (make: () => Body): Promise => {
+  const self = spawn(nothing)
+  if (self.settled !== undefined) return promiseOf(self)
+  const outer = enter(self)
+  try {
+    const body = make()
+    drive(self, body, body.next())
+  } catch (error) {
+    self.settle(false, error)
+  } finally {
+    enter(outer)
+  }
+  return promiseOf(self)
+}

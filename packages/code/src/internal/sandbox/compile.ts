@@ -7,6 +7,7 @@ import { fullAncestor } from "acorn-walk"
 import MagicString from "magic-string"
 import { stripTypeScriptTypes } from "node:module"
 import type { Failure } from "../protocol.ts"
+import { forgottenIn, lastExpressions } from "./ending.ts"
 
 /** The name under which the compiled program sees the runtime. */
 const rt = "$toolscope"
@@ -30,9 +31,9 @@ const lineOf = (node: AnyNode): number => node.loc!.start.line
 export const tooDeep: Failure = { _tag: "Invalid", line: 0, message: "the program nests too deeply" }
 
 /** Returns the source of a function from the runtime to the program, or the first reason why the program cannot run. */
-export const compile = (source: string, tools: ReadonlyArray<string>): string | Failure => {
+export const compile = (source: string, tools: ReadonlyArray<string>, version: number): string | Failure => {
   try {
-    const parsed = read(source)
+    const parsed = read(source, version)
     check(parsed.tree, new Set(tools))
     return `"use strict"; (${rt}) => ${rewrite(parsed)}`
   } catch (error) {
@@ -46,9 +47,11 @@ interface Parsed {
   readonly text: string
   readonly tree: AnyNode
   readonly tokens: ReadonlyArray<Token>
+  /** The expressions whose value is the result. */
+  readonly results: ReadonlyArray<AnyNode>
 }
 
-const read = (source: string): Parsed => {
+const read = (source: string, version: number): Parsed => {
   if (/^\s*```/.test(source)) throw invalid(1, "pass the program without a Markdown fence")
   // the function makes `await` and `return` legal at the top
   const wrapped = `(async () => {${source.replace(/^\ufeff?(#!.*)?/, "")}\n})`
@@ -67,10 +70,12 @@ const read = (source: string): Parsed => {
     const inner = only?.type === "ExpressionStatement" ? only.expression : undefined
     const isWhole = inner?.type === "ParenthesizedExpression" && inner.expression.type === "ArrowFunctionExpression"
     if (second !== undefined || !isWhole) throw invalid(last, "a brace closes that was never opened")
-    const uncalled = uncalledIn((inner.expression as FunctionNode).body as BlockStatement)
+    const body = (inner.expression as FunctionNode).body as BlockStatement
+    const uncalled = uncalledIn(body) ?? (version === 1 ? undefined : forgottenIn(body))
     if (uncalled !== undefined)
       throw invalid(lineOf(uncalled), "this function is never called: write its body as the program")
-    return { text, tree, tokens }
+    const results = version === 1 ? [] : lastExpressions(body).map(({ expression }) => expression)
+    return { text, tree, tokens, results }
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     // acorn has the line in a field, and Node at the start of the stack
@@ -163,7 +168,7 @@ const tokensIn = (tokens: ReadonlyArray<Token>, from: number, to: number): Reado
   return tokens.slice(indexOf(from), indexOf(to))
 }
 
-const rewrite = ({ text, tokens, tree }: Parsed): string => {
+const rewrite = ({ results, text, tokens, tree }: Parsed): string => {
   const out = new MagicString(text)
   const uses = { arguments: new Set<AnyNode>(), super: new Set<AnyNode>() }
   // the walk leaves inner nodes first, so outer text must go around theirs
@@ -216,6 +221,7 @@ const rewrite = ({ text, tokens, tree }: Parsed): string => {
     }
     if (node.type === "TryStatement" && node.finalizer && ancestors.findLast(isFunction)?.async === true)
       wrap(node.finalizer, `{ const ${rt}Lower = ${rt}.shield(); try `, ` finally { ${rt}Lower() } }`)
+    if (node.type === "ExpressionStatement" && results.includes(node.expression)) wrap(node.expression, "return (", ")")
     if (node.type !== "CallExpression") return
     const { callee } = node
     if (callee.type === "Identifier" && globalCombinators.has(callee.name)) wrap(callee, `${rt}.owning(`, ")")

@@ -11,6 +11,7 @@ import { compile, tooDeep } from "./compile.ts"
 /** The engine with the guest runtime loaded. Each program starts from a copy. */
 interface Image {
   readonly wasm: QuickJSOptions["wasm"]
+  readonly extensions: NonNullable<QuickJSOptions["extensions"]>
   readonly snapshot: Snapshot
   readonly runtime: number
 }
@@ -23,11 +24,15 @@ const guestModule = (name: string): string => {
   return extension === ".ts" ? stripTypeScriptTypes(text) : text
 }
 
-const makeImage = async (): Promise<Image> => {
-  const bytes = readFileSync(new URL(import.meta.resolve("quickjs-wasi/quickjs.wasm")))
+const moduleOf = (file: string): Image["wasm"] => {
   const { WebAssembly } = globalThis as unknown as { WebAssembly: { Module: new (bytes: Uint8Array) => Image["wasm"] } }
-  const wasm = new WebAssembly.Module(bytes)
-  const vm = await QuickJS.create({ wasm, moduleLoader: { load: guestModule } })
+  return new WebAssembly.Module(readFileSync(new URL(import.meta.resolve(`quickjs-wasi/${file}`))))
+}
+
+const makeImage = async (): Promise<Image> => {
+  const wasm = moduleOf("quickjs.wasm")
+  const extensions = ["encoding", "structured-clone"].map((name) => ({ name, wasm: moduleOf(`${name}.so`) }))
+  const vm = await QuickJS.create({ wasm, extensions, moduleLoader: { load: guestModule } })
   vm.setProp(
     vm.global,
     "send",
@@ -40,7 +45,7 @@ const makeImage = async (): Promise<Image> => {
   vm.promiseThenRaw(loading, keep, keep)
   vm.executePendingJobs()
   if (loaded[0]!.isError) throw new Error(`the guest runtime did not load: ${loaded[0]!.toString()}`)
-  const image = { wasm, runtime: vm.exportHandle(loaded[0]!), snapshot: vm.snapshot() }
+  const image = { wasm, extensions, runtime: vm.exportHandle(loaded[0]!), snapshot: vm.snapshot() }
   vm.dispose()
   return image
 }
@@ -74,10 +79,11 @@ export class Machine {
 
   /** `beat` is called every few milliseconds while the program computes, but not inside a built-in function. */
   static async make(limits: Limits, beat: () => void): Promise<Machine> {
-    const { runtime, snapshot, wasm } = await (image ??= makeImage())
+    const { extensions, runtime, snapshot, wasm } = await (image ??= makeImage())
     const machine = new Machine(limits)
     const vm = await QuickJS.restore(snapshot, {
       wasm,
+      extensions,
       memoryLimit: limits.memory,
       maxStackSize: limits.stack,
       timezoneOffset: 0,
@@ -104,15 +110,15 @@ export class Machine {
   }
 
   /** Compiles the program, and runs it until it waits for the host. */
-  start({ seed, source, startedAt, tools }: Program): Reaction {
+  start({ seed, source, startedAt, tools, version }: Program): Reaction {
     const { vm } = this
-    const code = compile(source, tools)
+    const code = compile(source, tools, version)
     if (typeof code !== "string") return { taken: 0, commands: [], failure: code, isWorkerSpent: code === tooDeep }
     this.now = startedAt
     return this.react(() => {
       const program = vm.evalCode(code, "program")
       this.isLoaded = true
-      vm.callFunction(this.runtime.getProp("start"), vm.undefined, program, vm.newNumber(seed))
+      vm.callFunction(this.runtime.getProp("start"), vm.undefined, program, vm.newNumber(seed), vm.newNumber(version))
       return 0
     })
   }

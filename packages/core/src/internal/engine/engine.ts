@@ -216,7 +216,7 @@ export class TickEngine implements Engine {
     if (this.news.size === 0) return false
     const ready = [...this.news].filter((live) => live.isOver || (live.orphans.size === 0 && mayMove(live)))
     if (ready.length === 0) return false
-    if (ready.length > 1) ready.sort((a, b) => b.number - a.number)
+    if (ready.length > 1) ready.sort(innermostFirst)
     const applied: Array<Applied> = []
     const parts: Array<Part> = []
     const detached: Array<LiveRun> = []
@@ -287,7 +287,7 @@ export class TickEngine implements Engine {
   private look(): boolean {
     if (this.changed.size === 0) return false
     if (this.storage?.isHandingOver === true) this.storage.changed()
-    const changed = [...this.changed].sort((a, b) => b.number - a.number)
+    const changed = [...this.changed].sort(innermostFirst)
     this.changed.clear()
     for (const live of changed) {
       if (live.isOver || live.phase === "new") continue
@@ -316,6 +316,11 @@ export class TickEngine implements Engine {
     }
   }
 }
+
+/** Child runs come before their callers. Runs at one depth keep the order in which they were requested. */
+const innermostFirst = (a: LiveRun, b: LiveRun): number => depthOf(b) - depthOf(a) || a.number - b.number
+
+const depthOf = ({ caller }: LiveRun): number => (caller === undefined ? 0 : 1 + depthOf(caller.live))
 
 /** The commands that one tick has given a run. */
 interface Applied {

@@ -28,6 +28,7 @@ type Field =
   | "approval"
   | "approvalExpires"
   | "toModelOutput"
+  | "wholeInPrograms"
 
 /** The constructors in `Tool.ts` check the types of these fields. */
 type Options = Parameters<typeof withUndo>[1] & Readonly<Partial<Record<Field, unknown>>>
@@ -53,5 +54,6 @@ export const build = (name: string, options: Options, core: Core): object =>
     approval: options.approval,
     approvalExpires: options.approvalExpires,
     toModelOutput: options.toModelOutput,
+    wholeInPrograms: options.wholeInPrograms,
     ...core
   })

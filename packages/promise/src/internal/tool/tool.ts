@@ -162,6 +162,13 @@ export interface ToolOptions<Name extends string, P extends AnySchema> {
   readonly approvalExpires?: Duration
   /** Makes what a language model reads of the result: text, or texts and files. Default: the result as JSON. */
   readonly toModelOutput?: (result: any) => ModelOutput
+  /**
+   * Gives a model's program the whole value, in place of the text of `toModelOutput`. The program can return it, so use this only if
+   * `toModelOutput` hides nothing. Default `false`.
+   *
+   * @since 0.3.0
+   */
+  readonly wholeInPrograms?: boolean
 }
 
 /**
@@ -196,6 +203,7 @@ export const knownToolOptions: ReadonlyArray<string> = [
   "approval",
   "approvalExpires",
   "toModelOutput",
+  "wholeInPrograms",
   "execute"
 ]
 
@@ -296,7 +304,7 @@ export const readTool = (
     ...(cost === undefined ? {} : { cost }),
     ...(toModelOutput === undefined ? {} : { toModelOutput }),
     ...(approval === undefined ? {} : { approval: approvalOf(approval) }),
-    ...pick(options, ["approvalExpires"]),
+    ...pick(options, ["approvalExpires", "wholeInPrograms"]),
     success: answerSchema(result),
     execute: (params, context) => {
       const { attempt, call, idempotencyKey, progress, runId, services, signal, spend } = context

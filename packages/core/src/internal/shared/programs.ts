@@ -1,0 +1,10 @@
+import * as Effect from "effect/Effect"
+import { callerOf } from "../engine/liveRun.ts"
+
+/** The `toModelOutput` functions that only change the form of a value, and hide nothing: that of MCP tools. */
+export const onlyFormats: WeakSet<object> = new WeakSet()
+
+/** In a handler: whether a model has made this call, through an agent, an adapter or the gateway. */
+export const isCalledByModel: Effect.Effect<boolean> = Effect.withFiber((fiber) =>
+  Effect.succeed(callerOf(fiber)?.live.context.guard !== undefined)
+)

@@ -1,7 +1,7 @@
 /**
  * Loads the recorded and the current declarations into one compiler, and lists what the current ones break.
  */
-import { readdirSync, readFileSync } from "node:fs"
+import { globSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import ts from "typescript"
 import { here } from "../checkout.ts"
@@ -40,7 +40,9 @@ export const typeBreaks = (
     const text = virtual.get(file) ?? ts.sys.readFile(file)
     return text === undefined || virtual.has(file) ? text : edit(file, text)
   }
-  const program = ts.createProgram([...virtual.keys()], options, host)
+  // the adapters build against these declarations, so that nobody has to install their frameworks
+  const frameworks = globSync(join(here, "packages/*/src/framework.d.ts"))
+  const program = ts.createProgram([...virtual.keys(), ...frameworks], options, host)
   const checker = program.getTypeChecker()
 
   // a name that no longer resolves would become `any`, and hide every break below it

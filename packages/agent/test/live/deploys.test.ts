@@ -27,7 +27,7 @@ const version = (change: Change, did: Array<string>) => {
     Schema.Struct({
       room: Schema.Number,
       ...(change === `${name} needs more` && { guest: Schema.String })
-    }) as Schema.Codec<any>
+    }) as unknown as Schema.Codec<any>
   const Book = Tool.make("book", {
     parameters: parameters("book"),
     success: (change === "book returns another type"

@@ -46,7 +46,7 @@ export const open = (
       model: {
         ...priceOf(model, price),
         timeout: model.timeout ?? "2 minutes",
-        retries: retriesOf(model.retries),
+        retries: retriesOf(model.retries ?? NaN),
         repair: options.repair,
         shorten: options.shorten,
         summaries: { latest: undefined },
@@ -71,7 +71,7 @@ export const toolsAtHand = (options: Options<any>): Effect.Effect<ReadonlyArray<
   Effect.map(toolsOf(options.tools, [], declarationsOf(options)), ({ byName }) => withLoaded([...byName.values()]))
 
 /** With `NaN`, the retries would never end. */
-const retriesOf = (given: number | undefined): number => (Number.isNaN(Number(given ?? NaN)) ? 2 : given!)
+const retriesOf = (given: number): number => (given > -Infinity ? given : 2)
 
 const declarationsOf = ({ code, declares = {}, plan, strict = true }: Omit<Options<any>, "prompt">) => ({
   plans: declares.plans ?? (plan ?? code) === undefined,

@@ -27,6 +27,9 @@ const millisOfPage = Effect.fnUntraced(function* (sessions: number) {
   yield* sql.unsafe(`${numbers} INSERT INTO toolscope_sessions SELECT 's' || n, 1, '', 0 FROM numbers`)
   yield* sql.unsafe(`${numbers} INSERT INTO toolscope_ticks SELECT 's' || n, seq, time, body, 1, quiet
     FROM numbers JOIN toolscope_ticks ON session = CASE WHEN n <= ${doubts} THEN 'doubt' ELSE 'fine' END`)
+  yield* Inbox.list(log)
+  // a server does this by itself within a minute of so many writes
+  yield* sql.onDialectOrElse({ pg: () => sql`VACUUM ANALYZE`, orElse: () => Effect.void })
   const times: Array<number> = []
   for (let round = -100; round < 101; round++) {
     const started = performance.now()

@@ -176,7 +176,8 @@ describe("at any depth", () => {
   const composite = (...tools: Array<Tool.Any>) => {
     let time = 0
     const paramsOf = ({ name }: Tool.Any) => (name === "stamp" ? { to: `at ${time++}` } : ada)
-    const handler = () => Effect.orDie(Effect.forEach(tools, (tool) => Fanout.call(tool, paramsOf(tool))))
+    const handler = () =>
+      Effect.orDie(Effect.forEach(tools, (tool) => Fanout.call(tool as never, paramsOf(tool) as never)))
     return Tool.composite("settle", { tools, handler } as never) as Tool.Any
   }
 

@@ -38,7 +38,9 @@ describe("the order", () => {
     const { got, tools } = sink()
     const started = Effect.forEach([1, 2, 3], (it) => Fanout.start(Plan.call(tools[0]!, { it })))
     const handler = () => Effect.orDie(Effect.flatMap(started, (all) => Effect.forEach(all, ({ report }) => report)))
-    await Effect.runPromise(Fanout.call(Tool.composite("all", { tools, handler: () => Effect.asVoid(handler()) }), {}))
+    await Effect.runPromise(
+      Fanout.call(Tool.composite("all", { tools, handler: () => Effect.asVoid(Effect.scoped(handler())) }), {})
+    )
     expect(got).toEqual([1, 2, 3])
   })
 

@@ -108,7 +108,7 @@ export default make({
   name: "ADK JS",
   version: versionOf("@google/adk"),
   settings: "abortSignal, also passed to each tool; requireConfirmation; maxLlmCalls and a signal for the budget",
-  can: ["questions", "partialAnswers", "budget"],
+  can: ["questions", "partialAnswers", "budget", "model"],
   turn: (turn) => begin(turn),
   resume: (turn, state, answers) =>
     play(turn, state as State, {

@@ -51,7 +51,7 @@ export default make({
   version: (JSON.parse(readFileSync(manifest, "utf8")) as { readonly version: string }).version,
   settings:
     'runCodeMode with abortSignal; needsApproval with approval.mode "interrupt", which asks one question at a time; a pool in the program for the concurrency; maxBridgeRequests and timeoutMs for the budget',
-  can: ["concurrency", "questions", "partialAnswers", "budget"],
+  can: ["concurrency", "questions", "partialAnswers", "budget", "model"],
   turn: (turn) => returnedOf(turn, runCodeMode({ js: `${programOf(turn)}\nreturn claims`, ...commonOf(turn) })),
   resume: async (turn, state, answers) => {
     const interrupt = state as CodeModeApprovalInterrupt

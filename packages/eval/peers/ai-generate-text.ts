@@ -40,7 +40,7 @@ export default make({
   version: versionOf("ai"),
   settings:
     "abortSignal, timeout per tool, toolCallConcurrency, needsApproval, stopWhen: stepCountIs for the budget; after an error, onToolExecutionEnd says how the calls ended",
-  can: ["timeout", "concurrency", "questions", "partialAnswers", "budget"],
+  can: ["timeout", "concurrency", "questions", "partialAnswers", "budget", "model"],
   turn: (turn) => run(turn, begin()),
   resume: (turn, state, answers) => run(turn, answered(state as State, answers), answers),
   loop: (turn) => run(turn, begin(), undefined, Math.floor(turn.budget!.attempts / turn.calls.length))

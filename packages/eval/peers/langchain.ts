@@ -21,7 +21,7 @@ export default make({
   version: versionOf("langchain"),
   settings:
     "a checkpointer, signal, toolErrorMiddleware, toolRetryMiddleware, humanInTheLoopMiddleware; toolCallLimitMiddleware and a signal for the budget; after an error, the checkpoint says how the calls ended",
-  can: ["retry", "questions", "partialAnswers", "budget"],
+  can: ["retry", "questions", "partialAnswers", "budget", "model"],
   turn: (turn) => run(turn, false, returned),
   resume: async (turn, state, answers) => {
     const { order, thread } = state as { readonly order: ReadonlyArray<string>; readonly thread: string }

@@ -85,7 +85,7 @@ export default make({
   version: versionOf("@mastra/core"),
   settings:
     "generate with abortSignal, also passed to each tool, and onChunk; toolCallConcurrency; requireApproval, storage; maxSteps and a signal for the budget",
-  can: ["concurrency", "questions", "partialAnswers", "budget"],
+  can: ["concurrency", "questions", "partialAnswers", "budget", "model"],
   turn: (turn) => play(turn, (own) => agentOf(turn).generate("go", own as never)),
   resume: async (turn, state, answers) => {
     const [answer, ...more] = answers

@@ -118,7 +118,7 @@ export default make({
   version: versionOf("@openai/agents"),
   settings:
     "run with stream: true, signal, timeoutMs, outputSchema, maxFunctionToolConcurrency, needsApproval, errorFunction, maxTurns for the budget; the state is stored as text in between",
-  can: ["timeout", "concurrency", "questions", "partialAnswers", "budget"],
+  can: ["timeout", "concurrency", "questions", "partialAnswers", "budget", "model"],
   turn: (turn) => play(turn, "go"),
   resume: async (turn, state, answers) => {
     const restored = await RunState.fromString(agentOf(turn), state as string)

@@ -15,10 +15,11 @@
  * - `questions`: a tool that needs an approval waits for it; requires {@link Runner.resume}
  * - `partialAnswers`: the caller may answer some of several questions now and the others later
  * - `budget`: a budget ends a planner that repeats the same plan for ever; requires {@link Runner.loop}
+ * - `model`: that planner is a model, and not the application's own code
  *
  * @since 0.1.0
  */
-export type Capability = "timeout" | "retry" | "concurrency" | "questions" | "partialAnswers" | "budget"
+export type Capability = "timeout" | "retry" | "concurrency" | "questions" | "partialAnswers" | "budget" | "model"
 
 /**
  * @since 0.1.0
@@ -29,7 +30,8 @@ export const capabilities: ReadonlyArray<Capability> = [
   "concurrency",
   "questions",
   "partialAnswers",
-  "budget"
+  "budget",
+  "model"
 ]
 
 /**

@@ -21,8 +21,8 @@ const Millis = Schema.Number.check(Schema.isBetween({ minimum: 0, maximum: 60_00
 export const Behaviour = Schema.Struct({
   /** Milliseconds until an attempt ends, or `"never"`. */
   after: Schema.Union([Millis, Schema.Literal("never")]),
-  /** How an attempt ends. Default: `answer`. */
-  then: Schema.optionalKey(Schema.Literals(["answer", "malformed", "fail"])),
+  /** How an attempt ends. With `timeOut`, it throws the `TimeoutError` of its own request. Default: `answer`. */
+  then: Schema.optionalKey(Schema.Literals(["answer", "malformed", "fail", "timeOut"])),
   /** This many first attempts fail. */
   failures: Schema.optionalKey(Schema.Int),
   /** This many first attempts hang. */

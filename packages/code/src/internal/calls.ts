@@ -137,7 +137,11 @@ export class Calls {
     if (call.error?._tag === "RepeatRefused") {
       const why = call.error.message
       const fields = { name: "Refused", message: `${tool.name}: ${why}`, tool: tool.name, isRepeat: true }
-      return { taken: () => this.ledger.refuse(command, why), event: errorEvent(id, fields, call.settledAt) }
+      const taken = (): void => {
+        this.ledger.refuse(command, why)
+        this.streaks?.note(command, call)
+      }
+      return { taken, event: errorEvent(id, fields, call.settledAt) }
     }
     const take = (end: Ended) => (): void => {
       this.ledger.end(id, end)

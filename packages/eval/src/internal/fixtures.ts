@@ -71,6 +71,9 @@ export const fixtures = (
         case "fail":
           write("ended", "failed")
           throw new Error(`${name} failed`)
+        case "timeOut":
+          write("ended", "failed")
+          throw new DOMException(`the request of ${name} timed out`, "TimeoutError")
         case "malformed":
           write("ended", "malformed")
           return { text: 42 }

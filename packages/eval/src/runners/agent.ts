@@ -49,7 +49,7 @@ export default Runner.make({
   name: "Toolscope (agent loop)",
   version,
   settings: `Agent.run under Session.run; session.cancel on abort; Session.answer for answers; ${settings}`,
-  can: ["timeout", "retry", "concurrency", "questions", "partialAnswers", "budget"],
+  can: ["timeout", "retry", "concurrency", "questions", "partialAnswers", "budget", "model"],
   turn: (turn) => play(turn, Log.memory()),
   resume: async (turn, state, answers) => {
     const log = state as Log.Log

@@ -128,7 +128,7 @@ export default Runner.make({
   version,
   settings: `generateText with ts.tools, ts.signal and ts.stopped; ${settings}, as needsApproval`,
   // without `partialAnswers`: if only some calls are answered, the AI SDK executes the approved ones itself, and then throws
-  can: ["timeout", "retry", "concurrency", "questions", "budget"],
+  can: ["timeout", "retry", "concurrency", "questions", "budget", "model"],
   turn: async (turn) => talk(turn, await begin(turn)),
   resume: (turn, state, answers) => {
     const { claims, messages, ts } = state as Talk

@@ -42,7 +42,7 @@ export default Runner.make({
   name: "Toolscope (code mode)",
   version,
   settings: `one program for each turn, with Promise.allSettled, under Session.run; an endless loop in the program for the budget; ${settings.replace("all calls are `settled`; ", "")}`,
-  can: ["timeout", "retry", "concurrency", "questions", "partialAnswers", "budget"],
+  can: ["timeout", "retry", "concurrency", "questions", "partialAnswers", "budget", "model"],
   turn: (turn) => play(turn, Log.memory()),
   resume: async (turn, state, answers) => {
     await answerAll(state as Log.Log, answers)

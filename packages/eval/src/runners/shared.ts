@@ -59,7 +59,7 @@ interface Reported {
 export const returnedOf = ({ calls, faults, questions }: Reported, state?: unknown): Returned => ({
   claims: calls.map(({ error, id, leftBehind, outcome, value }): Claim => ({
     call: id.slice(1),
-    status: statusOf[outcome]!,
+    status: Object(error)._tag === "RepeatRefused" ? "notStarted" : statusOf[outcome]!,
     value,
     error: error?.message,
     running: leftBehind

@@ -1,0 +1,106 @@
+/**
+ * Runs chats under kills, lost answers and failing undos, and judges them by the ledger of their service.
+ */
+import { type Format, Inbox, type Log, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { createInterface } from "node:readline"
+import { setTimeout as sleep } from "node:timers/promises"
+import { logAt } from "./log.ts"
+import { type Change, startService } from "./service.ts"
+
+export interface Options {
+  /** A file, or the URL of an empty PostgreSQL database. */
+  readonly log: string
+  readonly chats: number
+  readonly kills: number
+  readonly seed: number
+}
+
+const startWorker = (args: ReadonlyArray<string>) => {
+  const argv = ["--no-warnings", "--conditions=@toolscope/source", `${import.meta.dirname}/worker.ts`, ...args]
+  const child = spawn(process.execPath, argv, { stdio: ["ignore", "pipe", "inherit"] })
+  const [exited, lines] = [once(child, "exit"), createInterface(child.stdout)[Symbol.asyncIterator]()]
+  return {
+    printed: async (line: string) => {
+      if ((await lines.next()).value !== line) throw new Error(`the worker ended before it was ${line}`)
+    },
+    [Symbol.asyncDispose]: async () => void (child.kill("SIGKILL"), await exited)
+  }
+}
+
+const entriesOf = (log: Log.Log, closed: boolean) =>
+  Effect.gen(function* () {
+    const entries: Array<Format.InboxEntry> = []
+    for (let after: string | null | undefined; after !== null;) {
+      const page: Format.InboxPage = yield* Inbox.list(log, { closed, after })
+      entries.push(...page.items)
+      after = page.next
+    }
+    return entries
+  })
+
+const judge = (
+  ledger: ReadonlyArray<Change>,
+  reported: ReadonlyArray<Format.EffectReport>,
+  entries: ReadonlyArray<Format.InboxEntry>
+): ReadonlyArray<string> => {
+  const remaining = ledger.filter(({ isUndone }) => !isUndone)
+  const remains = (key: string | undefined) => remaining.some((change) => change.key === key)
+  const isListed = (key: string) => entries.some((entry) => entry.key === key)
+  const isStated = (key: string, ...states: ReadonlyArray<string>) =>
+    reported.some((effect) => effect.key === key && states.includes(effect.state))
+  const byOrder = Map.groupBy(remaining, ({ order, tool }) => `${tool} of order ${order}`)
+  const isFalse = ({ closed, key }: Format.InboxEntry) =>
+    // a booking that has happened may have been undone since
+    closed?.as === "happened" ? !ledger.some((change) => change.key === key) : closed !== undefined && remains(key)
+  return [
+    ...[...byOrder].flatMap(([what, { length }]) => (length > 1 ? [`${what} was made ${length} times`] : [])),
+    ...remaining.flatMap(({ key }) => (isStated(key, "committed") || isListed(key) ? [] : [`nobody knows of ${key}`])),
+    ...reported.flatMap(({ key, state }) => {
+      if (state === "compensated") return remains(key) ? [`${key} is reported as undone`] : []
+      if (state === "committed") return ledger.some((one) => one.key === key) ? [] : [`${key} never happened`]
+      return isListed(key) || isStated(key, "committed", "compensated") ? [] : [`${key} is ${state}, and has no entry`]
+    }),
+    ...entries.filter(isFalse).map(({ closed, key }) => `${key} was closed as ${closed!.as}`),
+    ...entries.flatMap(({ closed, key, tool, why }) =>
+      closed === undefined && tool !== "mail" ? [`${tool} ${key} is still open: ${why}`] : []
+    ),
+    ...remaining.flatMap(({ key, tool }) => (tool === "book" ? [`the booking ${key} remains`] : []))
+  ]
+}
+
+/** Nobody writes a second message, so no change may be made twice. Only mails, which have no probe, may stay open. */
+export const chaos = async ({ chats, kills, log: place, seed }: Options) => {
+  const random = () => (seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32
+  using service = await startService(random)
+  const args = [place, service.url, String(chats)]
+  for (let i = 0; i < kills; i++) {
+    await using worker = startWorker(args)
+    await worker.printed("ready")
+    // a kill while nothing happens would prove nothing
+    const busy = service.ledger.length + Math.ceil(6 * random())
+    for (let waited = 0; service.ledger.length < busy && waited < 1_000; waited++) await sleep(5)
+    await sleep(30 * random())
+  }
+  await using worker = startWorker(args)
+  await worker.printed("ready")
+  await worker.printed("answered")
+  service.isHealthy = true
+  return await Effect.gen(function* () {
+    const log = yield* logAt(place)
+    const isWorking = Effect.map(entriesOf(log, false), (open) => open.some(({ owner }) => owner === "runtime"))
+    for (let waited = 0; waited < 180 && (yield* isWorking); waited++) yield* Effect.sleep("1 second")
+    const entries = [...(yield* entriesOf(log, false)), ...(yield* entriesOf(log, true))]
+    const runs = yield* Effect.forEach(Array(chats).keys(), (i) => Session.runs(log, `chat-${i}`))
+    const reported = runs.flat().flatMap(({ report }) => report.calls.flatMap(({ effects }) => effects))
+    const ends = Map.groupBy(entries, ({ closed }) => closed?.through ?? "open")
+    return {
+      violations: judge(service.ledger, reported, entries),
+      changes: service.ledger.length,
+      faults: service.faults,
+      entries: Object.fromEntries([...ends].map(([how, { length }]) => [how, length]))
+    }
+  }).pipe(Effect.scoped, Effect.runPromise)
+}

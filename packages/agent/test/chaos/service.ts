@@ -1,0 +1,46 @@
+/**
+ * A service that loses requests and answers, and fails to undo. Its own ledger says what has really happened.
+ */
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+
+export interface Change {
+  readonly tool: string
+  readonly order: string
+  readonly key: string
+  isUndone: boolean
+}
+
+export const startService = async (random: () => number) => {
+  const ledger: Array<Change> = []
+  const faults = { lostRequests: 0, lostAnswers: 0, failedUndos: 0, failedProbes: 0 }
+  const service = { ledger, faults, isHealthy: false }
+  const strikes = (fault: keyof typeof faults, share: number) =>
+    !service.isHealthy && random() < share && ++faults[fault] > 0
+  const server = createServer((request, response) => {
+    const { pathname, searchParams } = new URL(request.url!, "http://localhost")
+    const { key, order, tool } = Object.fromEntries(searchParams) as Omit<Change, "isUndone">
+    const made = ledger.filter((change) => change.key === key)
+    const answer = (status: number, body: unknown = null) => void response.writeHead(status).end(JSON.stringify(body))
+    if (pathname === "/probe")
+      return strikes("failedProbes", 0.6)
+        ? answer(503)
+        : answer(
+            200,
+            made.some(({ isUndone }) => !isUndone)
+          )
+    if (pathname === "/undo") {
+      if (strikes("failedUndos", 0.5)) return answer(503)
+      for (const change of made) change.isUndone = true
+      return answer(200)
+    }
+    if (strikes("lostRequests", 0.2)) return void request.socket.destroy()
+    // only this tool's endpoint recognises a key
+    if (tool !== "refund" || made.length === 0) ledger.push({ tool, order, key, isUndone: false })
+    if (strikes("lostAnswers", 0.4)) return void request.socket.destroy()
+    setTimeout(answer, 40 * random(), 200)
+  })
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return Object.assign(service, { url, [Symbol.dispose]: () => void server.close().closeAllConnections() })
+}

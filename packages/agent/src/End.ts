@@ -120,7 +120,7 @@ export class ModelFailed extends Data.TaggedClass("ModelFailed")<
 
 /**
  * The provider cut the answer off, by its length limit or a filter, and the answer contains no calls. Or the model
- * only thought, twice in a row: `reason` is then `"only-thinking"`.
+ * only thought, twice in a row: `reason` is then `"only-thinking"`. Or it said nothing after the results of its calls, twice: `"empty"`.
  *
  * @since 0.1.0
  */

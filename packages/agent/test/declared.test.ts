@@ -261,6 +261,7 @@ describe("the tools that the model sees", () => {
           ["hang", true],
           // Strict mode cannot express records with arbitrary keys.
           ["free", false],
+          ["toolscope_read_more", true],
           ["fanout", false]
         ]
       )
@@ -304,11 +305,11 @@ describe("the tools that the model sees", () => {
   it.effect("have no additions if the application switches them off", () =>
     Effect.gen(function* () {
       const tools = yield* shown({ declares: { plans: false, policies: false }, strict: false })
-      assert.deepStrictEqual(Object.keys(tools), ["read", "write", "hang", "free"])
+      assert.deepStrictEqual(Object.keys(tools), ["read", "write", "hang", "free", "toolscope_read_more"])
       assert.deepStrictEqual(tools.read!.schema, Tool.parametersJsonSchema(Read) as never)
       assert.isFalse(tools.read!.isStrict)
       const byPolicy = yield* shown({ plan: ([call]) => call!.plan })
-      assert.deepStrictEqual(Object.keys(byPolicy), ["read", "write", "hang", "free"])
+      assert.deepStrictEqual(Object.keys(byPolicy), ["read", "write", "hang", "free", "toolscope_read_more"])
     })
   )
 })

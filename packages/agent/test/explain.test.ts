@@ -103,7 +103,7 @@ describe("the model reads", () => {
     Effect.gen(function* () {
       const plan = { quorum: 3, of: [{ id: "x", call: "hang" }] }
       assert.deepStrictEqual(
-        yield* messagesOf(["a", "ad"], ["b", "add", { a: "1" }], ["c", "fanout", { toolscope: 1, plan }]),
+        yield* messagesOf(["a", "ad"], ["b", "add", { a: "one" }], ["c", "fanout", { toolscope: 1, plan }]),
         {
           a: 'Not run: there is no tool named "ad". Available tools: search, hang, add, mail, slow, post, pay, once, fanout.',
           b: 'Not run: invalid parameters. /a: "add": Expected a finite number.',

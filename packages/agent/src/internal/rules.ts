@@ -4,7 +4,8 @@
  *
  * - Rules 1 apply to answers that were stored without a version.
  * - Rules 2 apply to the answers that 0.2 stored.
- * - Rules 3 apply to every new answer. Equal refusals count as a loop.
+ * - Rules 3 apply to every new answer. Equal refusals count as a loop, parameters that arrive as text are read as values, and an empty answer after
+ *   results is no answer.
  *
  * To change which calls are accepted, or what they mean, add a version, keep the old behaviour for the earlier ones, and continue a log of the last
  * release in `test/golden.test.ts`. The wording of a result needs no version, because no stored plan depends on it.

@@ -10,17 +10,17 @@ import { hidesValue } from "./values.ts"
 
 const rules = `Runs a TypeScript program that calls your tools. Top-level \`await\` works; \`return\` what you want to read. Use it when calls depend on each other, or when you need only some of their results. There are no imports, files, network, \`Intl\` or \`URL\`, and no variable outlives the program.
 
-A call starts when you make it. It gives its value, or throws an error named Failed, Denied (by a person), Refused (it did not start) or Unknown (it may have happened: check, and do not repeat it).
+A call starts when you make it. It gives its value, or throws an error named Failed (it changed nothing, unless the result lists a change), Denied (by a person), Refused (it did not start) or Unknown (it may have happened: check, and do not repeat it).
 \`Promise.all\`, \`Promise.race\`, \`Promise.any\`, \`quorum\` and \`timeout\` stop what they no longer need and wait for it, if it was started between their parentheses: calls, \`.then\` chains and async functions alike. Promises made earlier go on. Stopped code skips \`catch\` and runs \`finally\`.
 Stopping undoes nothing, and a stopped call may have acted. Use \`Promise.allSettled\` to let every call finish, and \`atomic\` to undo.
-The result lists every call that failed or changed something, also if the program throws.
+The result lists every call that failed or changed something, and every undo that failed, also if the program throws.
 
 declare function quorum<T>(n: number, calls: Promise<T>[]): Promise<T[]> // the first n successes, in the order of their arrival
 declare function advisory<T>(call: Promise<T>, graceMs?: number): Promise<T | undefined> // undefined if it fails. Inside Promise.all, it is stopped graceMs (250) after the others
-declare function atomic<T>(block: () => Promise<T>): Promise<T> // if the block throws or is stopped: stops its calls, undoes its changes, waits for that, and rethrows. Only for tools that read or can be undone
+declare function atomic<T>(block: () => Promise<T>): Promise<T> // if the block throws or is stopped: stops its calls, undoes its changes, waits for that, and rethrows. In a race of blocks only the winner's changes stay; once a block has returned, only an outer one undoes it. Refuses tools that cannot be undone
 declare function timeout<T>(ms: number, call: Promise<T>): Promise<T> // throws a TimeoutError after ms
-declare function retry<T>(tries: number, call: () => Promise<T>): Promise<T> // at most that many tries in all
-declare function mapLimit<T, U>(items: T[], atOnce: number, each: (item: T) => Promise<U>): Promise<U[]> // Promise.all with a limit on concurrency
+declare function retry<T>(tries: number, call: () => Promise<T>): Promise<T> // at most that many tries in all. Never repeats a call that may have acted, unless that is safe
+declare function mapLimit<T, U>(items: T[], atOnce: number, each: (item: T) => Promise<U>): Promise<U[]> // Promise.all with a limit on concurrency: a failure stops the other items
 declare function sleep(ms: number): Promise<void>
 declare const console: { log(...values: unknown[]): void }`
 

@@ -15,7 +15,7 @@ import { request } from "../provider/request.ts"
 import { respectingPause, retryModel } from "../provider/retries.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
 import { charged, type Price } from "./price.ts"
-import { shortened, type Summaries, type Write } from "./shorten.ts"
+import { afterOverflow, shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
 import { keepingText } from "./stoppedAnswer.ts"
 import { unusable } from "./summarize.ts"
@@ -109,16 +109,19 @@ export const callModel = (
     const { shorten, summaries } = options
     const before = summaries.latest
     const written: Array<Ai.Usage> = []
-    const asked = Effect.flatMap(shortened(history, shorten, summaries, writer(options, written)), (prompt) =>
-      charged(options, prompt, tools.forModel, (onWritten) =>
-        request(history, prompt, tools, options.repair, (_tag, delta) => {
+    const write = writer(options, written)
+    const asked = Effect.flatMap(shortened(history, shorten, summaries, write), (prompt) =>
+      charged(options, prompt, tools.forModel, (onWritten) => {
+        const onPart: Ai.OnText = (_tag, delta) => {
           onWritten(delta)
           if (_tag === "Arguments") return
           hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
           if (_tag === "Text") soFar += delta
           onText?.(_tag, delta)
-        })
-      )
+        }
+        const shorter = shorten && afterOverflow(history, shorten, summaries, write)
+        return request(history, prompt, tools, options.repair, onPart, shorter)
+      })
     )
     const Model = Tool.make("model", {
       ...modelDefinition,

@@ -10,6 +10,9 @@ import * as Effect from "effect/Effect"
 import { type AiError, type LanguageModel, Prompt } from "../effectAi.ts"
 import type { Shorten } from "../options/agent.ts"
 import type { Summary } from "../provider/ai.ts"
+import { isOverflow } from "../provider/refusals.ts"
+import type { Shorter } from "../provider/request.ts"
+import { estimate } from "./estimate.ts"
 
 /** The latest summary of a run. */
 export interface Summaries {
@@ -52,16 +55,18 @@ export const shortened = (
   history: Prompt.Prompt,
   shorten: Shorten | undefined,
   summaries: Summaries,
-  write: Write
+  write: Write,
+  overflows = 0
 ): Effect.Effect<Prompt.Prompt, AiError.AiError, LanguageModel.LanguageModel> =>
   Effect.suspend(() => {
     if (shorten === undefined) return Effect.succeed(history)
     const given = withSummary(history, summaries.latest)
     // an earlier attempt has summarised exactly this conversation
-    if (summaries.latest?.replaces === history.content.length - history.content.filter(isSystem).length)
-      return Effect.succeed(given)
+    const said = history.content.length - history.content.filter(isSystem).length
+    if (overflows === 0 && summaries.latest?.replaces === said) return Effect.succeed(given)
     // JavaScript callers may return nothing to keep the conversation
-    const short = (shorten(given) as ReturnType<Shorten> | undefined) ?? given
+    const short =
+      ((overflows === 0 ? shorten(given) : shorten(given, { overflows })) as ReturnType<Shorten> | undefined) ?? given
     if (!Effect.isEffect(short)) return short instanceof Promise ? notAPrompt : Effect.succeed(short)
     return Effect.flatMap(Effect.provideService(short, Writer, write), (made) => {
       if (!Prompt.isPrompt(made)) return notAPrompt
@@ -70,6 +75,30 @@ export const shortened = (
       return Effect.succeed(withSummary(history, summaries.latest))
     })
   })
+
+/** Each overflow halves what `Agent.summarize` leaves. */
+const maxOverflows = 4
+
+const sizeOf = (prompt: Prompt.Prompt): number => estimate(prompt, {}, 0).inputTokens
+
+/** Asks `shorten` again each time that the provider finds one request too long. */
+export const afterOverflow = (
+  history: Prompt.Prompt,
+  shorten: Shorten,
+  summaries: Summaries,
+  write: Write
+): Shorter => {
+  let overflows = 0
+  const shorter: Shorter = (refused) =>
+    ++overflows > maxOverflows
+      ? Effect.undefined
+      : shortened(history, shorten, summaries, write, overflows).pipe(
+          Effect.map((short) => (sizeOf(short) < sizeOf(refused) ? short : undefined)),
+          // the request for the summary may be too long as well
+          Effect.catch((error) => (isOverflow(error) ? shorter(refused) : Effect.fail(error)))
+        )
+  return shorter
+}
 
 const notAPrompt = Effect.suspend(() =>
   Effect.die(new TypeError("shorten must return a Prompt, or an Effect of a Prompt: wrap a promise in Effect.promise"))

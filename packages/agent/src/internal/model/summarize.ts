@@ -19,15 +19,17 @@ export const summarize = (options: SummarizeOptions): Shorten => {
     throw new RangeError(`Agent.summarize: above must be a number of at least 1, got ${above}`)
   if (!(keep >= 0 && keep <= above / 2))
     throw new RangeError(`Agent.summarize: keep must be between 0 and ${above / 2}, half of above, got ${keep}`)
-  return (history) => {
+  return (history, { overflows } = { overflows: 0 }) => {
     const messages = history.content.filter(({ role }) => role !== "system")
     const texts = messages.map(textOf)
-    if (lengthOf(texts) <= above) return history
-    const start = startOfKept(messages, texts, keep)
+    // after an overflow, the model's context is evidently smaller than this conversation
+    const most = overflows === 0 ? above : Math.ceil(Math.min(above, lengthOf(texts)) / 2 ** overflows)
+    if (lengthOf(texts) <= most) return history
+    const start = startOfKept(messages, texts, Math.min(keep, most / 2))
     const older = texts.slice(0, start)
     // the latest messages alone are too long, and summarising the rest again would gain nothing
-    if (lengthOf(older) <= above / 4) return history
-    const written = Effect.map(summaryOf(older.join("\n"), above, instructions), (summary) =>
+    if (lengthOf(older) <= most / 4) return history
+    const written = Effect.map(summaryOf(older.join("\n"), most, instructions), (summary) =>
       Prompt.fromMessages([
         ...history.content.filter(({ role }) => role === "system"),
         ...Prompt.make(heading + summary).content,

@@ -101,7 +101,7 @@ export interface Options<T extends Tools> {
   /**
    * Repairs arguments that are not JSON, and returns them as an object or as JSON text. It must be synchronous.
    * If it returns `undefined`, the call does not run, and the model reads what is wrong.
-   * Not called for half a call that the provider may have cut off.
+   * Not called for the calls of an answer that did not end properly.
    */
   readonly repair?: (broken: BrokenArguments) => { readonly [name: string]: unknown } | string | undefined
   /**
@@ -164,7 +164,9 @@ export interface Options<T extends Tools> {
  * @since 0.2.0
  */
 export type Shorten = (
-  history: Prompt.Prompt
+  history: Prompt.Prompt,
+  /** Present if the provider has found this request too long, from 1 to 4 times. The agent asks again if the result is shorter. */
+  refused?: { readonly overflows: number }
 ) => Prompt.Prompt | Effect.Effect<Prompt.Prompt, AiError.AiError, LanguageModel.LanguageModel>
 
 /**

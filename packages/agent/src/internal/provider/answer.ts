@@ -18,7 +18,8 @@ import type * as Toolkit from "effect/ai/Toolkit"
 import * as Headers from "effect/http/Headers"
 import { currentRules, Rules } from "../rules.ts"
 import { asObject, isCutOff, readCalls, type Received, type Repair } from "./readCalls.ts"
-import { reporting } from "./streamErrors.ts"
+import { withTrueLimit } from "./refusals.ts"
+import { type Report, reporting } from "./streamErrors.ts"
 
 type AiTools = Record<string, AiTool.Any>
 
@@ -113,25 +114,25 @@ export const ask = (
     const hidden: Array<unknown> = []
     const reported = () => received.find((part) => part.type === "error")?.error ?? hidden[0]
     let isUnreadable = false
-    const completed = Effect.catch(
-      reporting(read, (error) => void hidden.push(error)),
-      (error) => {
-        // the provider's own words say more than what its package made of them
-        if (reported() !== undefined) return Effect.void
-        if (error.reason._tag !== "ToolParameterValidationError") return Effect.fail(error)
-        received.push(...endOfUnreadable(received, error.reason.description))
-        isUnreadable = true
-        return Effect.void
-      }
-    )
+    let isOddEnd = false
+    const report: Report = { onError: (error) => void hidden.push(error), onOddEnd: () => void (isOddEnd = true) }
+    const completed = Effect.catch(reporting(read, report), (error) => {
+      // the provider's own words say more than what its package made of them
+      if (reported() !== undefined) return Effect.void
+      if (error.reason._tag !== "ToolParameterValidationError") return Effect.fail(withTrueLimit(error))
+      received.push(...endOfUnreadable(received, error.reason.description))
+      isUnreadable = true
+      return Effect.void
+    })
     return Effect.flatMap(completed, () => {
       if (hidden.length > 0 || received.some(({ type }) => type === "error"))
         return Effect.fail(providerError(reported()))
       const finish = received.find((part) => part.type === "finish")
       if (finish === undefined) return Effect.fail(providerError("the answer broke off before its end"))
       // we may not know whether the provider cut the answer off, and half of a call must not run
-      const mayBeCutOff = isUnreadable || finish.reason === "other" || finish.reason === "unknown"
-      const mayRepair: Repair = (broken) => (mayBeCutOff && isCutOff(broken.text) ? undefined : repair?.(broken))
+      const isWhole = !isOddEnd && ["stop", "tool-calls", "pause"].includes(finish.reason)
+      const mayRepair: Repair = (broken) =>
+        !isWhole || (isUnreadable && isCutOff(broken.text)) ? undefined : repair?.(broken)
       return Effect.succeed(answerOf(received, history, mayRepair))
     })
   })
@@ -172,12 +173,13 @@ const writtenIn = (received: ReadonlyArray<Response.AnyPart>) => {
 
 /**
  * Puts the calls back as the model wrote them. If arguments are not JSON, some provider packages replace them by `{}`, move the
- * call to the end, or leave it out. Returns `undefined` if the provider has not streamed their text.
+ * call to the end, or leave it out. Returns `undefined` if the provider has not streamed their text, or marks it as rewritten.
  */
 const restored = (received: ReadonlyArray<Response.AnyPart>): ReadonlyArray<Response.AnyPart> | undefined => {
   const written = writtenIn(received)
   const given = received.filter(isCallForUs)
-  if (given.length > written.length) return undefined
+  const isRewritten = received.some((part) => part.type === "tool-params-end" && "toolscope" in part.metadata)
+  if (given.length > written.length || isRewritten) return undefined
   const calls = written.map(({ id, name, text }, i) =>
     Response.makePart("tool-call", {
       ...given[i],
@@ -278,13 +280,16 @@ const answerOf = (given: ReadonlyArray<Response.AnyPart>, history: Prompt.Prompt
   })
   const finish = parts.find((part) => part.type === "finish")
   const text = parts.map((part) => (part.type === "text" ? part.text : part.type === "text-delta" ? part.delta : ""))
+  const messages = Prompt.fromResponseParts(parts)
+  // the conversation must show that the model has already been silent once after these results
+  const isUnseen = messages.content.length === 0 && history.content.at(-1)?.role === "tool"
   return {
     text: text.join(""),
     calls: calls.filter((call) => call !== undefined),
     finish: finish?.reason ?? "unknown",
     usage: finish === undefined ? { inputTokens: 0, outputTokens: 0 } : usageOf(finish.usage),
     isMeasured: finish?.usage.inputTokens.total !== undefined || finish?.usage.outputTokens.total !== undefined,
-    messages: Prompt.fromResponseParts(parts),
+    messages: isUnseen ? Prompt.fromMessages([Prompt.assistantMessage({ content: [] })]) : messages,
     rules: currentRules
   }
 }

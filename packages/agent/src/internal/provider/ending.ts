@@ -16,6 +16,9 @@ const isOnlyThinking = (message: Prompt.Message | undefined): boolean =>
   message.content.some(({ type }) => type === "reasoning") &&
   message.content.every((part) => part.type === "reasoning" || (part.type === "text" && isBlank(part.text)))
 
+const isSilent = (message: Prompt.Message | undefined): boolean =>
+  message?.role === "assistant" && message.content.every((part) => part.type === "text" && isBlank(part.text))
+
 /** Judges an answer without calls, with which `history` ends. */
 export const endingOf = (
   answer: Answer,
@@ -25,6 +28,11 @@ export const endingOf = (
   // The provider runs tools of its own, and continues when it is called again.
   if (finish === "pause") return "askAgain"
   if (!["stop", "tool-calls", "other"].includes(finish)) return { cutOff: finish }
+  if (rulesOf(answer) > 2 && messages.content.every(isSilent)) {
+    const [earlier, last] = history.content.slice(0, history.content.length - messages.content.length).slice(-2)
+    if ((last ?? earlier)?.role === "tool") return "askAgain"
+    if (earlier?.role === "tool" && last?.role === "assistant") return { cutOff: "empty" }
+  }
   if (rulesOf(answer) === 1 || !isOnlyThinking(messages.content.at(-1))) return "answered"
   return isOnlyThinking(history.content.at(-2)) ? { cutOff: "only-thinking" } : "askAgain"
 }

@@ -5,7 +5,8 @@
 import * as Predicate from "effect/Predicate"
 import * as Struct from "effect/Struct"
 import { AiTool, type AiTools, type Toolkit } from "../effectAi.ts"
-import { offer } from "./ai.ts"
+import { offer, type Offered } from "./ai.ts"
+import { described, mapSchemas } from "./schemas.ts"
 
 const validKey = /^[\w.-]{1,64}$/
 
@@ -25,16 +26,43 @@ const withValidKeys = (schema: { readonly [key: string]: unknown }): object => {
   }
 }
 
-export const loosened = ({ tools }: Toolkit.WithHandler<AiTools>): Toolkit.WithHandler<AiTools> => {
+type Tools = Toolkit.WithHandler<AiTools>
+
+const mapOffered = ({ tools }: Tools, change: (tool: Offered) => Partial<Offered>): Tools => {
   const all = Object.values(tools)
-  const offered = all.filter(AiTool.isDynamic).map((tool) => ({
+  const offered = all.filter(AiTool.isDynamic).map((tool): Offered => ({
     name: tool.name,
     description: AiTool.getDescription(tool) ?? "",
-    schema: withValidKeys(tool.jsonSchema ?? {}),
-    isStrict: false
+    schema: tool.jsonSchema ?? {},
+    isStrict: AiTool.getStrictMode(tool) === true
   }))
   return offer(
-    offered,
+    offered.map((tool) => ({ ...tool, ...change(tool) })),
     all.filter((tool) => !AiTool.isDynamic(tool))
   )
+}
+
+export const loosened = (tools: Tools): Tools =>
+  mapOffered(tools, ({ schema }) => ({ schema: withValidKeys({ ...schema }), isStrict: false }))
+
+/** llama.cpp refuses a pattern that lacks `^` or `$`, and other servers know only a part of the syntax. */
+export const withoutPatterns = (tools: Tools): Tools =>
+  mapOffered(tools, ({ schema }) => ({
+    schema: mapSchemas(schema, ({ pattern, ...rest }) =>
+      pattern === undefined ? rest : described(rest, `(pattern: ${JSON.stringify(pattern)})`)
+    ) as object
+  }))
+
+/** `moved` has the descriptions that are longer than `most` characters, for the instructions. */
+export const withShortDescriptions = (
+  tools: Tools,
+  most: number
+): { readonly short: Tools; readonly moved: ReadonlyArray<string> } => {
+  const moved: Array<string> = []
+  const short = mapOffered(tools, ({ description, name }) => {
+    if (description.length <= most) return {}
+    moved.push(`The tool ${name}: ${description}`)
+    return { description: "The instructions describe this tool." }
+  })
+  return { short, moved }
 }

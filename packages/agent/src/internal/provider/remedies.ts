@@ -2,10 +2,12 @@
  * Changes a request that its provider has refused. Each change costs the model something, so we make it only after a refusal. The answer that follows
  * records the changes, and later requests of the conversation make them at once, also in another process.
  */
-import { type AiError, Prompt } from "../effectAi.ts"
+import { type AiError, type AiTools, Prompt, type Toolkit } from "../effectAi.ts"
 import { changed } from "./changed.ts"
 import { type Files, suspectsIn, without } from "./files.ts"
-import { alternating } from "./roles.ts"
+import { loosened, withShortDescriptions, withoutPatterns } from "./loose.ts"
+import { blamesContent, causesOfForm, descriptionLimitIn } from "./refusals.ts"
+import { alternating, withInstructions, withOneSystem, withoutSystem, withShortIds } from "./roles.ts"
 import { unansweredIn, withoutTexts } from "./unanswered.ts"
 
 /** Stored in the options of an answer. */
@@ -17,36 +19,24 @@ export interface Remedies {
   readonly alternates?: true
   /** No tool is strict, and parameters with odd names are only described. */
   readonly isLoose?: true
+  /** All instructions are one message, the first. */
+  readonly oneSystem?: true
+  /** The instructions open the user's first message. */
+  readonly noSystem?: true
+  /** Call ids are nine letters and digits. */
+  readonly shortIds?: true
+  /** Patterns are only described. */
+  readonly noPatterns?: true
+  /** A longer description of a tool moves into the instructions. */
+  readonly maxDescription?: number
 }
-
-// providers have no codes for these causes, so we read their words
-const aboutRoles = /roles? must alternate|unexpected role|expected last role/i
-const aboutSchemas = /schema|grammar|strict|property keys/i
-const aboutFiles = /(image|audio|video|pdf)[\w ]{0,30}not supported|not support[\w ]{0,30}(image|audio|video|pdf)/i
-const aboutContent =
-  /context.(length|window|size)|too (long|large)|token count|content.(filter|policy|management)|flagged/i
-
-const statusOf = ({ reason }: AiError.AiError): number => ("http" in reason ? (reason.http?.response?.status ?? 0) : 0)
-
-const isInvalid = (error: AiError.AiError): boolean =>
-  ["InvalidRequestError", "InvalidUserInputError"].includes(error.reason._tag) || statusOf(error) === 415
-
-/** Whether the request is too long, or a content filter has stopped it. */
-const blamesContent = (error: AiError.AiError): boolean =>
-  error.reason._tag === "ContentPolicyError" ||
-  statusOf(error) === 413 ||
-  (!error.isRetryable && aboutContent.test(error.message))
 
 /** The change of form that the error asks for, unless it has been made. */
 export const formFor = (error: AiError.AiError, made: Remedies): Remedies | undefined => {
-  if (!isInvalid(error)) return undefined
-  if (made.alternates === undefined && aboutRoles.test(error.message)) return { alternates: true }
-  return made.isLoose === undefined && aboutSchemas.test(error.message) ? { isLoose: true } : undefined
+  const cause = causesOfForm(error).find((one) => made[one] === undefined)
+  if (cause === undefined) return undefined
+  return cause === "maxDescription" ? { maxDescription: descriptionLimitIn(error) } : { [cause]: true }
 }
-
-/** Whether the content of the request may be the reason for an error. */
-export const isRefusal = (error: AiError.AiError): boolean =>
-  isInvalid(error) || blamesContent(error) || aboutFiles.test(error.message)
 
 /** The files to leave out, likeliest first. */
 export const filesFor = (prompt: Prompt.Prompt): ReadonlyArray<Remedies> =>
@@ -75,8 +65,23 @@ export const withoutRecorded = (prompt: Prompt.Prompt, { refusedFiles = [], refu
 export const leavingOut = (prompt: Prompt.Prompt, { refusedFiles = [], refusedTexts }: Remedies): Prompt.Prompt =>
   without(refusedTexts === undefined ? prompt : withoutTexts(prompt, refusedTexts, () => []), refusedFiles)
 
-export const inForm = (prompt: Prompt.Prompt, { alternates }: Remedies): Prompt.Prompt =>
-  alternates === undefined ? prompt : alternating(prompt)
+type Tools = Toolkit.WithHandler<AiTools>
+
+/** Applies the changes of form to a request. */
+export const inForm = (prompt: Prompt.Prompt, tools: Tools, made: Remedies): readonly [Prompt.Prompt, Tools] => {
+  if (made.isLoose) tools = loosened(tools)
+  if (made.noPatterns) tools = withoutPatterns(tools)
+  if (made.maxDescription !== undefined) {
+    const { moved, short } = withShortDescriptions(tools, made.maxDescription)
+    tools = short
+    prompt = withInstructions(prompt, moved)
+  }
+  // templates that want turns count a second system message as a turn
+  if (made.oneSystem ?? made.alternates) prompt = withOneSystem(prompt)
+  if (made.noSystem) prompt = withoutSystem(prompt)
+  if (made.alternates) prompt = alternating(prompt)
+  return [made.shortIds ? withShortIds(prompt) : prompt, tools]
+}
 
 /** The remedies that earlier answers have recorded. */
 export const recordedIn = ({ content }: Prompt.Prompt): Remedies =>

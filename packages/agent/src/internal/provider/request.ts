@@ -7,16 +7,15 @@ import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as Ai from "./ai.ts"
 import { changed } from "./changed.ts"
-import { loosened } from "./loose.ts"
 import { messagesFor } from "./messages.ts"
 import { fanoutName, type Names } from "./names.ts"
 import type { Repair } from "./readCalls.ts"
+import { isOverflow, isRefusal } from "./refusals.ts"
 import {
   both,
   filesFor,
   formFor,
   inForm,
-  isRefusal,
   leavingOut,
   recordedIn,
   recording,
@@ -37,33 +36,33 @@ type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.Langu
 /** The remedies that are left to try, the current one first. `undefined` before the first. */
 type Tries = ReadonlyArray<Remedies> | undefined
 
+/** Returns a shorter prompt after an overflow, if it can make one. */
+export type Shorter = (
+  refused: Ai.Prompt.Prompt
+) => Effect.Effect<Ai.Prompt.Prompt | undefined, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>
+
 /** Asks the model. `prompt` is the part of the `history` that it reads. */
 export const request = (
   history: Ai.Prompt.Prompt,
   prompt: Ai.Prompt.Prompt,
   tools: Offer,
   repair: Repair,
-  onText: Ai.OnText
+  onText: Ai.OnText,
+  shorter?: Shorter
 ): Asked => {
   const { originals } = tools.names
   const known = recordedIn(history)
-  const messages = withoutRecorded(messagesFor(history, prompt, tools.names), known)
+  const messagesOf = (prompt: Ai.Prompt.Prompt) => withoutRecorded(messagesFor(history, prompt, tools.names), known)
+  let messages = messagesOf(prompt)
   const repairOriginal: Repair =
     repair && ((broken) => repair({ ...broken, name: originals.get(broken.name) ?? broken.name }))
   let hasBegun = false
   const askWith = (remedies: Remedies): Asked => {
-    const all = both(known, remedies)
-    const offered = all.isLoose === undefined ? tools.forModel : loosened(tools.forModel)
-    const asked = Ai.ask(
-      history,
-      inForm(leavingOut(messages, remedies), all),
-      offered,
-      repairOriginal,
-      (_tag, delta) => {
-        hasBegun ||= _tag !== "Arguments"
-        onText(_tag, delta)
-      }
-    )
+    const [sent, offered] = inForm(leavingOut(messages, remedies), tools.forModel, both(known, remedies))
+    const asked = Ai.ask(history, sent, offered, repairOriginal, (_tag, delta) => {
+      hasBegun ||= _tag !== "Arguments"
+      onText(_tag, delta)
+    })
     return Object.keys(remedies).length === 0
       ? asked
       : Effect.map(asked, (answer) => ({ ...answer, messages: recording(answer.messages, remedies) }))
@@ -74,12 +73,19 @@ export const request = (
       if (hasBegun || !isRefusal(error)) return Effect.fail(error)
       const next = formFor(error, both(known, form))
       if (next !== undefined) return ask({ ...form, ...next }, files, texts)
-      const [moreFiles, moreTexts] = [
-        files?.slice(1) ?? filesFor(messages),
-        texts?.slice(1) ?? textsFor(error, messages)
-      ]
-      if (moreFiles.length > 0) return ask(form, moreFiles, texts)
-      return moreTexts.length > 0 ? ask(form, undefined, moreTexts) : Effect.fail(error)
+      const leaveOut = (): Asked => {
+        const moreFiles = files?.slice(1) ?? filesFor(messages)
+        const moreTexts = texts?.slice(1) ?? textsFor(error, messages)
+        if (moreFiles.length > 0) return ask(form, moreFiles, texts)
+        return moreTexts.length > 0 ? ask(form, undefined, moreTexts) : Effect.fail(error)
+      }
+      // a summary keeps more than a note does, so it comes first
+      if (shorter === undefined || (files ?? texts) !== undefined || !isOverflow(error)) return leaveOut()
+      return Effect.flatMap(shorter(prompt), (short) => {
+        if (short === undefined) return leaveOut()
+        messages = messagesOf((prompt = short))
+        return ask(form, undefined, undefined)
+      })
     })
   const asked = ask({}, undefined, undefined)
   return originals.size === 0 ? asked : Effect.map(asked, (answer) => withOriginalNames(answer, tools))

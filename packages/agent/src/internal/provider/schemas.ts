@@ -25,13 +25,13 @@ const eitherOf = (schemas: ReadonlyArray<unknown>): unknown => {
   return distinct.length > 1 ? { anyOf: distinct } : (distinct[0] ?? {})
 }
 
-const described = (schema: Json, text: string): Json => ({
+export const described = (schema: Json, text: string): Json => ({
   ...schema,
   description: typeof schema.description === "string" ? `${schema.description} ${text}` : text
 })
 
 /** Schemas in the wild also have references that lack their percent escapes. */
-const targetOf = (root: Json, ref: string): unknown =>
+export const targetOf = (root: Json, ref: string): unknown =>
   (JsonPointer.parseUriFragment(ref) ?? ref.split("/").slice(1).map(JsonPointer.unescapeToken)).reduce<unknown>(
     (at, key) => recordOf(at)[key],
     root
@@ -108,14 +108,35 @@ const withOneType = (schema: Json): Json => ({
   })
 })
 
-const reshape = (schema: unknown): unknown => {
-  if (Array.isArray(schema)) return schema.map(reshape)
+/** Changes a schema and every schema in it, the inner ones first. */
+export const mapSchemas = (schema: unknown, change: (schema: Json) => Json): unknown => {
+  const map = (inner: unknown) => mapSchemas(inner, change)
+  if (Array.isArray(schema)) return schema.map(map)
   if (!Predicate.isObject(schema)) return schema
   const next: Record<string, unknown> = { ...schema }
-  for (const key of nested) if (key in next) next[key] = reshape(next[key])
+  for (const key of nested) if (key in next) next[key] = map(next[key])
   for (const key of maps)
     if (Predicate.isObject(next[key]))
-      next[key] = Object.fromEntries(Object.entries(next[key]).map(([name, one]) => [name, reshape(one)]))
+      next[key] = Object.fromEntries(Object.entries(next[key]).map(([name, one]) => [name, map(one)]))
+  return change(next)
+}
+
+/** The template of gpt-oss shows nothing of a union but its description, and strict mode makes every optional parameter a union with `null`. */
+const withVisibleChoice = (schema: Json): Json => {
+  const [some, none, ...others] = listOf(schema.anyOf).map(recordOf)
+  if (some === undefined || none?.type !== "null" || others.length > 0) return schema
+  const { description, ...rest } = some
+  const values = listOf(some.enum).map((value) => JSON.stringify(value))
+  const isShown = values.length > 0 && values.length <= maxShownValues
+  const texts = [description, isShown ? `One of ${values.join(", ")}` : undefined].filter(Predicate.isString)
+  return texts.reduce(described, { ...schema, anyOf: [rest, none] })
+}
+
+/** More values would cost every other model too much. */
+const maxShownValues = 20
+
+const reshape = (schema: Json): Json => {
+  const next: Record<string, unknown> = { ...withVisibleChoice(schema) }
   // Gemini knows neither `$schema` nor `const`, and refuses a required property that is not defined
   delete next.$schema
   if ("const" in next) next.enum = [next.const]
@@ -165,7 +186,7 @@ const shapeOf = ({ isStrict, schema: given }: Offered) => {
   let shape = shapes.get(given)
   if (shape === undefined) {
     const root = wrapped(given as Json)
-    const schema = wellFormed(reshape(asObject(root, root)) as Json)
+    const schema = wellFormed(mapSchemas(asObject(root, root), reshape) as Json)
     shape = { schema, unions: isStrict ? unionsIn(schema) : Infinity }
     shapes.set(given, shape)
   }

@@ -12,7 +12,12 @@ import * as Sse from "effect/encoding/Sse"
 import * as HttpClient from "effect/http/HttpClient"
 import type * as HttpClientResponse from "effect/http/HttpClientResponse"
 
-type Report = (error: unknown) => void
+export interface Report {
+  readonly onError: (error: unknown) => void
+  /** The answer ended for a reason that is none of the usual ones. Packages report `tool-calls` for these if the answer has calls. */
+  readonly onOddEnd: () => void
+}
+
 type Transform = (client: HttpClient.HttpClient) => HttpClient.HttpClient
 
 /** Receives the errors of the current request. */
@@ -38,6 +43,9 @@ const errorIn = ({ data, event }: Pick<Sse.Event, "data" | "event">): unknown =>
   return choice.error ?? "the provider ended the answer with an error"
 }
 
+/** Quotes inside the model's text are escaped, so the text cannot match. */
+const oddEnd = /"finish_reason":\s*"(?!(stop|tool_calls|function_call|eos|end_turn|tool_use)?")/i
+
 const watched = (
   response: HttpClientResponse.HttpClientResponse,
   report: Report
@@ -45,7 +53,8 @@ const watched = (
   const decoder = new TextDecoder()
   const parser = Sse.makeParser((event) => {
     const error = event._tag === "Event" ? errorIn(event) : undefined
-    if (error !== undefined) report(error)
+    if (error !== undefined) report.onError(error)
+    if (event._tag === "Event" && oddEnd.test(event.data)) report.onOddEnd()
   })
   // some providers send an error as JSON with status 200, in place of the stream
   let json = response.headers["content-type"]?.includes("json") === true ? "" : undefined
@@ -55,7 +64,7 @@ const watched = (
       parser.feed(text)
       if (json === undefined || !(json += text).trimStart().startsWith("{")) return
       const error = errorIn({ event: "message", data: json })
-      if (error !== undefined) report(error)
+      if (error !== undefined) report.onError(error)
     })
   return new Proxy(response, {
     get: (target, key): unknown => (key === "stream" ? Stream.tap(target.stream, read) : Reflect.get(target, key))

@@ -3,8 +3,11 @@
  *
  * The model may see two additions: a parameter `toolscope_policy` of every tool, and a tool `fanout` that takes a whole
  * plan.
+ *
+ * Providers cache a request from its start, where the tools are. So the tool that reads long results is declared before any result needs it, and loaded
+ * tools come last, in the order of their loading.
  */
-import { PlanDocument, PlanError, Tool } from "@toolscope/core"
+import { Excerpt, PlanDocument, PlanError, Tool } from "@toolscope/core"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -15,6 +18,7 @@ import { checkList, warnOfTools } from "../options/checks.ts"
 import { isToolkit, offer, type Offered } from "../provider/ai.ts"
 import { fanoutName, type Names, namesOf } from "../provider/names.ts"
 import { toolsFor } from "../provider/schemas.ts"
+import { readMore } from "../turn/resultLimits.ts"
 import { byTools } from "./listCache.ts"
 import { isLoader, withLoaded } from "./loaders.ts"
 import { type ApprovalContext, fromToolkit } from "./toolkit.ts"
@@ -25,6 +29,9 @@ const fanoutTool: Offered = {
   schema: PlanDocument.jsonSchemaOf([], { form: "compact" }),
   isStrict: false
 }
+
+/** Only declared: the tool that runs belongs to a run. */
+const readMoreDeclaration = readMore(new Map(), Excerpt.defaultLimits)
 
 /** The parameter with which the model declares a call as essential or advisory. */
 export const policyName = "toolscope_policy"
@@ -40,6 +47,8 @@ export interface AgentTools {
   /** The tools that have the parameter `toolscope_policy`. */
   readonly withPolicy: ReadonlySet<string>
   readonly hasFanout: boolean
+  /** The schemas that the model is offered, by the tools' own names. */
+  readonly schemas: ReadonlyMap<string, object>
   /** The names under which `forModel` has the tools. */
   readonly names: Names
   readonly forModel: Toolkit.WithHandler<AiTools>
@@ -85,6 +94,14 @@ const addPolicy = (schema: Json, isStrict: boolean, isFirst: boolean): Json => {
   }
 }
 
+/** A strict schema is made for plans, so it opens with the description of its tool. */
+const withoutRepeat = (schema: Json = { type: "object" }, { description }: Tool.Any, isStrict: boolean): Json => {
+  const { description: text, ...rest } = schema
+  if (text === description) return rest
+  if (!isStrict || typeof text !== "string" || !text.startsWith(`${description} `)) return schema
+  return { ...rest, description: text.slice(description.length + 1) }
+}
+
 /** Writing the schemas costs more than a short run, and a service runs the same list again and again. */
 const madeFor = byTools<AgentTools>()
 
@@ -100,14 +117,20 @@ export const toolsOf = (
   loaded: ReadonlySet<string> = new Set()
 ): Effect.Effect<AgentTools, PlanError.PlanError, any> =>
   Effect.gen(function* () {
-    const listed = isToolkit(input)
-      ? own
-      : [...withLoaded(yield* checkList("tools", yield* listOf(input)), loaded), ...own]
+    const fixed = isToolkit(input) ? [] : yield* checkList("tools", yield* listOf(input))
+    const added = withLoaded(fixed, loaded).slice(fixed.length)
+    const listed = [...fixed, ...added, ...own]
     if (before?.listed.length === listed.length && listed.every((tool, i) => tool === before.listed[i])) return before
     warnOfTools(listed)
     const approvalContext: ApprovalContext = { messages: undefined }
+    const order = [...loaded]
     const cache = isToolkit(input) || declarations.code !== undefined ? undefined : madeFor(listed)
-    const variant = [declarations.plans, declarations.policies, declarations.strict].join()
+    const variant = [
+      declarations.plans,
+      declarations.policies,
+      declarations.strict,
+      added.map(({ name }) => order.indexOf(name))
+    ].join()
     const cached = cache?.get(variant)
     if (cached !== undefined) return { ...cached, approvalContext }
     const kit = isToolkit(input) ? yield* fromToolkit(input, approvalContext) : undefined
@@ -119,24 +142,37 @@ export const toolsOf = (
     const faults = faultsOf(tools, declarations)
     if (faults.length > 0) return yield* new PlanError.PlanError({ faults })
 
-    const strict = StrictSchema.make(tools)
+    const needsReadMore = tools.length > 0 && !tools.some(({ name }) => name === Excerpt.toolName)
+    const declared = needsReadMore ? [...tools, readMoreDeclaration] : tools
+    const strict = StrictSchema.make(declared)
     const inStrictMode = new Set<string>()
     const withPolicy = new Set<string>()
-    const offered = tools.map((tool): Offered => {
+    const offered = declared.map((tool): Offered => {
       const { name } = tool
       const description = PlanDocument.descriptionOf(tool)
       const strictSchema = declarations.strict ? (strict.parameters(name) as Json | undefined) : undefined
       const isStrict = strictSchema !== undefined
       if (isStrict) inStrictMode.add(name)
-      const schema = strictSchema ?? (Tool.parametersJsonSchema(tool) as Json | undefined) ?? { type: "object" }
+      const schema = withoutRepeat(
+        strictSchema ?? (Tool.parametersJsonSchema(tool) as Json | undefined),
+        tool,
+        isStrict
+      )
       const isObject = schema.type === "object" && !Array.isArray(schema.anyOf)
       if (!declarations.policies || !isObject) return { name, description, schema, isStrict }
       const isFirst = withPolicy.size === 0
       withPolicy.add(name)
+      // stored calls may have the parameter, but reading never needs it
+      if (name === Excerpt.toolName) return { name, description, schema, isStrict }
       return { name, description, schema: addPolicy(schema, isStrict, isFirst), isStrict }
     })
     if (declarations.plans) offered.push(fanoutTool)
+    const rankOf = ({ name }: Offered) => (added.some((tool) => tool.name === name) ? order.indexOf(name) : -1)
     const names = namesOf(offered.map(({ name }) => name))
+    const shaped = toolsFor(
+      offered.sort((a, b) => rankOf(a) - rankOf(b)),
+      names
+    )
     const made = {
       listed,
       byName: new Map(tools.map((tool) => [tool.name, tool])),
@@ -144,8 +180,9 @@ export const toolsOf = (
       inStrictMode,
       withPolicy,
       hasFanout: declarations.plans,
+      schemas: new Map(offered.map(({ name }, i) => [name, shaped[i]!.schema])),
       names,
-      forModel: offer(toolsFor(offered, names), provided),
+      forModel: offer(shaped, provided),
       approvalContext: { messages: undefined }
     }
     cache?.set(variant, made)

@@ -2,7 +2,7 @@
  * Reads the calls of one turn. An invalid call (an unknown tool, parameters that do not fit, a faulty plan) gets its result
  * at once, and the others run.
  */
-import { ExactJson, PlanDocument } from "@toolscope/core"
+import { ExactJson, Excerpt, PlanDocument } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import type { Call } from "../options/agent.ts"
@@ -10,6 +10,7 @@ import { maxDepth, type ModelCall } from "../provider/ai.ts"
 import { fanoutName } from "../provider/names.ts"
 import { faultOf, isCutOff } from "../provider/readCalls.ts"
 import { unwrapped } from "../provider/schemas.ts"
+import { withValues } from "../provider/textValues.ts"
 import type { Rules } from "../rules.ts"
 import { type AgentTools, policyName } from "../tools/agentTools.ts"
 import { type Explanation, faulty, notRun } from "./explain.ts"
@@ -90,7 +91,8 @@ const readCall = (
   rules: Rules
 ): Effect.Effect<Planned | Explanation> => {
   const { exact, id, name, rounded } = call
-  const params = exact === undefined ? call.params : ExactJson.parse(exact)
+  const written = exact === undefined ? call.params : ExactJson.parse(exact)
+  const params = rules > 2 ? withValues(written, tools.schemas.get(name)) : written
   if (rounded !== undefined) return Effect.succeed(notRun(mayBeRounded(rounded)))
   if (typeof params === "string") {
     const why = isCutOff(params)
@@ -103,6 +105,7 @@ const readCall = (
   if (tools.hasFanout && name === fanoutName) return readPlan(tools, id, key, params, rules)
   const tool = tools.byName.get(name)
   if (tool === undefined) {
+    if (name === Excerpt.toolName) return Effect.succeed(notRun("no result has been cut, so nothing is left to read"))
     const names = [...tools.byName.keys(), ...(tools.hasFanout ? [fanoutName] : [])]
     const available = names.length === 0 ? "There are no tools" : `Available tools: ${names.join(", ")}`
     return Effect.succeed(notRun(`there is no tool named ${JSON.stringify(name)}. ${available}`))

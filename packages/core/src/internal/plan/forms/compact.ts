@@ -1,6 +1,8 @@
 /**
  * The smallest schema of a plan: one node with every key. It is part of every request to a model, so it does not grow with the number of tools. The
  * description says which keys belong together, and decoding reports every fault.
+ *
+ * The grammar of llama.cpp allows keys only in this order, so each form has its keys as the description teaches them.
  */
 const node = { $ref: "#/$defs/Node" }
 const nodes = { type: "array", items: node }
@@ -24,6 +26,7 @@ export const compactSchema = (): object =>
           retry: count,
           all: nodes,
           quorum: count,
+          deadline: text,
           of: either,
           agree: { type: "boolean" },
           surplus: { type: "string", enum: ["keep", "undo"] },
@@ -32,8 +35,7 @@ export const compactSchema = (): object =>
           advisory: node,
           grace: text,
           settled: either,
-          atomic: node,
-          deadline: text
+          atomic: node
         }
       }
     }

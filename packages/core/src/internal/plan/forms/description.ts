@@ -6,15 +6,15 @@ import * as Contract from "../../../Contract.ts"
 import type * as Tool from "../../../Tool.ts"
 
 export const planDescription = `Runs calls of your other tools in parallel, as one plan, and reports how each ended. Calls that are no longer needed are stopped. No call can wait for another or use its result: make such a call afterwards. "plan" is a node, and a node is one of:
-{call, params, timeout?, retry?}: timeout is per try; retry counts further tries
+{call, params, timeout?, retry?}: timeout is per try; retry counts further tries, made only if they cannot act twice
 {all: [nodes]}: every child must succeed; the first failure stops the others
 {settled: [nodes]}: lets each child finish, whether or not the others fail
 {settled: node}: a child of "all" whose failure is accepted
 {advisory: node, grace?}: a child of "all" that may fail, and is stopped "grace" (250 ms) after the others have succeeded
 {quorum: n, of: [nodes], agree?, surplus?}: n must succeed; with agree: true, with equal values. surplus: "undo" undoes the changes of the others
 {firstSuccess: [nodes], stagger?}: one must succeed; the changes of the others are undone. All start at once, or the next after "stagger" or a failure. "infinity": only after a failure; required for tools that cannot be undone
-{atomic: node}: if it fails, its changes are undone. Not for tools that cannot be undone
-{deadline: duration, of: node}: stops what still runs then. Results so far are reported
+{atomic: node}: if it fails or is stopped, its changes are undone, also those of calls stopped halfway. Not for tools that cannot be undone
+{deadline: duration, of: node}: what still runs then is stopped and counts as failed, also for "atomic". Results so far are reported
 Each node in a list needs a unique id. Durations: "2 seconds", "500 ms". "concurrency" limits how many calls run at once.
 Example: {"plan":{"all":[{"id":"a","call":"x","params":{}},{"id":"b","settled":{"call":"y","params":{}}}]}}`
 

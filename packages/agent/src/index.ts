@@ -6,6 +6,7 @@
  */
 export * as Agent from "./Agent.ts"
 export * as AgentError from "./AgentError.ts"
+export * as AiSdkModel from "./AiSdkModel.ts"
 export * as AiTools from "./AiTools.ts"
 export * as Chat from "./Chat.ts"
 export * as End from "./End.ts"

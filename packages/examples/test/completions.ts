@@ -97,13 +97,21 @@ const send = (response: ServerResponse, answer: Answer): void => {
 
 /** Serves on this machine until the scope closes. `answer` is called with each request. */
 export const serve = (answer: (request: Request, count: number) => Answer): Effect.Effect<string, never, Scope.Scope> =>
+  listen((request, response, count) => {
+    send(response, answer(request, count))
+  })
+
+/** Serves requests with a JSON body until the scope closes, and returns the base URL. */
+export const listen = (
+  respond: (request: any, response: ServerResponse, count: number) => void
+): Effect.Effect<string, never, Scope.Scope> =>
   Effect.gen(function* () {
     let count = 0
     const server = createServer((request, response) => {
       let text = ""
       request.setEncoding("utf8").on("data", (part: string) => (text += part))
       request.on("end", () => {
-        send(response, answer(JSON.parse(text) as Request, ++count))
+        respond(JSON.parse(text), response, ++count)
       })
     })
     yield* Effect.acquireRelease(

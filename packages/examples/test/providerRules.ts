@@ -11,7 +11,7 @@ const bounds = ["minimum", "maximum", "exclusiveMinimum", "multipleOf", "minLeng
 export const brokenPicture = "QlJPS0VO"
 
 /** A value, and everything in it. */
-const everything = (u: any): Array<any> =>
+export const everything = (u: any): Array<any> =>
   typeof u === "object" && u !== null
     ? [u, ...Object.entries(u).flatMap(([key, one]) => [key, ...everything(one)])]
     : [u]
@@ -47,7 +47,7 @@ function* inMessages(messages: ReadonlyArray<any>): Generator<string> {
   if (open.size > 0) yield "a call has no result"
 }
 
-function* inTools(tools: ReadonlyArray<any>): Generator<string> {
+export function* inTools(tools: ReadonlyArray<any>): Generator<string> {
   if (new Set(tools.map((tool) => tool.name)).size < tools.length) yield "two tools have one name"
   for (const { name: own, parameters } of tools) {
     if (!name.test(own)) yield `the name ${own} is invalid`
@@ -72,7 +72,7 @@ function* inTools(tools: ReadonlyArray<any>): Generator<string> {
       yield "a strict object must be closed, and require all"
 }
 
-const isHalf = (u: unknown): boolean => typeof u === "string" && Buffer.from(u).toString() !== u
+export const isHalf = (u: unknown): boolean => typeof u === "string" && Buffer.from(u).toString() !== u
 
 /** A text that the content filter refuses. */
 export const forbiddenText = "forbidden words"

@@ -1,0 +1,66 @@
+/**
+ * A model of the AI SDK as a `LanguageModel` of `effect/ai`. This module imports nothing of the SDK: install only the package of your provider.
+ *
+ * @since 0.3.0
+ */
+import type * as Layer from "effect/Layer"
+import { layerOf } from "./internal/aiSdk/languageModel.ts"
+import type { LanguageModel } from "./internal/effectAi.ts"
+
+/**
+ * A language model of AI SDK 7, such as `anthropic("claude-sonnet-4-5")`, or the result of `wrapLanguageModel`.
+ *
+ * @since 0.3.0
+ */
+export interface Model {
+  readonly specificationVersion: "v4"
+  readonly provider: string
+  readonly modelId: string
+  readonly doStream: (options: never) => PromiseLike<unknown>
+}
+
+/**
+ * The settings of every request, with the names and meanings that they have in the SDK's `streamText`.
+ *
+ * @since 0.3.0
+ */
+export interface Options {
+  readonly maxOutputTokens?: number
+  readonly temperature?: number
+  readonly topP?: number
+  readonly topK?: number
+  readonly presencePenalty?: number
+  readonly frequencyPenalty?: number
+  readonly stopSequences?: ReadonlyArray<string>
+  readonly seed?: number
+  readonly reasoning?: "provider-default" | "none" | "minimal" | "low" | "medium" | "high" | "xhigh" | "max"
+  readonly headers?: { readonly [name: string]: string | undefined }
+  /** Such as `{ anthropic: { cacheControl: { type: "ephemeral" } } }`. The `options` of a message or a part reach the provider in the same way. */
+  readonly providerOptions?: { readonly [provider: string]: object }
+  /**
+   * Tools that the provider runs, such as `{ web_search: anthropic.tools.webSearch_20250305() }`. Their calls and results join the conversation.
+   * Contracts, approvals and budgets do not apply to them.
+   */
+  readonly tools?: { readonly [name: string]: object }
+}
+
+/**
+ * Makes the model of an agent from a model of the AI SDK.
+ *
+ * The agent retries, and the SDK does not. A stop aborts the request. The URL of a file goes to the provider as it is: nothing is downloaded.
+ * Throws a `TypeError` for a model of an earlier SDK, and for a tool that the provider does not run.
+ *
+ * @example
+ * ```ts
+ * import { anthropic } from "@ai-sdk/anthropic"
+ * import { AiSdkModel } from "@toolscope/agent"
+ *
+ * export const model = AiSdkModel.layer(anthropic("claude-sonnet-4-5"), {
+ *   providerOptions: { anthropic: { cacheControl: { type: "ephemeral" } } }
+ * })
+ * ```
+ *
+ * @since 0.3.0
+ */
+export const layer = (model: Model, options: Options = {}): Layer.Layer<LanguageModel.LanguageModel> =>
+  layerOf(model, options)

@@ -1,0 +1,83 @@
+/**
+ * The service around a model of the AI SDK. Every request is a stream, and the end of its scope aborts it.
+ */
+import type * as Sdk from "@ai-sdk/provider"
+import { mustBe } from "@toolscope/core/internal/shared/mistakes"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
+import * as Layer from "effect/Layer"
+import * as Predicate from "effect/Predicate"
+import * as Stream from "effect/Stream"
+import { type AiError, LanguageModel, Model, type Response } from "../effectAi.ts"
+import { unpacked } from "./carried.ts"
+import { errorOf } from "./errors.ts"
+import { requestOf } from "./request.ts"
+import { joined, reader } from "./response.ts"
+
+const checked = (model: unknown): Sdk.LanguageModelV4 => {
+  if (!Predicate.hasProperty(model, "doStream") || !Predicate.hasProperty(model, "specificationVersion"))
+    throw new TypeError(
+      `AiSdkModel.layer: ${mustBe("model", 'a model, such as anthropic("claude-sonnet-4-5")', model)}`
+    )
+  if (model.specificationVersion === "v4") return model as Sdk.LanguageModelV4
+  throw new TypeError(
+    `AiSdkModel.layer: the model has specification ${String(model.specificationVersion)}, not v4: update its package, or pass wrapLanguageModel({ model, middleware: [] }) of ai 7`
+  )
+}
+
+const providerToolOf = ([name, tool]: readonly [string, unknown]): Sdk.LanguageModelV4ProviderTool => {
+  const { args = {}, id, isProviderExecuted, type } = Predicate.isObject(tool) ? tool : {}
+  if (type !== "provider" || isProviderExecuted === false)
+    throw new TypeError(
+      `AiSdkModel.layer: the provider does not run the tool "${name}": pass it to the agent, as a Tool`
+    )
+  return { type, id, name, args } as Sdk.LanguageModelV4ProviderTool
+}
+
+const noApprovals = {
+  isRetryable: false,
+  message: "a tool of the provider asks for an approval: turn that off, or pass the tool to the agent"
+}
+
+const failWith = (error: unknown): Effect.Effect<never, AiError.AiError> =>
+  Effect.flatMap(Clock.currentTimeMillis, (now) => Effect.fail(errorOf(error, now)))
+
+export const layerOf = (
+  given: unknown,
+  { tools = {}, ...settings }: { readonly tools?: object }
+): Layer.Layer<LanguageModel.LanguageModel> => {
+  const model = checked(given)
+  const provided = Object.entries(tools).map(providerToolOf)
+  const streamText = (options: LanguageModel.ProviderOptions) =>
+    Effect.gen(function* () {
+      const abortSignal = yield* Effect.abortSignal
+      const { stream } = yield* Effect.tryPromise({
+        try: async () => model.doStream({ ...settings, ...requestOf(options, provided), abortSignal }),
+        catch: identity
+      })
+      const read = reader(model.provider)
+      // cancelling a stream waits for its source, so we leave that to the abort
+      return Stream.fromReadableStream({ evaluate: () => stream, onError: identity, releaseLockOnEnd: true }).pipe(
+        Stream.flatMap((part) => {
+          if (part.type === "tool-approval-request") return Stream.fail<unknown>(noApprovals)
+          return part.type === "error" ? Stream.fail(part.error) : Stream.fromIterable(read(part))
+        })
+      )
+    }).pipe(
+      Stream.unwrap,
+      Stream.catch((error) => Stream.fromEffect(failWith(error)))
+    )
+  const generateText = (options: LanguageModel.ProviderOptions) =>
+    Effect.flatMap(Stream.runCollect(streamText(options)), (parts) =>
+      parts.some(({ type }) => type === "finish")
+        ? Effect.succeed(joined(parts))
+        : failWith("the answer broke off before its end")
+    )
+  const service = Effect.map(LanguageModel.make({ generateText, streamText }), (made): LanguageModel.LanguageModel => {
+    const checkedParts = made.streamText as (options: unknown) => Stream.Stream<Response.AnyPart, unknown, unknown>
+    const parts = (options: unknown) => Stream.flattenIterable(Stream.map(checkedParts(options), unpacked))
+    return { ...made, streamText: parts as never }
+  })
+  return Model.make(model.provider.split(".")[0]!, model.modelId, Layer.effect(LanguageModel.LanguageModel, service))
+}

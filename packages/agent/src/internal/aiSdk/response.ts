@@ -1,0 +1,148 @@
+/**
+ * The stream of an AI SDK model, in the parts of `effect/ai`.
+ */
+import type * as Sdk from "@ai-sdk/provider"
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import * as Base64 from "effect/encoding/Base64"
+import type { Response } from "../effectAi.ts"
+import { asJson, carrying } from "./carried.ts"
+import { outputOf } from "./request.ts"
+
+type Given = Exclude<Sdk.LanguageModelV4StreamPart, { readonly type: "error" | "tool-approval-request" }>
+type Made = Response.StreamPartEncoded
+
+const parsedOr = (text: string): unknown => {
+  try {
+    return text.trim() === "" ? {} : JSON.parse(text)
+  } catch {
+    return text
+  }
+}
+
+const base64Of = (data: Uint8Array | string): string => (typeof data === "string" ? data : Base64.encode(data))
+
+const reasonOf = ({ raw, unified }: Sdk.LanguageModelV4FinishReason): Response.FinishReason | undefined => {
+  if (unified === "interrupted") return undefined
+  // Anthropic has paused a tool of its own, and continues when it gets this answer back
+  if (raw === "pause_turn") return "pause"
+  return unified === "other" && raw === undefined ? "unknown" : unified
+}
+
+const warn = (provider: string, warning: Sdk.SharedV4Warning): void => {
+  if ("message" in warning) warnOnce(`${provider}: ${warning.message}`)
+  // the tool's own schema checks each call, whether or not the model is strict
+  else if (warning.type === "unsupported" && warning.feature !== "strict")
+    warnOnce(`${provider} does not support ${warning.feature}${warning.details ? `: ${warning.details}` : ""}`)
+}
+
+/** Returns a function that translates the parts of one answer, in order. */
+export const reader = (provider: string): ((part: Given) => ReadonlyArray<Made>) => {
+  /** The arguments so far, by the id of their call. */
+  const streamed = new Map<string, string>()
+  // Gemini sends arguments as values, so the SDK has rounded their long integers before it writes them as text
+  const isRewritten = /google|vertex/.test(provider) && !provider.includes("anthropic")
+  const endOfArguments = (id: string, input: string): ReadonlyArray<Made> => {
+    const text = streamed.get(id)
+    if (text === undefined) return []
+    const isVerbatim = !isRewritten && (text === input || (text === "" && input === "{}"))
+    return [{ type: "tool-params-end", id, metadata: isVerbatim ? {} : { toolscope: { isRewritten: true } } }]
+  }
+  return (part) => {
+    const metadata = asJson(("providerMetadata" in part ? part.providerMetadata : undefined) ?? {})
+    const providerOptions = metadata as Sdk.SharedV4ProviderOptions
+    switch (part.type) {
+      case "stream-start":
+        for (const warning of part.warnings) warn(provider, warning)
+        return []
+      case "response-metadata":
+        return [{ type: part.type, id: part.id, modelId: part.modelId }]
+      case "text-start":
+      case "text-end":
+      case "reasoning-start":
+      case "reasoning-end":
+        return [{ type: part.type, id: part.id, metadata } as Made]
+      case "text-delta":
+      case "reasoning-delta":
+        return [{ type: part.type, id: part.id, delta: part.delta, metadata } as Made]
+      case "tool-input-start": {
+        const { id, providerExecuted = false, toolName: name } = part
+        streamed.set(id, "")
+        return [{ type: "tool-params-start", id, name, providerExecuted }]
+      }
+      case "tool-input-delta":
+        streamed.set(part.id, (streamed.get(part.id) ?? "") + part.delta)
+        return [{ type: "tool-params-delta", id: part.id, delta: part.delta }]
+      case "tool-call": {
+        const { providerExecuted = false, toolCallId, toolName } = part
+        const input = parsedOr(part.input)
+        if (!providerExecuted)
+          return [
+            ...endOfArguments(toolCallId, part.input),
+            { type: "tool-call", id: toolCallId, name: toolName, params: input, metadata }
+          ]
+        return [
+          ...(streamed.has(toolCallId) ? [{ type: "tool-params-end", id: toolCallId } as const] : []),
+          ...carrying({ type: "tool-call", toolCallId, toolName, input, providerExecuted, providerOptions })
+        ]
+      }
+      case "tool-result": {
+        const { isError = false, preliminary = false, result, toolCallId, toolName } = part
+        const output = outputOf(result, isError)
+        return preliminary ? [] : carrying({ type: "tool-result", toolCallId, toolName, output, providerOptions })
+      }
+      case "custom":
+        return carrying({ type: "custom", kind: part.kind, providerOptions })
+      case "file":
+      case "reasoning-file": {
+        const { data, mediaType } = part
+        if (data.type === "url")
+          return [{ type: "source", sourceType: "url", id: "file", url: data.url.href, title: mediaType }]
+        return part.type === "file"
+          ? [{ type: "file", mediaType, data: base64Of(data.data), metadata }]
+          : carrying({ type: part.type, mediaType, data: { type: "data", data: base64Of(data.data) }, providerOptions })
+      }
+      case "source": {
+        const common = { type: "source", id: part.id, title: part.title ?? "", metadata } as const
+        if (part.sourceType === "document") return [{ ...common, sourceType: "document", mediaType: part.mediaType }]
+        return URL.canParse(part.url) ? [{ ...common, sourceType: "url", url: part.url }] : []
+      }
+      case "finish": {
+        const reason = reasonOf(part.finishReason)
+        const { noCache: uncached, cacheRead, cacheWrite, total } = part.usage.inputTokens
+        const usage = { inputTokens: { uncached, total, cacheRead, cacheWrite }, outputTokens: part.usage.outputTokens }
+        // an answer without an end counts as broken off
+        return reason === undefined ? [] : [{ type: "finish", reason, usage, metadata }]
+      }
+      // any part shows the agent that the model is alive
+      case "ping":
+        return [{ type: "response-metadata" }]
+      case "tool-input-end":
+      case "raw":
+        return []
+    }
+  }
+}
+
+interface Whole {
+  readonly type: string
+  text: string
+  metadata: Response.ProviderMetadata
+}
+
+/** The parts of a whole answer. */
+export const joined = (parts: ReadonlyArray<Made>): Array<Response.PartEncoded> => {
+  const open = new Map<string, Whole>()
+  return parts.flatMap((part): ReadonlyArray<Response.PartEncoded> => {
+    const [, type, step] = /^(text|reasoning|tool-params)-(\w+)$/.exec(part.type) ?? []
+    if (type === undefined) return [part as Response.PartEncoded]
+    if (type === "tool-params") return []
+    const { delta = "", id, metadata } = part as Partial<Response.TextDeltaPartEncoded>
+    const whole: Whole | undefined = step === "start" ? { type, text: "", metadata: {} } : open.get(`${type} ${id}`)
+    if (whole === undefined) return []
+    whole.text += delta
+    for (const [name, more] of Object.entries(metadata ?? {}))
+      whole.metadata = { ...whole.metadata, [name]: { ...(whole.metadata[name] as object), ...(more as object) } }
+    open.set(`${type} ${id}`, whole)
+    return step === "start" ? [whole as Response.PartEncoded] : []
+  })
+}

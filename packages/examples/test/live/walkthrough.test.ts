@@ -1,30 +1,17 @@
 /**
- * Follows the walkthrough as a reader would: saves its files in an empty folder, and runs each of its commands in a process of its own.
+ * The walkthrough works as written, and with its file for Anthropic. `npm run test:llama` tries the one for llama.cpp.
  */
 import { assert, it } from "@effect/vitest"
-import { execFileSync } from "node:child_process"
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import * as Effect from "effect/Effect"
+import { existsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { anthropic } from "../apis/anthropic.ts"
+import { serveApi } from "../apis/api.ts"
 import { root } from "../programs.ts"
+import { answerTo, follow, followWith, page, save, wordsOf } from "../walkthrough.ts"
 
-const page = readFileSync(join(root, "docs/start/walkthrough.md"), "utf8")
-// inside this package, so that the files can import the others
-const folder = join(root, "packages/examples/.cache/walkthrough")
-
-const node = (...args: ReadonlyArray<string>): string =>
-  execFileSync(process.execPath, ["--conditions=@toolscope/source", ...args], {
-    cwd: folder,
-    encoding: "utf8",
-    env: { ...process.env, NO_COLOR: "1", FORCE_COLOR: "0" }
-  })
-const wordsOf = (line: string) => [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word)
-
-it("the walkthrough's agent refunds once, after an approval in another process", { timeout: 300_000 }, () => {
-  rmSync(folder, { recursive: true, force: true })
-  mkdirSync(folder, { recursive: true })
-  for (const [, name, code] of page.matchAll(/^```ts file=(\S+)\n([\s\S]*?)^```/gm)) {
-    writeFileSync(join(folder, name!), code!)
-  }
+it("the walkthrough's agent refunds once, after an approval in another process", { timeout: 300_000 }, async () => {
+  const { folder, node } = save("walkthrough")
   const compilerOptions = {
     noEmit: true,
     composite: false,
@@ -35,16 +22,28 @@ it("the walkthrough's agent refunds once, after an approval in another process",
   }
   const config = { extends: join(root, "tsconfig.json"), compilerOptions, include: ["*.ts"] }
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config))
-  node(join(root, "node_modules/ts7/bin/tsc"), "-p", ".")
+  await node(join(root, "node_modules/ts7/bin/tsc"), "-p", ".")
+  await follow({ folder, node })
 
-  const commands = [...page.matchAll(/^\$ node (.*)\n((?:[^$`].*\n)*)/gm)]
-  assert.lengthOf(commands, 5)
-  for (const [, line, output] of commands) assert.strictEqual(node(...wordsOf(line!)), output, line)
-  assert.deepStrictEqual(Object.values(JSON.parse(readFileSync(join(folder, "refunds.json"), "utf8"))), [80])
-
-  const [list] = [...page.matchAll(/^npx toolscope (.*)$/gm)].map(([, line]) =>
-    node(join(root, "packages/cli/src/bin.ts"), ...wordsOf(line!))
-  )
-  assert.match(list!, /ticket-2 +succeeded[\s\S]*ticket-1 +succeeded/)
+  const printed: Array<string> = []
+  for (const [, line] of page.matchAll(/^npx toolscope (.*)$/gm))
+    printed.push(await node(join(root, "packages/cli/src/bin.ts"), ...wordsOf(line!)))
+  assert.match(printed[0]!, /ticket-2 +succeeded[\s\S]*ticket-1 +succeeded/)
   assert.isTrue(existsSync(join(folder, "ticket-1.html")))
 })
+
+it.live("and does the same with Anthropic's API, whose signed thinking crosses the processes", () =>
+  Effect.gen(function* () {
+    const url = yield* serveApi(anthropic, (request, count) => {
+      const [fault] = anthropic.faultsOf(request)
+      if (fault !== undefined) return { status: 400, message: fault }
+      const answer = answerTo(request.messages.at(-1))
+      if (typeof answer === "string") return { text: answer }
+      return {
+        reasoning: "Hm.",
+        calls: [{ id: `toolu_${count}`, name: answer[0], arguments: JSON.stringify(answer[1]) }]
+      }
+    })
+    yield* Effect.promise(() => followWith("Anthropic", url))
+  })
+)

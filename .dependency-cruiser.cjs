@@ -14,7 +14,7 @@ const mayImport = {
   testing: ["core"],
   proof: ["core", "testing"],
   adapter: ["promise"],
-  "ai-sdk": ["promise", "adapter"],
+  "ai-sdk": ["promise", "adapter", "core", "agent", "durable", "cluster", "mcp"],
   langgraph: ["adapter"],
   "openai-agents": ["adapter"],
   adk: ["adapter"],
@@ -63,11 +63,15 @@ const agentLayers = [
   ["turn"],
   ["model"],
   ["loop"],
-  ["service"]
+  ["service"],
+  ["routes", "Chat", "ChatRoutes"]
 ]
 const agentPathOf = ([folder, ...modules]) => `^packages/agent/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`
 const agentBase = "^packages/agent/src/internal/(effectAi|rules)\\.ts"
 const agentLegacy = "^packages/agent/src/internal/legacy/"
+
+// `@toolscope/ai-sdk/chat` builds on `@toolscope/agent`, and accepts the same versions of `effect`.
+const aiSdkChat = "^packages/ai-sdk/src/(chat\\.ts|internal/chat/)"
 
 const legacy = "^packages/core/src/internal/legacy/"
 // The deprecated snapshots hook into these files, beside the public modules that export their names.
@@ -144,7 +148,7 @@ module.exports = {
       // They accept every `effect` of version 4, so they cannot use modules that a minor version may break.
       name: "only-stable-effect",
       severity: "error",
-      from: { path: "^packages/(core|promise|ai-sdk|mcp|code|trace)/src" },
+      from: { path: "^packages/(core|promise|ai-sdk|mcp|code|trace)/src", pathNot: aiSdkChat },
       to: {
         path: "node_modules/effect/(?:src|dist)/(?:ai|cli|cluster|http|http-api|observability|persistence|process|rpc|sql|workflow|devtools|eventlog|reactivity|graphql|Arbitrary|FileSystem|Path|LayerMap|ExecutionPlan)"
       }
@@ -152,7 +156,10 @@ module.exports = {
     {
       name: "agent-knows-effect-ai-in-its-adapter",
       severity: "error",
-      from: { path: "^packages/agent/src", pathNot: "^packages/agent/src/internal/(?:effectAi|provider/answer)\\.ts" },
+      from: {
+        path: "^packages/agent/src",
+        pathNot: "^packages/agent/src/internal/(?:effectAi|provider/answer|routes/agUiSchema)\\.ts"
+      },
       to: { path: "node_modules/effect/(?:src|dist)/ai" }
     },
     {
@@ -161,6 +168,12 @@ module.exports = {
       severity: "error",
       from: { path: "^packages/cli/src" },
       to: { path: "^packages/code/", dependencyTypesNot: ["dynamic-import", "type-only"] }
+    },
+    {
+      name: "the-adapter-loads-no-chat",
+      severity: "error",
+      from: { path: "^packages/ai-sdk/src", pathNot: aiSdkChat },
+      to: { path: [aiSdkChat, "^packages/(core|agent|durable|cluster|mcp)/"] }
     },
     { name: "no-orphans", severity: "error", from: { orphan: true, path: "^packages/[^/]+/src/internal/" }, to: {} }
   ],

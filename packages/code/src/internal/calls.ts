@@ -3,6 +3,8 @@
  */
 import { ExactJson, Fanout, Judgement, PlanDocument, type PlanError, Report, type Tool } from "@toolscope/core"
 import { Guard } from "@toolscope/core/internal/shared/guard"
+import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
+import { hidesValue } from "@toolscope/core/internal/shared/programs"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { Scope } from "effect/Scope"
@@ -12,7 +14,7 @@ import { Doubts } from "./legacy/doubts.ts"
 import type { Command, Event } from "./protocol.ts"
 import { mayHaveSecrets, Secrets } from "./secrets.ts"
 import { Streaks } from "./streaks.ts"
-import { hidesValue, jsonOf, modelTextOf, withBytes } from "./values.ts"
+import { jsonOf, modelTextOf, withBytes } from "./values.ts"
 
 type CallCommand = Extract<Command, { readonly op: "call" }>
 
@@ -163,9 +165,11 @@ export class Calls {
       taken: take(call.effects.length === 0 ? ended : { ...ended, shown }),
       event: { id, isOk: true, json, at: call.settledAt }
     })
+    // a program can return whatever it gets, so it must not get more than its model may read
     if (this.rules.isByModel === true && hidesValue(tool)) {
       const text = Result.try(() => JSON.stringify(modelTextOf(tool, outcome.value)))
       if (Result.isSuccess(text)) return answer(text.success, text.success)
+      warnOfThrow(`toModelOutput of "${tool.name}"`, "the program gets no value", text.failure)
       const message = `${tool.name}: the call succeeded, so do not repeat it. Its toModelOutput failed, so it has no value`
       const fields = { name: "Failed", message, tool: tool.name, hasSucceeded: true }
       return { taken: take(ended), event: errorEvent(id, fields, call.settledAt) }

@@ -2,11 +2,10 @@
  * Describes code mode to a model: the rules of a program, and the types of its tools.
  */
 import { Contract, Tool } from "@toolscope/core"
-import { onlyFormats } from "@toolscope/core/internal/shared/programs"
+import { hidesValue, onlyFormats } from "@toolscope/core/internal/shared/programs"
 import * as Schema from "effect/Schema"
 import type { StandardJSONSchemaV1 } from "effect/StandardSchema"
 import { commentOf, keyOf, typeOf } from "./typeOf.ts"
-import { hidesValue } from "./values.ts"
 
 const rules = `Runs a TypeScript program that calls your tools. Top-level \`await\` works; \`return\` what you want to read. Use it when calls depend on each other, or when you need only some of their results. There are no imports, files, network, \`Intl\` or \`URL\`, and no variable outlives the program.
 

@@ -2,7 +2,6 @@
  * Makes the value that a program gets from a call, as the text that `dataOf` reads inside the sandbox.
  */
 import { ExactJson, type Tool } from "@toolscope/core"
-import { onlyFormats } from "@toolscope/core/internal/shared/programs"
 import * as Base64 from "effect/encoding/Base64"
 
 /** A number that is too large to be exact gets an exponent, so that the program does not take it for a bigint. */
@@ -18,10 +17,6 @@ export const jsonOf = (value: unknown): string => {
       : one
   })
 }
-
-/** A program can return whatever it gets, so a model's program must not get more than the model may read. */
-export const hidesValue = ({ toModelOutput, wholeInPrograms }: Tool.Any): boolean =>
-  toModelOutput !== undefined && wholeInPrograms !== true && !onlyFormats.has(toModelOutput)
 
 /** The `toModelOutput` of a value as text. Throws if that function does. */
 export const modelTextOf = ({ toModelOutput }: Tool.Any, value: unknown): string => {

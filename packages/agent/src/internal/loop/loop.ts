@@ -172,7 +172,7 @@ const afterAnswer = (run: Run, state: State, answer: Ai.Answer): Effect.Effect<E
     emit?.(state.turns, { _tag: "Called", calls })
     state.calls = rulesOf(answer) > 2 ? calls : undefined
     tools.approvalContext.messages = state.history.content
-    const turn = yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout)
+    const turn = { ...(yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout)), hiding: answer.hiding }
     if (!mayRunCalls(answer)) {
       const why = `your answer was cut off (${finish}), so this call may be incomplete. Make fewer or shorter calls at a time.`
       return yield* addResults(run, state, refuseAll({ ...turn, refused: new Map() }, why))

@@ -14,6 +14,7 @@ import type { Repair } from "../provider/readCalls.ts"
 import { request } from "../provider/request.ts"
 import { respectingPause, retryModel } from "../provider/retries.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
+import { hidingIn } from "../tools/modelOutput.ts"
 import { charged, type Price } from "./price.ts"
 import { afterOverflow, shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
@@ -135,7 +136,12 @@ export const callModel = (
           soFar = ""
           const received = yield* respectingPause(provider, asked)
           const usage = written.reduce(addUsage, received.usage)
-          return { ...received, usage, ...(summaries.latest === before ? {} : { summary: summaries.latest! }) }
+          return {
+            ...received,
+            ...hidingIn(tools.byName, received.calls),
+            usage,
+            ...(summaries.latest === before ? {} : { summary: summaries.latest! })
+          }
         }).pipe(inChat)
     })
     // The model only reads, so calls that were left behind do not prevent it from answering.

@@ -73,6 +73,8 @@ export const Answer = Schema.Struct({
   messages: Messages,
   /** The summary that `shorten` made for this answer. `usage` includes its tokens. */
   summary: Schema.optionalKey(Summary),
+  /** The tools that these calls may use, and whose values a model must not read. A deploy may remove such a tool with its `toModelOutput`. */
+  hiding: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The version of the rules under which the calls are read. */
   rules: Schema.optionalKey(Rules)
 })

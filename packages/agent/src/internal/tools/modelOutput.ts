@@ -3,6 +3,7 @@
  */
 import { Tool } from "@toolscope/core"
 import { warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import { hidesValue } from "@toolscope/core/internal/shared/programs"
 import * as Schema from "effect/Schema"
 import { Prompt } from "../effectAi.ts"
 import { textPart } from "../provider/ai.ts"
@@ -34,4 +35,19 @@ export const modelOutput = (
     warnOfThrow(callback, "the model gets no value", error)
     return notShown(error instanceof Error ? String(error) : "it threw")
   }
+}
+
+/** The field `hiding` of an answer with these calls. A call that names no tool may be a plan, which can use any. */
+export const hidingIn = (
+  tools: ReadonlyMap<string, Tool.Any>,
+  calls: ReadonlyArray<{ readonly name: string }>
+): { readonly hiding?: ReadonlyArray<string> } => {
+  const used = calls.every(({ name }) => tools.has(name)) ? calls.map(({ name }) => tools.get(name)!) : tools.values()
+  const hiding = [...new Set(used)].filter(hidesValue).map(({ name }) => name)
+  return hiding.length === 0 ? {} : { hiding }
+}
+
+/** Stands in for the `toModelOutput` of a tool that a deploy has removed. */
+export const lostOutput: Output = {
+  toModelOutput: () => "The call succeeded, so do not repeat it. Its value cannot be shown, because its tool is gone."
 }

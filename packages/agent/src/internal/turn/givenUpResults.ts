@@ -6,7 +6,7 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { ModelCall, Result } from "../provider/ai.ts"
 import { fanoutName } from "../provider/names.ts"
-import { modelOutput, type Output } from "../tools/modelOutput.ts"
+import { lostOutput, modelOutput, type Output } from "../tools/modelOutput.ts"
 import { explain, isSuccess, notRun } from "./explain.ts"
 import { isTooDeep, keyOf, type Turn } from "./readTurn.ts"
 import { jsonOf, resultOfPlan, resultOfSuccess } from "./results.ts"
@@ -39,12 +39,14 @@ const rootIn = (stored: Schema.Json, path: string): string => {
 
 /** The results of a turn that ran with other tools. We find its calls by their ids, or else by tool and parameters. */
 export const resultsOfBegun = (
-  { calls, tools }: Turn,
+  { calls, hiding = [], tools }: Turn,
   plan: Schema.Json,
   report: Report.Report
 ): ReadonlyArray<Result> => {
   const json = jsonOf(report)
-  const outputs = new Map(json.calls.map(({ id, tool }) => [id, forStoredValue(tools.get(tool))]))
+  const outputOf = (name: string) =>
+    hiding.includes(name) && tools.get(name)?.toModelOutput === undefined ? lostOutput : forStoredValue(tools.get(name))
+  const outputs = new Map(json.calls.map(({ id, tool }) => [id, outputOf(tool)]))
   const keys = new Set<string>()
   const paths = calls.map((call) => `/${keyOf(call, keys)}`)
   const isUnder = (path: string, id: string) => id === path || id.startsWith(`${path}/`)

@@ -27,6 +27,8 @@ export interface Turn {
   readonly tools: AgentTools["byName"]
   readonly calls: ReadonlyArray<ModelCall>
   readonly rules: Rules
+  /** See the field of `Answer`. */
+  readonly hiding?: ReadonlyArray<string> | undefined
   readonly planned: ReadonlyArray<Planned>
   /** The results of calls that do not run, by id. */
   readonly refused: ReadonlyMap<string, Explanation>

@@ -1,8 +1,13 @@
 import * as Effect from "effect/Effect"
+import type * as Tool from "../../Tool.ts"
 import { callerOf } from "../engine/liveRun.ts"
 
 /** The `toModelOutput` functions that only change the form of a value, and hide nothing: that of MCP tools. */
 export const onlyFormats: WeakSet<object> = new WeakSet()
+
+/** Whether the value of a tool may hold more than a model may read. */
+export const hidesValue = ({ toModelOutput, wholeInPrograms }: Tool.Any): boolean =>
+  toModelOutput !== undefined && wholeInPrograms !== true && !onlyFormats.has(toModelOutput)
 
 /** In a handler: whether a model has made this call, through an agent, an adapter or the gateway. */
 export const isCalledByModel: Effect.Effect<boolean> = Effect.withFiber((fiber) =>

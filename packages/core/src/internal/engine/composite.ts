@@ -6,7 +6,7 @@ import * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
 import type { Faults } from "../plan/faults.ts"
 import type { RunOptions } from "../plan/limits.ts"
-import { type CallSpec, type Compiled, placeInside } from "../plan/node.ts"
+import { type CallSpec, type Compiled, type Node, placeInside } from "../plan/node.ts"
 import { addChildRun, listsChildRuns } from "../report/inner.ts"
 import type { Run } from "../run/runState.ts"
 import { byName } from "../tool/composite.ts"
@@ -33,6 +33,9 @@ export const withInheritedLimits = (options: RunOptions, composite: Caller | und
     undo: options.undo ?? undo
   }
 }
+
+/** The stored plans that a session gives up. They start nothing, so their tools need not be listed any more. */
+export const givenUp: WeakSet<Node> = new WeakSet()
 
 /** Refuses the calls that the contract of a tool made of tools does not cover. */
 export const checkListed = ({ typical }: Compiled, composite: Caller, faults: Faults): void => {

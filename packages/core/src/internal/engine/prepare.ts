@@ -25,7 +25,7 @@ import { Run } from "../run/runState.ts"
 import { Telemetry } from "../telemetry/spans.ts"
 import { toolsInside } from "../tool/composite.ts"
 import { assign, atomicOf, checkUndoable } from "./atomic.ts"
-import { checkListed, compositeOf, withInheritedLimits } from "./composite.ts"
+import { checkListed, compositeOf, givenUp, withInheritedLimits } from "./composite.ts"
 import { TickEngine } from "./engine.ts"
 import { placeAfterStop, placeOf, placeOfChild, programOf } from "./identity.ts"
 import { reachOf } from "./lateWork.ts"
@@ -91,7 +91,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
   const limits = limitsOf(placement?.pause === undefined ? withInheritedLimits(options, composite) : options, faults)
   const program = compile(plan, faults, prefix)
-  if (program !== undefined && composite !== undefined) checkListed(program, composite, faults)
+  if (program !== undefined && composite !== undefined && !givenUp.has(plan)) checkListed(program, composite, faults)
   const scope = atomicOf(fiber)
   if (program !== undefined) checkUndoable(program, scope, caller, faults)
   const permits = ownPermits(options, program, caller !== undefined, faults)

@@ -26,6 +26,7 @@ import * as Refused from "../../SessionError.ts"
 import type * as Tool from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { atomicOf } from "../engine/atomic.ts"
+import { givenUp } from "../engine/composite.ts"
 import { suspension } from "../engine/attempt.ts"
 import { execute } from "../engine/awaitResult.ts"
 import { Hub } from "../engine/board.ts"
@@ -243,6 +244,7 @@ export class PlannerSession {
     const isOutdated = this.engine.storage!.outdated.offer(this.placeOf(this.epoch + 1))
     const begun = begunIn(parts, this.requests + 1, isOutdated ? undefined : plan, [...tools, ...past!.tools.values()])
     if (begun === undefined) return undefined
+    givenUp.add(begun.node)
     const giveUp = (reason: string) =>
       this.traced(this.fanout(Plan.unsafeFromNode(begun.node), {}, { source: "replan", reason })) as never
     return { plan: isRefused ? null : begun.shown, giveUp }

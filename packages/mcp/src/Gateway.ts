@@ -85,7 +85,7 @@ export interface Options {
    * @since 0.3.0
    */
   readonly holdRepeats?: boolean
-  /** Gets the report of each request that ran, with the original errors and their stacks, which the host never sees. Its own errors are ignored. */
+  /** Gets the report of each request that ran, with the original errors and their stacks, which the host never sees. Its own errors are only logged. */
   readonly onReport?: (report: Report.Report) => void
   /** Name and version of this server, as the host sees them. Default: `toolscope` and its version. */
   readonly info?: Implementation

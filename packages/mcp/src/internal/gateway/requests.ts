@@ -21,6 +21,7 @@ import {
   Report,
   type Tool
 } from "@toolscope/core"
+import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -30,6 +31,7 @@ import type { Elicit } from "../server/fetchItem.ts"
 import { writable } from "../transport/wire.ts"
 import { policyOf } from "./asking.ts"
 import { Link, Parked, type Request } from "./link.ts"
+import { type Decided, forHost } from "./modelOutput.ts"
 import { hasAtomic, Own, Progress, type Step, toolsIn } from "./progress.ts"
 import type { Repeats } from "./repeats.ts"
 import { ofCall, ofPlan, refusedCall } from "./results.ts"
@@ -50,12 +52,6 @@ interface Running {
   /** The host still gets the report. */
   readonly stop: (reason: string) => void
   readonly abandon: (reason: string) => void
-}
-
-interface Decided {
-  readonly report: Report.Json
-  /** The answers of the servers, by call. */
-  readonly raws: ReadonlyMap<string, CallToolResult>
 }
 
 interface Work {
@@ -175,7 +171,7 @@ export class Requests {
     const result = PlanDocument.decode({ toolscope: 1, ...document }, tools, { author: "model" }).pipe(
       Effect.flatMap((decoded) => {
         const settings = { ...decoded.settings, ...repeats.begin(link.elicit() !== undefined) }
-        return this.run({ ...decoded, settings }, steps, link, metaOf(request), hasAtomic(document.plan))
+        return this.run({ ...decoded, settings }, tools, steps, link, metaOf(request), hasAtomic(document.plan))
       }),
       Effect.map((decided) => repeats.withNotices(resultOf(decided), decided.report)),
       Effect.catchTag("PlanError", ({ faults }) => Effect.succeed(refused(faults)))
@@ -189,6 +185,7 @@ export class Requests {
 
   private run(
     { plan, settings }: PlanDocument.Decoded<unknown>,
+    tools: ReadonlyArray<Tool.Any>,
     steps: Steps,
     link: Link,
     meta: object,
@@ -250,8 +247,12 @@ export class Requests {
             this.running.delete(running)
           })
         )
-        yield* Effect.ignore(Effect.try(() => this.onReport(report)))
-        return { report: Report.toJson(report), raws }
+        try {
+          this.onReport(report)
+        } catch (error) {
+          warnOfThrow("the option onReport", "it has missed a report", error)
+        }
+        return forHost(report, raws, tools)
       })
     )
   }

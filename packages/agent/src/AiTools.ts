@@ -13,6 +13,7 @@
  * @since 0.1.0
  */
 import { type Contract as CoreContract, Fanout, Plan, PlanDocument, type Tool } from "@toolscope/core"
+import { Guard } from "@toolscope/core/internal/shared/guard"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
@@ -116,12 +117,16 @@ export const toToolkit = <T extends Tool.Any>(
   } as never
 }
 
+/** A guard tells `run_code` that a model has written its program. A toolkit sees no conversation, so the guard lasts for one call. */
+const optionsFor = ({ name }: Tool.Any): Fanout.Options =>
+  (name === "run_code" ? new Guard({ holds: true, notices: "none" }).options : {}) as Fanout.Options
+
 const runOne = (tool: Tool.Any, params: unknown): Effect.Effect<unknown, unknown, any> => {
   const plan = Schema.isSchema(tool.parameters)
     ? Effect.succeed(Plan.call(tool as Tool.Tool<string, unknown, unknown, unknown, unknown>, params))
     : Effect.map(PlanDocument.decode({ toolscope: 1, plan: { call: tool.name, params } }, [tool]), ({ plan }) => plan)
   return Effect.catch(
-    Effect.flatMap(plan as Effect.Effect<Plan.Any>, (plan) => Fanout.run(plan)),
+    Effect.flatMap(plan as Effect.Effect<Plan.Any>, (plan) => Fanout.run(plan, optionsFor(tool))),
     (error): Effect.Effect<never, unknown> => {
       const own = "reason" in error && "calls" in error.reason ? error.reason.calls[0]?.error : undefined
       if (own !== undefined && !Ai.isCallError(own)) return Effect.fail(own)

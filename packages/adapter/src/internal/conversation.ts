@@ -21,6 +21,8 @@ import {
   type SessionOptions,
   type Tool
 } from "@toolscope/promise"
+import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
+import { deciding } from "./callbacks.ts"
 import { guardsOfTurns } from "./guardOf.ts"
 import { jsonOf } from "./json.ts"
 import { pathsOf } from "./paths.ts"
@@ -112,9 +114,11 @@ export class Conversation {
 
   private async fanout(members: ReadonlyArray<Member>, state: TurnState): Promise<void> {
     const calls = members.map((member) => this.callOf(member, state.keys.get(member)!))
-    const plan =
-      this.options.plan === undefined ? all(calls.map(({ plan }) => settled(plan))) : this.options.plan(calls)
-    const byPath = place(members, pathsOf(plan, state.inside?.call), state)
+    const { byPath, plan } = deciding("plan", () => {
+      const plan =
+        this.options.plan === undefined ? all(calls.map(({ plan }) => settled(plan))) : this.options.plan(calls)
+      return { plan, byPath: place(members, pathsOf(plan, state.inside?.call), state) }
+    })
     try {
       state.report = await this.begin(plan, calls, byPath, state)
     } catch (error) {
@@ -133,6 +137,8 @@ export class Conversation {
     }
     if (state.report.status === "refused") {
       const faults = state.report.faults.map((fault) => Judgement.ofFault(fault, "application").message)
+      if (state.report.faults.some(({ _tag }) => _tag !== "OverBudget"))
+        warnOnce(`no call of a turn runs: ${faults.join("; ")}`)
       throw new Error(`the plan was refused: ${faults.join("; ")}`)
     }
     const { questions, runId } = state.report
@@ -154,7 +160,7 @@ export class Conversation {
     const settings = { ...defined({ tools, signal, abandon, concurrency, drain, timeout, undo }), ...guard?.options }
     if (inside !== undefined) return inside.fanout(plan, settings)
     const left: ReadonlyArray<LeftBehind> = this.session.quarantine.list()
-    const isBegun = left.length > 0 && despite?.(left, calls) === true
+    const isBegun = left.length > 0 && deciding("despite", () => despite?.(left, calls)) === true
     // listening costs about a tenth of a short turn, and a single call settles with its report
     if (!this.isListening && calls.length > 1 && isReadAtEnd !== true) void this.giveAsTheySettle()
     this.running = {

@@ -5,6 +5,7 @@ import { checkSessionOptions, type Contract, Excerpt, type Tool } from "@toolsco
 import type { Guard } from "@toolscope/promise/internal/shared/repeats"
 import { currentCall, Joined, joiningTool } from "./attempt.ts"
 import { contractOf } from "./bridge.ts"
+import { reportTo } from "./callbacks.ts"
 import { check, expecting } from "./check.ts"
 import { defined, openConversation, type TurnState } from "./conversation.ts"
 import { Gather } from "./gather.ts"
@@ -191,7 +192,7 @@ export class Turns {
     }
     for (const key of state.keys.values()) this.byKey.delete(key)
     const turn = { calls: calls.map(({ given }) => given!), ...defined({ report: state.report, refusal }) }
-    void (async () => await this.options.onReport?.(turn))().catch(() => {})
+    reportTo(this.options.onReport, turn)
   }
 
   /** The task of a model inside a call is no message of the user. */

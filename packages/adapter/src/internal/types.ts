@@ -119,7 +119,7 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
    * @since 0.3.0
    */
   readonly holdRepeats?: boolean
-  /** Called after each turn. We never wait for it, and ignore its errors. */
+  /** Called after each turn. We never wait for it, and only log its errors. */
   readonly onReport?: (turn: Turn) => unknown
   /**
    * How many milliseconds a turn waits for further calls. Default: 100 if there is a `plan` and we know that calls are missing, otherwise 0.

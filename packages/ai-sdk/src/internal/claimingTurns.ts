@@ -1,7 +1,14 @@
 /**
  * Runs turns in the conversation, after their approvals have been claimed. No call stays without a result.
  */
-import { guardOf, guardsOfTurns, jsonOf, type Opened, refusalOf } from "@toolscope/adapter/internal/shared/portable"
+import {
+  guardOf,
+  guardsOfTurns,
+  jsonOf,
+  type Opened,
+  refusalOf,
+  reportTo
+} from "@toolscope/adapter/internal/shared/portable"
 import type { CallReport, ExecuteContext, Report, Session } from "@toolscope/promise"
 import type { ModelMessage } from "ai"
 import { type Approval, approvalsIn, claimHere, giveBack, hold, remember, remembered, takeHeld } from "./approvals.ts"
@@ -255,11 +262,7 @@ export class ClaimingTurns {
       ...(report === undefined ? {} : { report }),
       ...(refusal === undefined ? {} : { refusal })
     }
-    try {
-      void Promise.resolve(onReport(turn)).catch(() => {})
-    } catch {
-      // ignored, as a rejection is
-    }
+    reportTo(onReport, turn)
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * Applies the `params` in the response to an approval. The AI SDK ignores that field, and would run the call as the model wrote it.
  */
+import { warnOfThrow } from "@toolscope/adapter/internal/shared/portable"
 import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import { checkAnswer, ExactJson, type Json, maskSecrets, type Question } from "@toolscope/promise"
 import { asSchema } from "ai"
@@ -50,7 +51,8 @@ export const applyEdit = async (
       return `the person who approved it changed its parameters to ${JSON.stringify(shown)}, but the application does not allow that (allowEdits)`
     arrival.edit(checked.value, shown)
     return undefined
-  } catch {
+  } catch (error) {
+    warnOfThrow("the check of an edited approval", "its call does not start", error)
     // the model reads this message, and an error of the application may contain credentials
     return "the changes in its approval could not be checked"
   }

@@ -204,7 +204,7 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
    * @since 0.2.0
    */
   readonly code?: Code
-  /** Called after each turn. We never wait for it, and ignore its errors. */
+  /** Called after each turn. We never wait for it, and only log its errors. */
   readonly onReport?: (turn: Turn) => unknown
   /** How long we wait for stopped calls to end before we leave them behind. Default 2 seconds. */
   readonly drain?: Duration

@@ -1,7 +1,9 @@
 /**
  * The parts on which the adapter of the AI SDK is built. Unlike the package's entry, they load on platforms without `node:async_hooks`.
  */
+export { warnOfThrow } from "@toolscope/promise/internal/shared/mistakes"
 export { Attempts, careful, contractOf, toTool } from "../bridge.ts"
+export { reportTo } from "../callbacks.ts"
 export { check, expectDuration, expectFunction, expecting } from "../check.ts"
 export { defined, openConversation, type Opened } from "../conversation.ts"
 export { cannotHold, isLongText, mayBeRounded } from "../digits.ts"

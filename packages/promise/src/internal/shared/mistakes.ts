@@ -1,0 +1,1 @@
+export { warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"

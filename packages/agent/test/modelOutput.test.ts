@@ -106,6 +106,16 @@ describe("toModelOutput", () => {
     })
   )
 
+  it.effect("keeps the value from the model if it returns nothing", () =>
+    Effect.gen(function* () {
+      const toModelOutput = () => undefined as never
+      const tools = [Tool.make("look", { ...options, toModelOutput, handler: () => Effect.succeed(value) })]
+      const model = ScriptedModel.layer([calls(["1", "look"]), "Done."])
+      const { modelOutput } = resultsOf(yield* Effect.provide(Agent.run({ prompt: "go", tools }), model))["1"]!
+      assert.containSubset(modelOutput, [{ type: "text", text: notShown("it returned nothing") }])
+    })
+  )
+
   it.effect("keeps the value out of a plan's result if it throws", () =>
     Effect.gen(function* () {
       const broken = () => assert.fail("broken")

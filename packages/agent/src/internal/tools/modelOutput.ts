@@ -25,6 +25,10 @@ export const modelOutput = (
   const callback = `toModelOutput of "${name}"`
   try {
     const output = toModelOutput?.(value as never)
+    if (output === undefined && toModelOutput !== undefined && value !== undefined) {
+      warnOnce(`${callback} returned nothing, so the model gets no value`)
+      return notShown("it returned nothing")
+    }
     if (typeof output === "string") return [textPart(output)]
     const parts = output?.map((part) => (part.type === "text" ? Prompt.textPart(part) : Prompt.filePart(part)))
     // the log cannot store a malformed part, so every later run of a chat would fail

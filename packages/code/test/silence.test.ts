@@ -64,7 +64,8 @@ describe("the result", () => {
     "const A = 1\nasync function main() { await tools.pay() }",
     "const pay = () => tools.pay()\nconst main = async () => pay()\nconsole.log('start')",
     "const first = await tools.get()\nasync function main() { await tools.pay(first) }",
-    "const A = 1\nfunction main() { return A }\nmain"
+    "const A = 1\nfunction main() { return A }\nmain",
+    "async function main() { await tools.pay() }\nreturn main"
   ])("of %j is a refusal, before any call", async (code) => {
     const { error, lines } = await run(code)
     expect([error, lines]).toEqual([expect.stringContaining("never called"), []])

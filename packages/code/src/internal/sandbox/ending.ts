@@ -30,12 +30,15 @@ const functionsIn = (node: AnyNode): ReadonlyArray<readonly [name: string, node:
   )
 }
 
-/** A statement that only names a function does not call it. */
-const isMention = (node: AnyNode): boolean =>
-  node.type === "ExpressionStatement" && node.expression.type === "Identifier"
+/** The name in a statement that only mentions or returns it, and so calls nothing. */
+const mentionIn = (node: AnyNode): string | undefined => {
+  const value =
+    node.type === "ExpressionStatement" ? node.expression : node.type === "ReturnStatement" ? node.argument : undefined
+  return value?.type === "Identifier" ? value.name : undefined
+}
 
 const partsOf = (node: AnyNode): ReadonlyArray<AnyNode> => {
-  if (node.type === "FunctionDeclaration" || isMention(node)) return []
+  if (node.type === "FunctionDeclaration" || mentionIn(node) !== undefined) return []
   if (node.type !== "VariableDeclaration") return [node]
   return node.declarations.filter(({ init }) => !(init && "generator" in init))
 }
@@ -57,14 +60,7 @@ export const forgottenIn = (program: BlockStatement): AnyNode | undefined => {
   const unreached = [...functions].flatMap(([name, node]) => (reached.has(name) ? [] : [node]))
   const hasWork = unreached.some((node) => namesIn(node).has("tools"))
   const last = program.body.findLast((node) => node.type !== "EmptyStatement" && functionsIn(node).length === 0)
-  const hasResult =
-    last !== undefined &&
-    last.type !== "VariableDeclaration" &&
-    !(
-      last.type === "ExpressionStatement" &&
-      last.expression.type === "Identifier" &&
-      functions.has(last.expression.name)
-    )
+  const hasResult = last !== undefined && last.type !== "VariableDeclaration" && !functions.has(mentionIn(last) ?? "")
   const isForgotten = reached.has("tools") ? hasWork && !hasResult : hasWork || !hasResult
   return isForgotten ? unreached.at(-1) : undefined
 }

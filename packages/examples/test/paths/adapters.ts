@@ -1,0 +1,164 @@
+/**
+ * The paths on which somebody else runs the model: the AI SDK, the `Turns` that the other adapters share, and a host of the gateway.
+ */
+import { Client } from "@modelcontextprotocol/client"
+import { InMemoryTransport } from "@modelcontextprotocol/server"
+import { currentContext, Turns } from "@toolscope/adapter"
+import { contextOf, toolscope } from "@toolscope/ai-sdk"
+import { Gateway } from "@toolscope/mcp"
+import { all, atomic, type Plan } from "@toolscope/promise"
+import { generateText, isStepCount, type ModelMessage, tool, type ToolSet } from "ai"
+import { MockLanguageModelV4 } from "ai/test"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import { type Call, longTime, parameters, type Path, planOf, settle, type Setup, type Spec, toolOf } from "./path.ts"
+
+const byName = <A>(tools: ReadonlyArray<Spec>, make: (spec: Spec) => A) =>
+  Object.fromEntries(tools.map((spec) => [spec.name, make(spec)]))
+
+const optionsOf = ({ budget, isAtomic, resultLimits, tools }: Setup) => ({
+  contracts: byName(tools, ({ contract }) => contract),
+  settings: byName(tools, ({ cost, timeout = longTime }) => ({ timeout, ...(cost && { cost }) })),
+  ...(budget && { budget }),
+  ...(resultLimits && { resultLimits }),
+  ...(isAtomic && { plan: (calls: ReadonlyArray<{ plan: Plan }>) => atomic(all(calls.map(({ plan }) => plan))) })
+})
+
+const aiToolOf = ({ approval, execute, toModelOutput }: Spec) =>
+  tool({
+    inputSchema: parameters,
+    needsApproval: approval === "always",
+    execute: (params, options) => execute(params, contextOf(options)!),
+    ...(toModelOutput && { toModelOutput: ({ output }) => ({ type: "text", value: toModelOutput(output) }) })
+  })
+
+const openAiSdk = async (setup: Setup) => {
+  const stop = new AbortController()
+  const ts = await toolscope<ToolSet>(byName(setup.tools, aiToolOf), { ...optionsOf(setup), signal: stop.signal })
+  const messages: Array<ModelMessage> = []
+  let read = ""
+  let approvalId: string | undefined
+  const generate = async (message: ModelMessage, calls: ReadonlyArray<Call>) => {
+    const turn = messages.push(message)
+    const model = new MockLanguageModelV4({
+      doGenerate: async ({ prompt }) => {
+        const last = prompt.at(-1)!
+        read += JSON.stringify(last)
+        const made = calls.map(({ call, params }, i) => ({
+          type: "tool-call" as const,
+          toolCallId: `call_${turn}_${i}`,
+          toolName: call,
+          input: JSON.stringify(params)
+        }))
+        return {
+          content: last.role === "user" ? made : [{ type: "text", text: "Done." }],
+          finishReason: { unified: last.role === "user" ? "tool-calls" : "stop", raw: undefined },
+          usage: { inputTokens: { total: 1 }, outputTokens: { total: 1 } } as never,
+          warnings: []
+        }
+      }
+    })
+    const result = await generateText({ model, messages, tools: ts.tools, stopWhen: isStepCount(2) })
+    messages.push(...result.responseMessages)
+    approvalId = result.content.find((part) => part.type === "tool-approval-request")?.approvalId
+  }
+  const act = async (message: ModelMessage, calls: ReadonlyArray<Call> = []) => {
+    const settled = settle()
+    await Promise.race([generate(message, calls), settled])
+    await settled
+  }
+  return {
+    turn: (...calls: ReadonlyArray<Call>) => {
+      read = ""
+      return act({ role: "user", content: "Do it" }, calls)
+    },
+    read: () => read,
+    stop: () => (stop.abort(), settle()),
+    approve: (approved: boolean) => {
+      if (approvalId === undefined) throw new Error("no approval is open")
+      return act({ role: "tool", content: [{ type: "tool-approval-response", approvalId, approved }] })
+    },
+    usage: ts.usage,
+    [Symbol.asyncDispose]: ts.close
+  }
+}
+
+export const aiSdk: Path = {
+  open: openAiSdk,
+  usageOf: async (setup, calls) => {
+    await using conversation = await openAiSdk(setup)
+    await conversation.turn(...calls)
+    return conversation.usage()
+  }
+}
+
+export const turns: Path = {
+  open: async (setup) => {
+    const turns = new Turns("paths", optionsOf(setup))
+    const stop = new AbortController()
+    let read = ""
+    const join = async (turn: object, { call, params }: Call, i: number) => {
+      const { execute } = setup.tools.find(({ name }) => name === call)!
+      const request = {
+        ...{ conversation: "7", turn, prompt: () => turn, id: `call_${i}`, tool: call, input: params },
+        signal: stop.signal,
+        run: async () => execute(params, currentContext()!)
+      }
+      const { message, value } = await turns.join(request)
+      read += JSON.stringify([message, turns.fit(request, value)])
+    }
+    return {
+      turn: (...calls) => {
+        read = ""
+        calls.forEach((call, i) => void join(calls, call, i))
+        return settle()
+      },
+      read: () => read,
+      stop: () => (stop.abort(), settle()),
+      [Symbol.asyncDispose]: () => (stop.abort(), turns.drained())
+    }
+  }
+}
+
+/** The host calls a single tool by its name, and several with `fanout`. */
+export const gateway: Path = {
+  fixedLimit: 4 * 1024 * 1024,
+  open: async ({ isAtomic, tools }) => {
+    const scope = Scope.makeUnsafe()
+    const [ours, theirs] = InMemoryTransport.createLinkedPair()
+    await Effect.runPromise(Scope.provide(Gateway.serve(ours, { tools: tools.map(toolOf) }), scope))
+    const asks = tools.some(({ approval }) => approval !== undefined)
+    const host = new Client({ name: "host", version: "1.0.0" }, { capabilities: asks ? { elicitation: {} } : {} })
+    const open: Array<(approved: boolean) => void> = []
+    if (asks)
+      host.setRequestHandler("elicitation/create", async () => {
+        const approved = await new Promise<boolean>((resolve) => open.push(resolve))
+        return { action: "accept", content: { approved } }
+      })
+    await host.connect(theirs)
+    const stop = new AbortController()
+    let read = ""
+    return {
+      turn: (...calls) => {
+        read = ""
+        const request =
+          calls.length === 1
+            ? { name: calls[0]!.call, arguments: calls[0]!.params }
+            : { name: "fanout", arguments: { plan: planOf(calls, isAtomic) } }
+        void host.callTool(request, { signal: stop.signal }).then(
+          (result) => (read = JSON.stringify(result)),
+          (error) => (read = String(error))
+        )
+        return settle()
+      },
+      read: () => read,
+      stop: () => (stop.abort(), settle()),
+      approve: (isApproved) => (open.pop()!(isApproved), settle()),
+      [Symbol.asyncDispose]: async () => {
+        await host.close()
+        await Effect.runPromise(Scope.close(scope, Exit.void))
+      }
+    }
+  }
+}

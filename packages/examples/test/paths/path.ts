@@ -1,0 +1,78 @@
+/**
+ * The interface between the rules and the paths. A rule describes tools and plays the model and the person. A path
+ * brings the model's calls to those tools.
+ */
+import type { Budget, Inbox, Tool } from "@toolscope/core"
+import { type Contract, type ExecuteContext, tool } from "@toolscope/promise"
+import * as z from "zod"
+
+/** A tool, in terms that every path can translate. */
+export interface Spec {
+  readonly name: string
+  readonly contract: Contract
+  readonly execute: (params: Params, context: ExecuteContext) => unknown
+  /** Default: {@link parameters}. */
+  readonly parameters?: z.ZodType<Params>
+  readonly approval?: "always"
+  readonly cost?: Budget.Amounts
+  /** In milliseconds. Default: longer than any rule takes. */
+  readonly timeout?: number
+  readonly toModelOutput?: (value: any) => string
+}
+
+export const parameters = z.object({ id: z.string() })
+export type Params = z.infer<typeof parameters>
+
+export interface Call {
+  readonly call: string
+  readonly params: Params
+}
+
+export const call = (name: string, id = "a"): Call => ({ call: name, params: { id } })
+
+export interface Setup {
+  readonly tools: ReadonlyArray<Spec>
+  /** The calls of a turn stand or fall together. */
+  readonly isAtomic?: boolean
+  readonly budget?: { readonly costs: Budget.Amounts }
+  /** Pays for an answer of a model that Toolscope itself calls. */
+  readonly answer?: { readonly price: Budget.Amounts; readonly onAnswer: () => void }
+  readonly resultLimits?: { readonly call: number }
+}
+
+/** Each action resolves once everything has ended, or waits for a person or for a tool that hangs. */
+export interface Conversation extends AsyncDisposable {
+  /** The user writes, and the model makes these calls in one turn. */
+  readonly turn: (...calls: ReadonlyArray<Call>) => Promise<void>
+  /** Everything that a model on this path has read since the last `turn` began. */
+  readonly read: () => string
+  readonly stop: () => Promise<void>
+  /** Replies to the open approval, and fails if there is none. A chat may have several: `tool` chooses. */
+  readonly approve?: (isApproved: boolean, tool?: string) => Promise<void>
+  /** Restarts with these tools. With `isDirect`, the model calls them directly from then on. */
+  readonly deploy?: (tools: ReadonlyArray<Spec>, how?: { readonly isDirect: boolean }) => Promise<void>
+  readonly inbox?: () => Promise<ReadonlyArray<Inbox.Entry>>
+}
+
+export interface Path {
+  readonly open: (setup: Setup) => Promise<Conversation>
+  /** Runs one turn, and returns the usage that the application is shown. */
+  readonly usageOf?: (setup: Setup, calls: ReadonlyArray<Call>) => Promise<Budget.Usage>
+  /** The characters at which a result is cut, if `resultLimits` cannot change that. */
+  readonly fixedLimit?: number
+}
+
+export const longTime = 3_600_000
+
+export const sleep = (millis: number) => new Promise<void>((resolve) => setTimeout(resolve, millis))
+
+/** Outlasts the work of every tool that does not hang. Time is virtual. */
+export const settle = () => sleep(900)
+
+export const toolOf = (spec: Spec) => tool({ parameters, timeout: longTime, ...spec }) as unknown as Tool.Any
+
+/** The calls of a turn as a plan document. */
+export const planOf = (calls: ReadonlyArray<Call>, isAtomic = false) => {
+  const all = calls.map((call, i) => ({ id: `c${i}`, ...call }))
+  return isAtomic ? { atomic: { all } } : { all }
+}

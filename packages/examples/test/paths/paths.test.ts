@@ -1,0 +1,44 @@
+/**
+ * Every rule on every path of a call.
+ */
+import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
+import { aiSdk, gateway, turns } from "./adapters.ts"
+import { background, chatOf, composite, direct, plan, program, type Route, subAgent } from "./chats.ts"
+import type { Path } from "./path.ts"
+import { type Column, makeWorld, rules, runs } from "./rules.ts"
+
+const stored = (route: Route) => ({ path: chatOf(route, false), restarting: chatOf(route, true) })
+
+const columns: Record<Column, { readonly path: Path; readonly restarting?: Path }> = {
+  direct: stored(direct),
+  plan: stored(plan),
+  composite: stored(composite),
+  program: stored(program),
+  subAgent: stored(subAgent),
+  background: stored(background),
+  aiSdk: { path: aiSdk },
+  turns: { path: turns },
+  gateway: { path: gateway }
+}
+
+const cell = (title: string, said: typeof runs | string | undefined, check: () => Promise<void>) => {
+  if (said === runs) it(title, check)
+  else if (said) it.skip(`${title}: ${said}`, check)
+  else it(title, () => assert.fail("this cell is missing: let it run, or say why the rule does not apply"))
+}
+
+// most rules provoke warnings
+beforeEach(() => {
+  const printed = vi.spyOn(console, "error").mockReturnValue()
+  return () => printed.mockRestore()
+})
+
+for (const { cells, check, name } of rules)
+  describe(name, () => {
+    for (const [column, { path, restarting }] of Object.entries(columns)) {
+      const said = cells[column as Column]
+      cell(column, said, () => check(path, makeWorld()))
+      if (restarting !== undefined && said === runs)
+        cell(`${column}, with restarts`, cells.restart, () => check(restarting, makeWorld()))
+    }
+  })

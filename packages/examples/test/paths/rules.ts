@@ -1,0 +1,316 @@
+/**
+ * The rows of the table. A rule is written once, against the interface of `path.ts`, and has a cell for every path: `runs`, or why it does not apply.
+ */
+import { assert, vi } from "@effect/vitest"
+import * as Redacted from "effect/Redacted"
+import { format } from "node:util"
+import * as z from "zod"
+import { call, parameters, type Path, sleep, type Spec } from "./path.ts"
+
+export type Column =
+  "direct" | "plan" | "composite" | "program" | "subAgent" | "background" | "aiSdk" | "turns" | "gateway"
+
+export const runs = true
+
+export interface Rule {
+  readonly name: string
+  /** `restart` runs the paths with a log once more, with a restart between any two actions. */
+  readonly cells: Record<Column | "restart", typeof runs | string>
+  readonly check: (path: Path, world: World) => Promise<void>
+}
+
+/** The tools' own record of what they did. */
+export const makeWorld = () => {
+  const did: Array<string> = []
+  const write = (name: string, more: Partial<Spec> = {}): Spec => ({
+    name,
+    contract: { effect: "additive", compensate: () => void did.push(`undo ${name}`) },
+    execute: () => (did.push(name), `${name} is done`),
+    ...more
+  })
+  return { did, write }
+}
+type World = ReturnType<typeof makeWorld>
+
+const read = (name: string, execute: Spec["execute"], more: Partial<Spec> = {}): Spec => ({
+  name,
+  contract: { effect: "none" },
+  execute,
+  ...more
+})
+
+const hang: Spec["execute"] = (_, { signal }) =>
+  new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)))
+
+const fails = read("fails", async () => (await sleep(100), Promise.reject(new Error("out of order"))))
+
+const ping = read("ping", () => "pong")
+
+const user = read("user", () => ({ name: "Ada", pin: "hidden" }), { toModelOutput: ({ name }) => name })
+
+const chats = { direct: runs, plan: runs, composite: runs, program: runs, subAgent: runs, background: runs } as const
+const everywhere = { ...chats, restart: runs, aiSdk: runs, turns: runs, gateway: runs } as const
+const noLog = "stores nothing in a log"
+const withLog = { ...chats, restart: runs, aiSdk: noLog, turns: noLog, gateway: noLog } as const
+const oneTurn = { ...everywhere, restart: "the rule has a single action" } as const
+const deploys = { ...withLog, restart: "a deploy is a restart" } as const
+const noOuter = "no tool is around the call"
+const noBudget = "each request is a fan-out of its own, and no budget spans them"
+
+/** A call reserves 20 and spends 10, and an answer of a model costs 1. */
+const spending = (unit: string) => {
+  const spent = { total: 0, calls: 0 }
+  const execute: Spec["execute"] = (_, { spend }) => {
+    spent.total += 10
+    spend({ [unit]: 10 })
+    return ++spent.calls
+  }
+  const setup = {
+    tools: [read("search", execute, { cost: { [unit]: 20 } })],
+    budget: { costs: { [unit]: 41 } },
+    answer: { price: { [unit]: 1 }, onAnswer: () => void spent.total++ }
+  }
+  return { setup, spent }
+}
+
+const budgetIn = (unit: string, name: string): Rule => ({
+  name: `a budget in ${name} covers tools and models, at what they really spend`,
+  cells: { ...everywhere, gateway: noBudget },
+  check: async (path) => {
+    const { setup, spent } = spending(unit)
+    await using chat = await path.open(setup)
+    for (let turn = 0; turn === spent.calls && turn < 5; turn++) await chat.turn(call("search", String(turn)))
+    // a third call fits only if no model was paid
+    assert.strictEqual(spent.calls, spent.total > 10 * spent.calls ? 2 : 3)
+    assert.match(chat.read(), /budget/i)
+  }
+})
+
+const deployOf = (what: string, deploy: (tools: Record<"book" | "pay", Spec>) => Array<Spec>, did: string): Rule => ({
+  name: `a deploy that ${what} under an open approval gives the call up, and the chat goes on`,
+  cells: deploys,
+  check: async (path, world) => {
+    const [book, pay] = [world.write("book"), world.write("pay", { approval: "always" })]
+    await using chat = await path.open({ tools: [book, pay, ping], isAtomic: true })
+    await chat.turn(call("book"), call("pay"))
+    await chat.deploy!([...deploy({ book, pay }), ping])
+    await chat.stop()
+    assert.strictEqual(world.did.join(), did)
+    const told = chat.read()
+    await chat.turn(call("ping"))
+    assert.include(chat.read(), "pong")
+    const all = told + chat.read()
+    assert.match(all, did.includes("undo") ? /undone/ : /undo.*failed|not be undone/i, all)
+    const left = (await chat.inbox!()).map(({ kind, tool }) => `${kind} ${tool}`)
+    assert.deepStrictEqual(left, did.includes("undo") ? [] : ["undo book"])
+  }
+})
+
+const stricter = (spec: Spec): Spec => ({ ...spec, parameters: parameters.extend({ guest: z.string() }) })
+
+export const rules: ReadonlyArray<Rule> = [
+  {
+    name: "a call that needs an approval runs once after a yes, and never after a no",
+    cells: { ...everywhere, turns: "the framework asks, and its adapter's tests cover that" },
+    check: async (path, { did, write }) => {
+      await using chat = await path.open({ tools: [write("pay", { approval: "always" })] })
+      await chat.turn(call("pay", "a"))
+      await chat.approve!(false)
+      assert.match(chat.read(), /denied/i)
+      await chat.turn(call("pay", "b"))
+      assert.isEmpty(did)
+      await chat.approve!(true)
+      assert.deepStrictEqual(did, ["pay"])
+      assert.include(chat.read(), "pay is done")
+    }
+  },
+  budgetIn("tokens", "tokens"),
+  budgetIn("usd", "money"),
+  {
+    name: "usage is what tools and models have spent",
+    cells: {
+      ...oneTurn,
+      background: "a chat service shows no usage; the rows of the budgets check what it counts",
+      turns: "shows no usage; the rows of the budgets check what it counts",
+      gateway: noBudget
+    },
+    check: async (path) => {
+      const { setup, spent } = spending("usd")
+      const usage = await path.usageOf!({ ...setup, budget: { costs: { usd: 50 } } }, [
+        call("search", "a"),
+        call("search", "b")
+      ])
+      assert.strictEqual(spent.calls, 2)
+      assert.deepStrictEqual(usage["usd"], { limit: 50, used: spent.total, reserved: 0 })
+    }
+  },
+  {
+    name: "a long result is cut, and the model learns how to read the rest",
+    cells: oneTurn,
+    check: async (path) => {
+      const length = (path.fixedLimit ?? 2_000) + 50_000
+      const tools = [read("dump", () => `BEGIN${"x".repeat(length)}`)]
+      await using chat = await path.open({ tools, resultLimits: { call: 2_000 } })
+      await chat.turn(call("dump"))
+      assert.isBelow(chat.read().length, length / 4)
+      assert.match(chat.read(), /BEGIN.*(toolscope_read_more|read_result)/s)
+    }
+  },
+  {
+    name: "no model reads a field that toModelOutput hides",
+    cells: { ...everywhere, turns: "the framework turns a value into what its model reads" },
+    check: async (path) => {
+      await using chat = await path.open({ tools: [user, fails] })
+      for (const calls of [
+        [call("user")],
+        [call("user", "b"), call("user", "c")],
+        [call("user", "d"), call("fails")]
+      ]) {
+        await chat.turn(...calls)
+        assert.include(chat.read(), calls.at(-1)!.call === "fails" ? "out of order" : "Ada")
+        assert.notInclude(chat.read(), "hidden")
+      }
+    }
+  },
+  {
+    name: "no model reads a secret",
+    cells: oneTurn,
+    check: async (path) => {
+      await using chat = await path.open({
+        tools: [read("login", () => ({ user: "Ada", token: Redacted.make("s3cret") }))]
+      })
+      await chat.turn(call("login"))
+      assert.include(chat.read(), "Ada")
+      assert.notInclude(chat.read(), "s3cret")
+    }
+  },
+  {
+    name: "calls on one resource keep their order",
+    cells: oneTurn,
+    check: async (path, { did, write }) => {
+      const edit = write("edit", {
+        contract: { effect: "mutating", resource: "file" },
+        execute: async ({ id }) => (await sleep(Number(id)), did.push(id))
+      })
+      await using chat = await path.open({ tools: [edit] })
+      await chat.turn(call("edit", "300"), call("edit", "200"), call("edit", "100"))
+      assert.deepStrictEqual(did, ["300", "200", "100"])
+    }
+  },
+  {
+    name: "a failure undoes the other changes of its atomic",
+    cells: oneTurn,
+    check: async (path, { did, write }) => {
+      await using chat = await path.open({ tools: [write("book"), fails], isAtomic: true })
+      await chat.turn(call("book"), call("fails"))
+      assert.deepStrictEqual(did, ["book", "undo book"])
+      assert.include(chat.read(), "undone")
+    }
+  },
+  {
+    name: "a stop ends the running calls, and undoes their unfinished atomic",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      let running = 0
+      const wait = read("wait", async (params, context) => {
+        running++
+        await (hang(params, context) as Promise<never>).finally(() => running--)
+      })
+      await using chat = await path.open({ tools: [write("book"), wait], isAtomic: true })
+      await chat.turn(call("book"), call("wait"))
+      assert.deepStrictEqual([running, did], [1, ["book"]])
+      await chat.stop()
+      assert.deepStrictEqual([running, did], [0, ["book", "undo book"]])
+    }
+  },
+  {
+    name: "a deploy that changes nothing keeps an approval open",
+    cells: deploys,
+    check: async (path, { did, write }) => {
+      const tools = [write("book"), write("pay", { approval: "always" })]
+      await using chat = await path.open({ tools, isAtomic: true })
+      await chat.turn(call("book"), call("pay"))
+      await chat.deploy!([ping, ...tools])
+      await chat.approve!(true)
+      assert.deepStrictEqual(did, ["book", "pay"])
+    }
+  },
+  deployOf("changes the waiting tool", ({ book, pay }) => [book, stricter(pay)], "book,undo book"),
+  deployOf("removes the waiting tool", ({ book }) => [book], "book,undo book"),
+  deployOf("removes a tool that has acted", ({ pay }) => [pay], "book"),
+  {
+    name: "if a deploy removes the tool around a change, a person gets the undo, and not an outer tool of the same name",
+    cells: { ...deploys, direct: noOuter, plan: noOuter },
+    check: async (path, { did, write }) => {
+      const tools = [write("book"), write("pay", { approval: "always" })]
+      await using chat = await path.open({ tools, isAtomic: true })
+      await chat.turn(call("book"), call("pay"))
+      await chat.deploy!(tools, { isDirect: true })
+      await chat.stop()
+      const left = (await chat.inbox!()).map(({ kind, tool }) => `${kind} ${tool}`)
+      assert.deepStrictEqual([did, left], [["book"], ["undo book"]])
+    }
+  },
+  {
+    name: "a deploy does not show the model what a removed tool has hidden",
+    cells: deploys,
+    check: async (path, { write }) => {
+      const pay = write("pay", { approval: "always" })
+      await using chat = await path.open({ tools: [user, pay] })
+      await chat.turn(call("user"), call("pay"))
+      await chat.deploy!([pay, ping])
+      const told = chat.read()
+      await chat.turn(call("ping"))
+      assert.include(chat.read(), "pong")
+      assert.notInclude(told + chat.read(), "hidden")
+    }
+  },
+  {
+    name: "an exception in a callback reaches the developer, with its cause",
+    cells: oneTurn,
+    check: async (path, { write }) => {
+      const resource = () => {
+        throw new Error(`a bug in the resource of ${crypto.randomUUID()}`)
+      }
+      await using chat = await path.open({ tools: [write("edit", { contract: { effect: "mutating", resource } })] })
+      await chat.turn(call("edit"))
+      assert.include(format(...vi.mocked(console.error).mock.calls.flat()), "a bug in the resource")
+    }
+  },
+  {
+    name: "a model's repeat of a change in doubt is held back",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      const execute: Spec["execute"] = (params, context) => (did.push(params.id), hang(params, context))
+      await using chat = await path.open({
+        tools: [write("pay", { contract: { effect: "destructive" }, execute, timeout: 100 })]
+      })
+      await chat.turn(call("pay", "a"))
+      await chat.turn(call("pay", "a"))
+      assert.include(chat.read(), "may already have happened")
+      await chat.turn(call("pay", "b"))
+      assert.deepStrictEqual(did, ["a", "b"])
+    }
+  },
+  {
+    name: "every loose end has one entry, under the innermost call",
+    cells: withLog,
+    check: async (path, { write }) => {
+      const compensate = () => Promise.reject(new Error("the service is down"))
+      const book = write("book", { contract: { effect: "additive", compensate } })
+      await using undone = await path.open({ tools: [book, fails], isAtomic: true })
+      await undone.turn(call("book"), call("fails"))
+      const pay = write("pay", { contract: { effect: "destructive" }, execute: hang, timeout: 100 })
+      await using doubted = await path.open({ tools: [pay] })
+      await doubted.turn(call("pay"))
+      const entries = [...(await undone.inbox!()), ...(await doubted.inbox!())]
+      assert.deepStrictEqual(
+        entries.map(({ kind, params, tool }) => [kind, tool, params]),
+        [
+          ["undo", "book", { id: "a" }],
+          ["doubt", "pay", { id: "a" }]
+        ]
+      )
+    }
+  }
+]

@@ -57,4 +57,30 @@ describe("a tool from another copy of the package", () => {
       )
     })
   )
+
+  it.live("starts no inner call whose report or approval would be lost, and says what to do", () =>
+    Effect.gen(function* () {
+      const { other } = yield* otherCopy
+      let paid = 0
+      const pay = other.Tool.make("pay", {
+        contract: Core.Contract.irreversible,
+        handler: () => Effect.sync(() => ++paid)
+      })
+      const handler = () => Effect.orDie(other.Fanout.run(other.Plan.call(pay, {})))
+      const composite = other.Tool.composite("order", { tools: [pay], handler })
+      const plain = other.Tool.make("order", { contract: Core.Contract.readOnly, handler })
+      const stored = <A, E>(program: Effect.Effect<A, E>) =>
+        Core.Session.run(program, { id: "s", log: Core.Log.memory() })
+      const refused: ReadonlyArray<Effect.Effect<unknown, Error>> = [
+        Core.Fanout.run(Core.Plan.call(composite, {})),
+        stored(Core.Fanout.run(Core.Plan.call(plain, {}))),
+        stored(other.Fanout.run(other.Plan.call(plain, {})))
+      ]
+      for (const program of refused)
+        assert.include((yield* Effect.flip(program)).message, "two copies of @toolscope/core: install one version")
+      assert.strictEqual(paid, 0)
+      // nothing is lost without a log, or without a list of inner calls
+      assert.strictEqual(yield* Core.Fanout.run(Core.Plan.call(plain, {})), 1)
+    })
+  )
 })

@@ -83,11 +83,23 @@ export const divergeFor = ({ storage }: Engine, place: string, cause: Cause.Caus
 /** A child run starts nothing if its handler has ended or is stopping. */
 export const startsNothingIn = ({ live, own }: Caller): boolean => own.isDone || live.stoppingIn(own) !== undefined
 
+/**
+ * Each copy of this package keeps its own records of child runs. With two, the report of a tool made of tools would lack its
+ * calls, and a suspension would withdraw their approvals.
+ */
+const isInOtherCopy = ({ caller, engine }: Request): boolean =>
+  caller !== undefined && !(caller.live instanceof LiveRun && engine instanceof TickEngine)
+
+const twoCopies =
+  "this plan and the call around it use two copies of @toolscope/core: install one version (see npm ls @toolscope/core), and bundle all @toolscope packages or none"
+
 const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const { caller, engine, fiber, placement, options } = request
   const prefix = placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
   const faults = new Faults()
   const composite = compositeOf(caller)
+  if (isInOtherCopy(request) && (composite !== undefined || engine.storage !== undefined))
+    faults.add("", "BadSetting", twoCopies)
   // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
   const limits = limitsOf(placement?.pause === undefined ? withInheritedLimits(options, composite) : options, faults)
   const program = compile(plan, faults, prefix)

@@ -15,7 +15,7 @@ import { type Log, Session, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
-import type { End } from "./End.ts"
+import type { End, WithValue } from "./End.ts"
 import type { Event } from "./Event.ts"
 import type { LanguageModel } from "./internal/effectAi.ts"
 import * as Legacy from "./internal/legacy/resume.ts"
@@ -131,13 +131,13 @@ export const loader = <
  *
  * @since 0.1.0
  */
-export const run = <T extends Tools>(
-  options: Options<T>
-): Effect.Effect<End, RunError, Services<T> | LanguageModel.LanguageModel> =>
+export const run = <T extends Tools, A = never>(
+  options: Options<T, A>
+): Effect.Effect<WithValue<A>, RunError, Services<T> | LanguageModel.LanguageModel> =>
   Effect.scoped(begin(options as Options<any>, undefined)) as never
 
 /**
- * Makes a sub-agent: a tool that takes a `task`, runs an agent with its own tools, and returns its answer.
+ * Makes a sub-agent: a tool that takes a `task`, runs an agent with its own tools, and returns its answer: the text, or the value of `output`.
  *
  * This is a `Tool.composite`, so its contract follows from `tools`, and it can be suspended, recovered and undone. If the agent ends without an answer,
  * the call fails with {@link NoAnswer}, and the calling model reads what its calls did. Throws a `TypeError` if a tool is named `model`.
@@ -158,10 +158,15 @@ export const run = <T extends Tools>(
  *
  * @since 0.2.0
  */
-export const asTool = <const Name extends string, T extends ReadonlyArray<Tool.Any>, R = LanguageModel.LanguageModel>(
+export const asTool = <
+  const Name extends string,
+  T extends ReadonlyArray<Tool.Any>,
+  R = LanguageModel.LanguageModel,
+  A = never
+>(
   name: Name,
-  options: AsToolOptions<T, R>
-): Tool.Tool<Name, { readonly task: string }, string, NoAnswer, Services<T> | R> =>
+  options: AsToolOptions<T, R, A>
+): Tool.Tool<Name, { readonly task: string }, [A] extends [never] ? string : A, NoAnswer, Services<T> | R> =>
   subAgent(name, options as AsToolOptions<any, any>) as never
 
 /**
@@ -207,7 +212,7 @@ export const send = (
  * @since 0.1.0
  */
 export const stream = <T extends Tools>(
-  options: Options<T>
+  options: Options<T, unknown>
 ): Stream.Stream<Event, RunError, Services<T> | LanguageModel.LanguageModel> =>
   streamed((reader) => begin(options as Options<any>, reader)) as never
 

@@ -31,11 +31,13 @@ export interface Common {
 }
 
 /**
- * The model answered and made no further calls.
+ * The model answered and made no further calls. With the option `output`, `value` is the decoded answer.
  *
  * @since 0.1.0
  */
-export class Answered extends Data.TaggedClass("Answered")<Common & { readonly text: string }> {}
+export class Answered extends Data.TaggedClass("Answered")<
+  Common & { readonly text: string; readonly value?: unknown }
+> {}
 
 /**
  * Only unanswered questions remain. Run the agent under `Session.run` to answer them later:
@@ -77,7 +79,7 @@ export class Suspended extends Data.TaggedClass("Suspended")<
 export class BudgetExceeded extends Data.TaggedClass("BudgetExceeded")<Common & { readonly why: string }> {}
 
 /**
- * The model made calls in turn `maxTurns`. Those calls have run, but the model has not seen their results.
+ * The model made calls in turn `maxTurns`. Those calls have run, but the model has not seen their results. Or its last answer did not fit `output`.
  *
  * @since 0.1.0
  */
@@ -120,7 +122,8 @@ export class ModelFailed extends Data.TaggedClass("ModelFailed")<
 
 /**
  * The provider cut the answer off, by its length limit or a filter, and the answer contains no calls. Or the model
- * only thought, twice in a row: `reason` is then `"only-thinking"`. Or it said nothing after the results of its calls, twice: `"empty"`.
+ * only thought, twice in a row: `reason` is then `"only-thinking"`. Or it said nothing after the results of its calls, twice: `"empty"`. Or the
+ * stored answer of a chat does not fit the present `output`: `"output-changed"`.
  *
  * @since 0.1.0
  */
@@ -131,3 +134,10 @@ export class CutOff extends Data.TaggedClass("CutOff")<Common & { readonly reaso
  */
 export type End =
   Answered | Suspended | BudgetExceeded | TurnsExceeded | Stopped | LoopDetected | NotDrained | ModelFailed | CutOff
+
+/**
+ * The end of an agent whose `output` has the type `A`. Without an `output`, this is {@link End}.
+ *
+ * @since 0.3.0
+ */
+export type WithValue<A> = [A] extends [never] ? End : Exclude<End, Answered> | (Answered & { readonly value: A })

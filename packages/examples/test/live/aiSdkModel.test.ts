@@ -205,6 +205,18 @@ it.live("settings and cache control reach the provider, from the layer and from 
   })
 )
 
+it.live("the closing answer forbids calls, and declares the same tools", () =>
+  Effect.gen(function* () {
+    const { model, requests } = yield* scripted(openai, [{ calls: [look()] }, { text: "Seen." }])
+    const last = yield* Effect.provide(
+      Agent.run({ prompt: "Go", tools: [Look], maxTurns: 1, closingAnswer: true }),
+      model
+    )
+    assert.deepInclude(last, { _tag: "Answered", text: "Seen." })
+    assert.deepInclude(requests[1], { tool_choice: "none", tools: requests[0].tools })
+  })
+)
+
 it("refuses what is no model, an older model, and a tool that the provider does not run", () => {
   const model = anthropic.model("http://127.0.0.1")
   assert.throws(() => AiSdkModel.layer("anthropic/claude" as never), /model must be a model, such as/)

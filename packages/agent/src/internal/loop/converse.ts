@@ -105,6 +105,7 @@ const restoreAnswer = (
 
 const encodeEnd = (end: End.End): Schema.Json => {
   const { history: _, reports: _reports, tokens: _tokens, turns: _turns, usage: _usage, ...own } = end
+  if (own._tag === "Answered") return { _tag: own._tag, text: own.text }
   return (own._tag === "ModelFailed" ? { _tag: own._tag } : { ...own }) as unknown as Schema.Json
 }
 

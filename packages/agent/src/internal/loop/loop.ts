@@ -21,6 +21,7 @@ import { checkPrompt } from "./checkPrompt.ts"
 import { converse } from "./converse.ts"
 import type { Sink } from "./eventSinks.ts"
 import { continuesAfter, deliver, stopFor } from "./messages.ts"
+import { addNote, answerWith, offerOf, withValue } from "./output.ts"
 import { addResults, commonOf, countTokens, type Run, type State } from "./runState.ts"
 import { endOf, runTurn } from "./runTurn.ts"
 import { open, refreshTools, stateOf } from "./setUp.ts"
@@ -37,7 +38,8 @@ export const begin = (options: Options<any>, reader: Sink | undefined): Effect.E
     if (isAsked) yield* run.session.forgetFailures
     if (isAsked && options.chat !== true && (yield* Attempt.Current) === undefined) run.guard.hear()
     const state = stateOf(history)
-    return yield* toEnd(run, state, converse(run, state, loop(run, state)))
+    const ended = Effect.flatMap(converse(run, state, loop(run, state)), (end) => withValue(run, end))
+    return yield* toEnd(run, state, ended)
   }).pipe(Effect.tapError(warnInTool), Effect.provideService(WarnsByDefault, true), (run) =>
     inAgentSpan(options.name, run)
   )
@@ -71,15 +73,19 @@ export const toEnd = <E>(
     )
   })
 
+const closingNote =
+  "[You have no turns left for calls. Answer now with what you have, and do not hide what remains undone.]"
+
 /** `maxTurns` counts the turns after `since`. Default: those from now on. */
 export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.End, RunError, any> =>
   Effect.gen(function* () {
-    const { maxTurns = defaultTurns } = run.options
+    const { closingAnswer, maxTurns = defaultTurns } = run.options
     const last = (since ?? state.turns) + maxTurns
     state.refusals = 0
     run.refusals.reset()
     const more = readMore(run.texts, run.limits)
-    while (state.turns < last) {
+    while (state.turns < (closingAnswer === true ? last + 1 : last)) {
+      const isClosing = state.turns >= last
       const cut = run.texts.size
       yield* refreshTools(run, more)
       if (yield* deliver(run, state)) {
@@ -90,9 +96,10 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
       if (cut === 0 && run.texts.size > 0) yield* refreshTools(run, more)
       if (state.isHalted === true)
         return new End.Stopped({ ...commonOf(run, state), by: { source: "user", reason: whyHalted } })
-      const answered = yield* ask(run, state)
+      if (isClosing) addNote(state, closingNote)
+      const answered = yield* ask(run, state, isClosing)
       if ("by" in answered && continuesAfter(answered.by)) continue
-      const end = "_tag" in answered ? answered : yield* afterAnswer(run, state, answered)
+      const end = "_tag" in answered ? answered : yield* afterAnswer(run, state, answered, isClosing)
       const { tokens, usage } = commonOf(run, state)
       run.emit?.(state.turns, { _tag: "Spent", tokens, usage })
       if (end !== undefined) return end
@@ -103,8 +110,8 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
   })
 
 /** Calls the model. Returns an end if that failed. */
-const ask = (run: Run, state: State): Effect.Effect<Ai.Answer | End.End, RunError, any> => {
-  const { emit, model, session, tools } = run
+const ask = (run: Run, state: State, isClosing: boolean): Effect.Effect<Ai.Answer | End.End, RunError, any> => {
+  const { emit, model, session } = run
   const turn = state.turns + 1
   emit?.(turn, { _tag: "TurnBegan" })
   const onText =
@@ -116,7 +123,7 @@ const ask = (run: Run, state: State): Effect.Effect<Ai.Answer | End.End, RunErro
   const called: Effect.Effect<Ai.Answer | End.End, FanoutError.FanoutError<unknown> | RunError, any> = Effect.map(
     callModel(
       session,
-      tools,
+      offerOf(run, isClosing),
       model,
       turn,
       state.history,
@@ -158,7 +165,12 @@ const ask = (run: Run, state: State): Effect.Effect<Ai.Answer | End.End, RunErro
   })
 }
 
-const afterAnswer = (run: Run, state: State, answer: Ai.Answer): Effect.Effect<End.End | undefined, RunError, any> =>
+const afterAnswer = (
+  run: Run,
+  state: State,
+  answer: Ai.Answer,
+  isClosing: boolean
+): Effect.Effect<End.End | undefined, RunError, any> =>
   Effect.gen(function* () {
     const { emit, tools } = run
     const { calls, finish, text } = answer
@@ -166,13 +178,14 @@ const afterAnswer = (run: Run, state: State, answer: Ai.Answer): Effect.Effect<E
       const ending = endingOf(answer, state.history)
       if (ending === "askAgain") return undefined
       return ending === "answered"
-        ? new End.Answered({ ...commonOf(run, state), text })
+        ? yield* answerWith(run, state, text)
         : new End.CutOff({ ...commonOf(run, state), reason: ending.cutOff, text })
     }
     emit?.(state.turns, { _tag: "Called", calls })
     state.calls = rulesOf(answer) > 2 ? calls : undefined
     tools.approvalContext.messages = state.history.content
     const turn = { ...(yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout)), hiding: answer.hiding }
+    if (isClosing) return yield* addResults(run, state, refuseAll(turn, "no turns are left for calls"))
     if (!mayRunCalls(answer)) {
       const why = `your answer was cut off (${finish}), so this call may be incomplete. Make fewer or shorter calls at a time.`
       return yield* addResults(run, state, refuseAll({ ...turn, refused: new Map() }, why))

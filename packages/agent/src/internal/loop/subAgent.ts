@@ -52,7 +52,7 @@ export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.A
     description,
     tools: [...tools, ...own],
     parameters: Task,
-    success: Schema.String,
+    success: (agent.output ?? Schema.String) as Schema.Codec<unknown, unknown>,
     failure: NoAnswer,
     ...(timeout === undefined ? {} : { timeout }),
     ...(totalTimeout === undefined ? {} : { totalTimeout }),
@@ -65,7 +65,7 @@ export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.A
         languageModel === undefined ? run : withoutModelNames(Effect.provide(run, languageModel)),
         (end) =>
           end._tag === "Answered"
-            ? Effect.succeed(end.text)
+            ? Effect.succeed("value" in end ? end.value : end.text)
             : Effect.fail(
                 new NoAnswer({
                   end: end._tag,

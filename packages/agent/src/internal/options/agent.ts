@@ -55,7 +55,7 @@ export interface Call<R = any> {
 /**
  * @since 0.1.0
  */
-export interface Options<T extends Tools> {
+export interface Options<T extends Tools, A = never> {
   /**
    * Names the agent in its span, `invoke_agent NAME`.
    *
@@ -126,6 +126,19 @@ export interface Options<T extends Tools> {
   readonly holdRepeats?: boolean
   /** How often the model may answer; in a chat, to each message. At least 1. Default 20. */
   readonly maxTurns?: number
+  /**
+   * After `maxTurns`, asks the model once more, for an answer without calls. The run then ends as `Answered`, or else as `TurnsExceeded`. Default `false`.
+   *
+   * @since 0.3.0
+   */
+  readonly closingAnswer?: boolean
+  /**
+   * The schema of the answer, which the model writes as JSON. `Answered` then has the decoded `value`. An answer that does not fit goes back to the
+   * model with the reason, which costs a turn. Default: any text.
+   *
+   * @since 0.3.0
+   */
+  readonly output?: Schema.Codec<A, any>
   /** A session, or the options of a new one. Its budget limits the whole run, including the calls of the model. */
   readonly session?: Session.Session | Session.Options
   /** Settings for the tool calls of every turn. */
@@ -213,8 +226,8 @@ export type RunError = PlanError.PlanError | SessionError.SessionError
  *
  * @since 0.2.0
  */
-export interface AsToolOptions<T extends ReadonlyArray<Tool.Any>, R> extends Omit<
-  Options<T>,
+export interface AsToolOptions<T extends ReadonlyArray<Tool.Any>, R, A = never> extends Omit<
+  Options<T, A>,
   "name" | "prompt" | "chat" | "session"
 > {
   /** Tells the calling model what the agent is for. */

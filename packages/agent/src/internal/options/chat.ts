@@ -16,7 +16,7 @@ export interface Options<
   E = never,
   R = never,
   B extends ReadonlyArray<Tool.Any> = ReadonlyArray<Tool.Any>
-> extends Omit<AgentOptions<T>, "chat" | "session"> {
+> extends Omit<AgentOptions<T>, "chat" | "output" | "session"> {
   /** `Chat.local` for one process, or `ChatHost.make` of `@toolscope/cluster`. */
   readonly host: Effect.Effect<Host, E, R>
   /**

@@ -15,6 +15,7 @@ import {
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
 import type { Options } from "./agent.ts"
 
 type Given = Omit<Options<any>, "prompt">
@@ -38,6 +39,7 @@ const checkedElsewhere: Check = () => undefined
 const fatal = {
   maxTurns: rule("a whole number of at least 1", (u) => (u as number) > 0),
   shorten: aFunction,
+  output: rule("a Schema of effect", Schema.isSchema),
   "model.ceiling": (u, name) => wrongAmounts(u)?.replace(/^/, `${name}: `),
   "model.charge": aFunction,
   "model.timeout": (u, name) => (toMillis(u) === undefined ? `${name}: ${notADuration(u)}` : undefined),
@@ -60,6 +62,7 @@ const all: Readonly<Record<Name, Check>> = {
   "declares.policies": aBoolean,
   strict: aBoolean,
   holdRepeats: aBoolean,
+  closingAnswer: aBoolean,
   repair: aFunction,
   resultLimits: anObject,
   "resultLimits.call": whole(1),

@@ -92,13 +92,13 @@ export type OnText = (_tag: "Text" | "Reasoning" | "Arguments", delta: string) =
 export const ask = (
   history: Prompt.Prompt,
   prompt: Prompt.Prompt,
-  toolkit: Toolkit.WithHandler<AiTools>,
+  tools: { readonly toolkit: Toolkit.WithHandler<AiTools>; readonly toolChoice?: "none" },
   repair: Repair,
   onText: OnText
 ): Effect.Effect<Answer, AiError.AiError, LanguageModel.LanguageModel> =>
   Effect.suspend(() => {
     const received: Array<Response.AnyPart> = []
-    const parts = LanguageModel.streamText({ prompt, toolkit, ...unresolved }) as unknown as Stream.Stream<
+    const parts = LanguageModel.streamText({ prompt, ...tools, ...unresolved }) as unknown as Stream.Stream<
       Response.AnyPart,
       AiError.AiError,
       LanguageModel.LanguageModel

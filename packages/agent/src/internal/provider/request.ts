@@ -23,12 +23,17 @@ import {
   textsFor,
   withoutRecorded
 } from "./remedies.ts"
+import { withInstructions } from "./roles.ts"
 
 /** The tools of a request. `forModel` has them under `names`. */
-interface Offer {
+export interface Offer {
   readonly forModel: Ai.Toolkit.WithHandler<Ai.AiTools>
   readonly hasFanout: boolean
   readonly names: Names
+  /** Added to the system message of each request. */
+  readonly instructions?: string
+  /** The model must answer without calls. The tools stay declared, so that the provider keeps its cache. */
+  readonly isClosing?: boolean
 }
 
 type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>
@@ -52,17 +57,25 @@ export const request = (
 ): Asked => {
   const { originals } = tools.names
   const known = recordedIn(history)
-  const messagesOf = (prompt: Ai.Prompt.Prompt) => withoutRecorded(messagesFor(history, prompt, tools.names), known)
+  const instructions = tools.instructions === undefined ? [] : [tools.instructions]
+  const messagesOf = (prompt: Ai.Prompt.Prompt) =>
+    withInstructions(withoutRecorded(messagesFor(history, prompt, tools.names), known), instructions)
   let messages = messagesOf(prompt)
   const repairOriginal: Repair =
     repair && ((broken) => repair({ ...broken, name: originals.get(broken.name) ?? broken.name }))
   let hasBegun = false
   const askWith = (remedies: Remedies): Asked => {
     const [sent, offered] = inForm(leavingOut(messages, remedies), tools.forModel, both(known, remedies))
-    const asked = Ai.ask(history, sent, offered, repairOriginal, (_tag, delta) => {
-      hasBegun ||= _tag !== "Arguments"
-      onText(_tag, delta)
-    })
+    const asked = Ai.ask(
+      history,
+      sent,
+      { toolkit: offered, ...(tools.isClosing && { toolChoice: "none" }) },
+      repairOriginal,
+      (_tag, delta) => {
+        hasBegun ||= _tag !== "Arguments"
+        onText(_tag, delta)
+      }
+    )
     return Object.keys(remedies).length === 0
       ? asked
       : Effect.map(asked, (answer) => ({ ...answer, messages: recording(answer.messages, remedies) }))

@@ -13,14 +13,15 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as StrictSchema from "../../StrictSchema.ts"
-import type { AiTool, AiTools, Toolkit } from "../effectAi.ts"
+import type { AiTool } from "../effectAi.ts"
 import { checkList, warnOfTools } from "../options/checks.ts"
 import { isToolkit, offer, type Offered } from "../provider/ai.ts"
-import { fanoutName, type Names, namesOf } from "../provider/names.ts"
+import { fanoutName, namesOf } from "../provider/names.ts"
+import type { Offer } from "../provider/request.ts"
 import { toolsFor } from "../provider/schemas.ts"
-import { readMore } from "../turn/resultLimits.ts"
 import { byTools } from "./listCache.ts"
 import { isLoader, withLoaded } from "./loaders.ts"
+import { readMoreDefinition } from "./readMore.ts"
 import { type ApprovalContext, fromToolkit } from "./toolkit.ts"
 
 const fanoutTool: Offered = {
@@ -31,12 +32,12 @@ const fanoutTool: Offered = {
 }
 
 /** Only declared: the tool that runs belongs to a run. */
-const readMoreDeclaration = readMore(new Map(), Excerpt.defaultLimits)
+const readMoreDeclaration = Tool.make(Excerpt.toolName, readMoreDefinition)
 
 /** The parameter with which the model declares a call as essential or advisory. */
 export const policyName = "toolscope_policy"
 
-export interface AgentTools {
+export interface AgentTools extends Offer {
   /** The list that these tools were made of. */
   readonly listed: ReadonlyArray<Tool.Any>
   /** The tools that the model may call. */
@@ -46,12 +47,8 @@ export interface AgentTools {
   readonly inStrictMode: ReadonlySet<string>
   /** The tools that have the parameter `toolscope_policy`. */
   readonly withPolicy: ReadonlySet<string>
-  readonly hasFanout: boolean
   /** The schemas that the model is offered, by the tools' own names. */
   readonly schemas: ReadonlyMap<string, object>
-  /** The names under which `forModel` has the tools. */
-  readonly names: Names
-  readonly forModel: Toolkit.WithHandler<AiTools>
   /** The information that approval rules may read. */
   readonly approvalContext: ApprovalContext
 }

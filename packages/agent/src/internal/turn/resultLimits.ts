@@ -1,10 +1,10 @@
 /**
  * Limits how much the model reads of the results of a turn. The conversation keeps the rest, and the model reads that with a tool of its own.
  */
-import { Contract, Excerpt, Tool } from "@toolscope/core"
+import { Excerpt, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import * as Schema from "effect/Schema"
 import { type Result, textPart } from "../provider/ai.ts"
+import { type Place, readMoreDefinition } from "../tools/readMore.ts"
 
 /** The texts that the model has read only in part, by the ids that it knows. */
 export type CutTexts = Map<string, string>
@@ -16,16 +16,10 @@ export const resultLimitsOf = (given: Partial<Excerpt.Limits> | undefined): Exce
   return { call: of("call"), turn: of("turn") }
 }
 
-const Place = Schema.Struct({ id: Schema.String, from: Schema.Int })
-
 /** Says only where to read on: how much fits is known when all results of the turn are. */
 export const readMore = (texts: CutTexts, limits: Excerpt.Limits): Tool.Any =>
   Tool.make(Excerpt.toolName, {
-    description: "Reads the part of a long result that was left out",
-    parameters: Place,
-    success: Place,
-    failure: Schema.String,
-    contract: Contract.readOnly,
+    ...readMoreDefinition,
     // Used for calls inside a plan, whose result is then cut as a whole.
     toModelOutput: ({ from, id }) => Excerpt.read(texts.get(id)!, from, limits.call, id),
     handler: (place) => (texts.has(place.id) ? Effect.succeed(place) : Effect.fail(noText(place, texts)))

@@ -1,0 +1,15 @@
+/**
+ * The tool that reads the rest of long results, as the model sees it. Each run gives it a handler of its own.
+ */
+import { Contract } from "@toolscope/core"
+import * as Schema from "effect/Schema"
+
+export const Place = Schema.Struct({ id: Schema.String, from: Schema.Int })
+
+export const readMoreDefinition = {
+  description: "Reads the part of a long result that was left out",
+  parameters: Place,
+  success: Place,
+  failure: Schema.String,
+  contract: Contract.readOnly
+}

@@ -6,6 +6,7 @@ import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { isFromPerson } from "../src/internal/loop/output.ts"
 import { resultsOf } from "./support.ts"
 
 const tools = [Tool.make("fares", { contract: Contract.readOnly, handler: () => Effect.succeed(59) })]
@@ -38,7 +39,9 @@ describe("output", () => {
         assert.deepInclude(yield* Effect.provide(Agent.run({ prompt: "Fare?", tools, output }), model.layer), { value })
         assert.match(JSON.stringify(model.prompts()[1]!.content.at(-1)), reason)
         const never = Agent.run({ prompt: "Fare?", tools, output, maxTurns: 3 })
-        assert.strictEqual((yield* Effect.provide(never, ScriptedModel.layer([answer])))._tag, "TurnsExceeded")
+        const { _tag, history } = yield* Effect.provide(never, ScriptedModel.layer([answer]))
+        assert.strictEqual(_tag, "TurnsExceeded")
+        assert.deepStrictEqual([history.content[0], history.content.at(-1)].map(isFromPerson), [true, false])
       })
     )
 

@@ -21,7 +21,7 @@ import { checkPrompt } from "./checkPrompt.ts"
 import { converse } from "./converse.ts"
 import type { Sink } from "./eventSinks.ts"
 import { continuesAfter, deliver, stopFor } from "./messages.ts"
-import { addNote, answerWith, offerOf, withValue } from "./output.ts"
+import { addNote, answerWith, isFromPerson, offerOf, withValue } from "./output.ts"
 import { addResults, commonOf, countTokens, type Run, type State } from "./runState.ts"
 import { endOf, runTurn } from "./runTurn.ts"
 import { open, refreshTools, stateOf } from "./setUp.ts"
@@ -34,7 +34,7 @@ export const begin = (options: Options<any>, reader: Sink | undefined): Effect.E
     yield* checkPrompt(history)
     const run = yield* open(options, history, reader)
     // a session that the application passes may have counted failures before this message
-    const isAsked = history.content.at(-1)?.role === "user"
+    const isAsked = isFromPerson(history.content.at(-1))
     if (isAsked) yield* run.session.forgetFailures
     if (isAsked && options.chat !== true && (yield* Attempt.Current) === undefined) run.guard.hear()
     const state = stateOf(history)

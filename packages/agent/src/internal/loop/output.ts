@@ -5,6 +5,7 @@
 import { ExactJson, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
+import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as End from "../../End.ts"
@@ -48,8 +49,15 @@ const read = (output: Output, text: string): Effect.Effect<Result.Result<unknown
 }
 
 export const addNote = (state: State, text: string): void => {
-  state.history = Ai.withMessages(state.history, [Ai.Prompt.textPart({ text })])
+  state.history = Ai.withMessages(state.history, [
+    Ai.Prompt.textPart({ text, options: { toolscope: { isNote: true } } })
+  ])
 }
+
+/** A note has the role of a user, but must not release a repeat that waits for a person. */
+export const isFromPerson = (message: Ai.Prompt.Message | undefined): boolean =>
+  message?.role === "user" &&
+  !message.content.some(({ options }) => Predicate.hasProperty(options["toolscope"], "isNote"))
 
 /** Ends the run with this answer, or tells the model why it does not fit. */
 export const answerWith = (run: Run, state: State, text: string): Effect.Effect<End.Answered | undefined> => {

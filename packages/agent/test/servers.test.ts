@@ -72,6 +72,11 @@ describe("after one refusal, every request of a chat has", () => {
       breaks: ({ messages }) => messages[1].role === "system",
       keeps: "Be brief.\\n\\nThe user is Ada."
     },
+    "one system message, in the words of Ministral": {
+      words: "Jinja Exception: Only user, assistant and tool roles are supported, got system.",
+      breaks: ({ messages }) => messages[1].role === "system",
+      keeps: "The user is Ada."
+    },
     "no system message": {
       words: "Jinja Exception: System role not supported",
       breaks: ({ messages }) => messages[0].role === "system",

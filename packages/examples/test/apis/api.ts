@@ -45,7 +45,11 @@ export const serveApi = (api: Api, reply: (request: any, count: number) => Reply
     }
     response.writeHead(200, { "content-type": "text/event-stream" })
     response.write(sse("events" in answer ? answer.events : api.eventsOf(answer)))
-    if ("events" in answer) return void (answer.hangs ? response.on("close", answer.hangs) : response.end())
+    if ("events" in answer) {
+      if (answer.hangs) response.on("close", answer.hangs)
+      else response.end()
+      return
+    }
     if (answer.isBroken === true) return void setImmediate(() => response.destroy())
     const { error } = answer
     response.end(sse(error === undefined ? api.endOf(answer) : [api.errorOf(error.code, error.message)]))

@@ -93,7 +93,7 @@ for (const [index, [name, api]] of Object.entries({ anthropic, openai, google })
           toolkit: { tools },
           disableToolCallResolution: true
         } as never)
-        const all = (yield* Effect.provide(Stream.runCollect(parts as Stream.Stream<any>), model)) as Array<any>
+        const all = yield* Effect.provide(Stream.runCollect(parts as Stream.Stream<any>), model)
         const textOf = (kind: string) =>
           all.flatMap(({ delta, type }) => (type === `${kind}-delta` ? delta : [])).join("")
         assert.deepStrictEqual(["reasoning", "text", "tool-params"].map(textOf), ["Hm.", "Wait.", '{"at":"Ada"}'])

@@ -55,12 +55,11 @@ export const formats: Readonly<Record<string, Format>> = {
   "qwen2.5": { calls: tagged },
   qwen3: { before: "<think>\nHm.\n</think>\n\n", calls: tagged },
   "qwen3.5": { args, calls: xml },
-  nemotron3: { args, calls: xml },
   "llama3.1": { isSingle: true, calls: each((name, params) => `{"name": "${name}", "parameters": ${json(params)}}`) },
   "mistral-nemo": { calls: (calls) => `[TOOL_CALLS][${nemo(calls)}]` },
   ministral3: { calls: each((name, params) => `[TOOL_CALLS]${name}[ARGS]${json(params)}`) },
   gemma4: { args, calls: each((name, params) => `<|tool_call>call:${name}${gemma(params)}<tool_call|>`) },
-  "deepseek-v3.1": { calls: (calls) => `<｜tool▁calls▁begin｜>${deepseek(calls)}<｜tool▁calls▁end｜>` },
+  "deepseek-v3.1": { args, calls: (calls) => `<｜tool▁calls▁begin｜>${deepseek(calls)}<｜tool▁calls▁end｜>` },
   "gpt-oss": {
     isSingle: true,
     before: "<|channel|>analysis<|message|>Hm.<|end|><|start|>assistant",

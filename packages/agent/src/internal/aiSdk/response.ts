@@ -60,10 +60,10 @@ export const reader = (provider: string): ((part: Given) => ReadonlyArray<Made>)
       case "text-end":
       case "reasoning-start":
       case "reasoning-end":
-        return [{ type: part.type, id: part.id, metadata } as Made]
+        return [{ type: part.type, id: part.id, metadata }]
       case "text-delta":
       case "reasoning-delta":
-        return [{ type: part.type, id: part.id, delta: part.delta, metadata } as Made]
+        return [{ type: part.type, id: part.id, delta: part.delta, metadata }]
       case "tool-input-start": {
         const { id, providerExecuted = false, toolName: name } = part
         streamed.set(id, "")

@@ -25,10 +25,9 @@ const optionsOf = ({ budget, isAtomic, resultLimits, tools }: Setup) => ({
   ...(isAtomic && { plan: (calls: ReadonlyArray<{ plan: Plan }>) => atomic(all(calls.map(({ plan }) => plan))) })
 })
 
-const aiToolOf = ({ approval, execute, toModelOutput }: Spec) =>
+const aiToolOf = ({ execute, toModelOutput }: Spec) =>
   tool({
     inputSchema: parameters,
-    needsApproval: approval === "always",
     execute: (params, options) => execute(params, contextOf(options)!),
     ...(toModelOutput && { toModelOutput: ({ output }) => ({ type: "text", value: toModelOutput(output) }) })
   })
@@ -36,6 +35,9 @@ const aiToolOf = ({ approval, execute, toModelOutput }: Spec) =>
 const openAiSdk = async (setup: Setup) => {
   const stop = new AbortController()
   const ts = await toolscope<ToolSet>(byName(setup.tools, aiToolOf), { ...optionsOf(setup), signal: stop.signal })
+  const toolApproval = byName(setup.tools, ({ approval }) =>
+    approval ? ("user-approval" as const) : ("not-applicable" as const)
+  )
   const messages: Array<ModelMessage> = []
   let read = ""
   let approvalId: string | undefined
@@ -59,7 +61,7 @@ const openAiSdk = async (setup: Setup) => {
         }
       }
     })
-    const result = await generateText({ model, messages, tools: ts.tools, stopWhen: isStepCount(2) })
+    const result = await generateText({ model, messages, tools: ts.tools, toolApproval, stopWhen: isStepCount(2) })
     messages.push(...result.responseMessages)
     approvalId = result.content.find((part) => part.type === "tool-approval-request")?.approvalId
   }
@@ -148,7 +150,7 @@ export const gateway: Path = {
             : { name: "fanout", arguments: { plan: planOf(calls, isAtomic) } }
         void host.callTool(request, { signal: stop.signal }).then(
           (result) => (read = JSON.stringify(result)),
-          (error) => (read = String(error))
+          (error: unknown) => (read = String(error))
         )
         return settle()
       },

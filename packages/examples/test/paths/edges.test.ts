@@ -39,7 +39,7 @@ const throwing = (message: string) => () => {
 it("finishes an approved call beside a sub-agent that has lost a tool", async () => {
   const beside: Route = {
     options: (tools, setup) => ({
-      tools: [tools[0]!, ...(subAgent.options(tools.slice(1), setup).tools as typeof tools)]
+      tools: [tools[0]!, ...subAgent.options(tools.slice(1), setup).tools]
     }),
     calls: ([first, ...rest], setup) => [first!, ...subAgent.calls(rest, setup)]
   }

@@ -68,7 +68,7 @@ const spending = (unit: string) => {
   const setup = {
     tools: [read("search", execute, { cost: { [unit]: 20 } })],
     budget: { costs: { [unit]: 41 } },
-    answer: { price: { [unit]: 1 }, onAnswer: () => void spent.total++ }
+    answer: { price: { [unit]: 1 }, onAnswer: () => (spent.total += 1) }
   }
   return { setup, spent }
 }

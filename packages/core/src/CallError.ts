@@ -162,7 +162,7 @@ export class RepeatRefused extends Data.TaggedClass("RepeatRefused")<{
   /** The idempotency key of the earlier change, and when its call began, in milliseconds since 1970. */
   readonly key: string
   readonly at: number
-  /** Whether a probe or a person has found that the earlier change is in effect. */
+  /** Whether the earlier change is known to be in effect. */
   readonly hasHappened: boolean
 }> {
   get message(): string {

@@ -94,9 +94,37 @@ export class InvalidId extends Data.TaggedClass("InvalidId")<{ readonly session:
 }
 
 /**
+ * A message or an answer exceeds a limit of the chat service. Nothing was stored.
+ *
+ * @since 0.3.0
+ */
+export class TooLarge extends Data.TaggedClass("TooLarge")<{
+  /** The name of the limit in the option `limits`. */
+  readonly limit: "message" | "files" | "answer"
+  readonly size: number
+  readonly max: number
+}> {
+  get message(): string {
+    const what = this.limit === "files" ? `the files have ${this.size} bytes` : `the ${this.limit} has ${this.size} characters`
+    return `${what}, and the limit is ${this.max}: send less, or raise limits.${this.limit}`
+  }
+}
+
+/**
+ * The present state of a chat does not allow this request. Nothing was stored.
+ *
+ * @since 0.3.0
+ */
+export class Refused extends Data.TaggedClass("Refused")<{ readonly session: string; readonly why: string }> {
+  get message(): string {
+    return `the chat ${this.session} refuses this request: ${this.why}`
+  }
+}
+
+/**
  * @since 0.1.0
  */
-export type Reason = Replaced | Unavailable | Full | NewerSchema | Unreadable | InvalidId
+export type Reason = Replaced | Unavailable | Full | NewerSchema | Unreadable | InvalidId | TooLarge | Refused
 
 /**
  * A log failed to read or write. Match on `reason._tag`.

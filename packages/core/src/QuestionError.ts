@@ -66,9 +66,20 @@ export class Withdrawn extends Data.TaggedClass("Withdrawn")<{ readonly id: stri
 }
 
 /**
+ * The owner of a chat has replied to an approval that its tool reserves for a reviewer.
+ *
+ * @since 0.3.0
+ */
+export class ForReviewer extends Data.TaggedClass("ForReviewer")<{ readonly id: string }> {
+  get message(): string {
+    return `${this.id} is for a reviewer, who finds it in the inbox: wait for that decision, or stop the chat`
+  }
+}
+
+/**
  * @since 0.1.0
  */
-export type Reason = UnknownQuestion | MalformedAnswer | AlreadyAnswered | Withdrawn
+export type Reason = UnknownQuestion | MalformedAnswer | AlreadyAnswered | Withdrawn | ForReviewer
 
 /**
  * An answer was not accepted. Match on `reason._tag`.

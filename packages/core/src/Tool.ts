@@ -107,6 +107,7 @@ export interface Tool<out Name extends string, in I, out A, out E, out R> extend
   readonly cost: Amounts | ((params: never) => Amounts) | undefined
   readonly approval: Approval<never> | undefined
   readonly approvalExpires?: Duration.Input | undefined
+  readonly approver?: "reviewer" | undefined
   readonly toModelOutput: ((value: never) => ModelOutput) | undefined
   readonly wholeInPrograms?: boolean | undefined
   /** Only for a tool made of tools: the tools that its handler may call. */
@@ -195,6 +196,13 @@ export interface Options<P extends AnySchema, S extends AnySchema, F extends Sch
    * If the fan-out has a limit too, the shorter one counts. Default: no limit.
    */
   readonly approvalExpires?: Duration.Input
+  /**
+   * Reserves the approvals of this tool for a reviewer, who finds them in the inbox. The owner of a chat can neither answer
+   * them, nor withdraw them by writing. `approval` still says which calls need one. Default: anybody may answer.
+   *
+   * @since 0.3.0
+   */
+  readonly approver?: "reviewer"
   /** Makes what a language model reads of a success. Default: the value as JSON. */
   readonly toModelOutput?: (value: Value<S>) => ModelOutput
   /**

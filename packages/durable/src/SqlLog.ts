@@ -11,6 +11,7 @@
  *
  * @since 0.1.0
  */
+import { PeekKey } from "@toolscope/core/internal/shared/chats"
 import { IndexKey, watchTicks } from "@toolscope/core/internal/shared/inbox"
 import { type Gap, type Log, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
 import * as Arr from "effect/Array"
@@ -33,6 +34,7 @@ import { makeIndex, mayHaveEntries, readOnlyIndex, sessionIds, withLooseEndsName
 import { prepareInbox } from "./internal/inboxSchema.ts"
 import { durably, inTransaction } from "./internal/postgres.ts"
 import { listSessions, type Page, type StoredSession } from "./internal/listing.ts"
+import { makePeek } from "./internal/peek.ts"
 import { migrate } from "./internal/schema.ts"
 
 /**
@@ -528,5 +530,5 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       }
     }
     const index = hasIndex ? (isReadOnly ? readOnlyIndex : makeIndex)(sql, log, encryption) : sessionIds(sql)
-    return { ...withCheckedIds(sql, log), page, [IndexKey]: index }
+    return { ...withCheckedIds(sql, log), page, [IndexKey]: index, [PeekKey]: makePeek(sql) }
   }).pipe(Effect.mapError(toLogError))

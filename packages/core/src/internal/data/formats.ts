@@ -333,6 +333,12 @@ export type Question = {
    * they equal `params`.
    */
   readonly effectiveParams?: Json
+  /**
+   * The `approver` of the tool, for an approval.
+   *
+   * @since 0.3.0
+   */
+  readonly approver?: "reviewer"
   readonly state: "open" | "answered" | "denied" | "expired" | "withdrawn"
   /** Milliseconds since 1970. */
   readonly askedAt: number

@@ -100,7 +100,8 @@ const noteQuestion = (live: LiveRun, spec: CallSpec, prompt: string): Question =
     prompt,
     schema: answerSchemaOf(call.inline ? undefined : tool.parameters),
     params,
-    ...(isSame(effective, params) ? {} : { effectiveParams: effective })
+    ...(isSame(effective, params) ? {} : { effectiveParams: effective }),
+    ...defined({ approver: tool.approver })
   })
   live.note({ type: "question", node, attempt: 0, ordinal: -1, question })
   return question

@@ -206,11 +206,12 @@ const openingOf = (identity: Identity, program: Compiled, context: RunContext, r
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
 }
 
-const approvalsOf = (program: Compiled, { approval }: Pick<RunContext, "approval">): Opening["approvals"] => {
+const approvalsOf = (program: Compiled, context: RunContext): Opening["approvals"] => {
+  const { approval } = context
   const approvals = new Map<number, string>()
   if (approval === undefined && program.typical.every(({ tool }) => tool.approval === undefined)) return approvals
   for (const spec of program.calls()) {
-    const asked = approvalOf(spec, approval)
+    const asked = approvalOf(spec, context)
     if (asked !== undefined) approvals.set(spec.index, asked)
   }
   return approvals

@@ -220,7 +220,7 @@ export const questionOf = (
   { id: call, index: node, tool }: CallSpec,
   suffix: string,
   expires: QuestionOptions<any>["expires"],
-  rest: Pick<Question, "kind" | "prompt" | "schema" | "params" | "effectiveParams">
+  rest: Pick<Question, "kind" | "prompt" | "schema" | "params" | "effectiveParams" | "approver">
 ): Question => {
   const { context, engine, run } = live
   const id = `${run.opening.questionIds}${call}${suffix}`

@@ -67,7 +67,7 @@ const addApprovals = (live: LiveRun): void => {
   const prompts = run.calls.values().flatMap(({ attempts, history, settledAt, spec }) => {
     const mayStart =
       attempts === history.notBegun.size && settledAt === undefined && run.promptOf(spec.index) === undefined
-    const prompt = mayStart ? approvalOf(spec, context.approval) : undefined
+    const prompt = mayStart ? approvalOf(spec, context) : undefined
     return prompt === undefined ? [] : [[spec.index, prompt] as const]
   })
   if (prompts.length > 0) live.note({ type: "approvalsAdded", prompts })

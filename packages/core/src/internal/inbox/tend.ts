@@ -14,6 +14,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
+import type * as Scope from "effect/Scope"
 import { Current } from "../../Attempt.ts"
 import type { InboxEntry } from "../../Format.ts"
 import type { Log, LogError } from "../../Log.ts"
@@ -29,6 +30,8 @@ import { firstPause, type Item, readSession } from "./rows.ts"
 export interface Tending {
   readonly log: Log
   readonly tools: Effect.Effect<ReadonlyArray<Tool.Any>, unknown>
+  /** Makes further services for the tools of one session. */
+  readonly servicesOf?: ((session: string) => Effect.Effect<Context.Context<never>, unknown, Scope.Scope>) | undefined
   /** Milliseconds. */
   readonly probeFor: number
   readonly undoFor: number
@@ -137,7 +140,9 @@ const resolve = Effect.fnUntraced(function* (
   const wait = (why: string) => withClaim(log, entry, records, { to: "wait", at }, () => failed(why))
 
   if (mayStillAct(session, looseEnd, records, at)) return yield* wait("its call may still act")
-  const tools = yield* Effect.exit(tending.tools)
+  const own = yield* Effect.exit(tending.servicesOf?.(session) ?? Effect.succeed(Context.empty()))
+  if (Exit.isFailure(own)) return yield* wait(`its services cannot be made: ${messageIn(own.cause)}`)
+  const tools = yield* Effect.exit(Effect.provideContext(tending.tools, own.value))
   if (Exit.isFailure(tools)) return yield* wait(`the tools cannot be listed: ${messageIn(tools.cause)}`)
   const remedy = remedyOf(looseEnd, tools.value)
   if (Result.isFailure(remedy)) return yield* pass(remedy.failure)
@@ -161,13 +166,13 @@ const resolve = Effect.fnUntraced(function* (
         if (others.includes("later")) return { ...(yield* pass(superseded, true)), error: "not begun" }
         if (others.includes("running")) return yield* failed("another write of that tool or resource is running")
       }
-      const result = yield* runHeld(log, entry, number, limit, run)
+      const result = yield* Effect.provideContext(runHeld(log, entry, number, limit, run), own.value)
       if (Result.isFailure(result)) return yield* failed(result.failure)
       const as = to === "undo" ? "undone" : result.success ? "happened" : "notHappened"
       return yield* Effect.as(close(log, session, id, { as, at: yield* Clock.currentTimeMillis, through: to }), {})
     })
   )
-})
+}, Effect.scoped)
 
 /** Works once on each due entry of a session. Returns whether any entry will be due later. */
 export const tend = Effect.fnUntraced(function* (tending: Tending, session: string) {

@@ -43,6 +43,7 @@ export interface Worker<R> extends Options<R> {
   readonly keeper: string
   readonly prefix?: string | undefined
   readonly family?: Tending["family"]
+  readonly servicesOf?: Tending["servicesOf"]
   /** Replaces the index of the log. */
   readonly index?: Index | undefined
   /** Gets all news, before `onPerson`: see `Tending.tell`. */
@@ -91,8 +92,9 @@ export const start = Effect.fnUntraced(function* <R>(
   const tending: Tending = {
     log,
     family: worker.family,
+    servicesOf: worker.servicesOf,
     ...limits.success,
-    tools: Effect.provideContext(Effect.scoped(worker.tools), services),
+    tools: Effect.updateContext(Effect.scoped(worker.tools), (own: Context.Context<never>) => Context.merge(services, own)),
     tell: (entry) =>
       Effect.gen(function* () {
         yield* onNews?.(entry) ?? Effect.void

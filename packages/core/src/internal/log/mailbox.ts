@@ -40,6 +40,12 @@ export const lastIn = (ticks: ReadonlyArray<Json | Tick>): number => {
   return (input?.value as ReadonlyArray<Message> | undefined)?.at(-1)?.number ?? 0
 }
 
+/** The messages that the program has taken, in order. */
+export const takenIn = (ticks: ReadonlyArray<Json | Tick>): ReadonlyArray<Message> =>
+  (ticks as ReadonlyArray<Tick>).flatMap(({ input }) =>
+    input?.kind === "messages" ? (input.value as unknown as ReadonlyArray<Message>) : []
+  )
+
 /** How many sessions `sent` remembers per log. */
 const maxRemembered = 10_000
 

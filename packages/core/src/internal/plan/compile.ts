@@ -213,6 +213,9 @@ const check = (
   if (tool.approval !== undefined) faults.approval(`${call.pointer}/call`, tool.approval)
   if (tool.approvalExpires !== undefined)
     faults.millis(`${call.pointer}/call`, tool.approvalExpires, Infinity, `approvalExpires of ${nameOf(tool)}: `)
+  // a misspelt value would let users approve their own calls
+  if (![undefined, "reviewer"].includes(tool.approver))
+    faults.add(`${call.pointer}/call`, "BadSetting", mustBe(`approver of ${nameOf(tool)}`, '"reviewer"', tool.approver))
   checkSuccess(call, faults)
   const wrong = wrongContract(contract)
   if (wrong !== undefined) faults.add(`${call.pointer}/call`, "BadContract", `${nameOf(tool)}: ${wrong}`)

@@ -93,6 +93,9 @@ const shelves = new WeakMap<Log, Shelf>()
 
 const shelfOf = (log: Log): Shelf => shelves.get(log) ?? shelves.set(log, new Shelf()).get(log)!
 
+/** Frees the memory of a session that was deleted. */
+export const forgetBookmark = (log: Log, id: string): void => shelves.get(log)?.remove(id)
+
 const asTicks = (ticks: ReadonlyArray<Json>) => ticks as unknown as ReadonlyArray<Tick>
 
 const without = (ticks: ReadonlyArray<Json>, { from, to }: Gap) => [...ticks.slice(0, from), ...ticks.slice(to)]
@@ -206,7 +209,7 @@ export class Reading {
   }
 
   forget(): void {
-    shelves.get(this.log)?.remove(this.id)
+    forgetBookmark(this.log, this.id)
   }
 }
 

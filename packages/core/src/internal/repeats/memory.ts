@@ -3,6 +3,7 @@
  *
  * - **Only a cache.** Everything here follows from the ticks, except what a check has ruled out, which we can ask again.
  * - **Doubts stay.** A long conversation forgets its oldest writes, but never one that is in doubt.
+ * - **A dropped answer holds.** A model that gives an answer again would repeat its changes, so they count as doubts.
  * - **One message, one repeat.** A refusal notes the last message of a person. A later message allows one repeat.
  */
 import { defined } from "../data/json.ts"
@@ -25,8 +26,9 @@ export class Memory {
   /** The ids of the writes that may be in doubt, so that a decision need not look at the others. */
   private readonly suspects = new Set<string>()
   private readonly undos = new Map<string, Undo>()
-  /** The keys under which a repeat has succeeded. */
-  private readonly answered = new Set<string>()
+  /** The repeats that have succeeded, by the keys under which they ran. */
+  private readonly answered = new Map<string, Map<string, Write>>()
+  private readonly drops: Array<(write: Write) => boolean> = []
   private readonly ruledOut = new Set<string>()
   /** By doubt: the message of a person that had been heard at its first refusal. */
   private readonly refused = new Map<string, number>()
@@ -43,7 +45,8 @@ export class Memory {
     for (const { key } of changes) this.ownerOf.set(key, id)
     if (changes.some((change) => this.kindOf(write, change) !== undefined)) this.suspects.add(id)
     for (const undo of undos) this.noteUndo(undo)
-    if (end === "succeeded" && repeat?.keys !== undefined) for (const { key } of changes) this.answered.add(key)
+    if (end === "succeeded" && repeat?.keys !== undefined)
+      for (const { key } of changes) this.answered.set(key, (this.answered.get(key) ?? new Map()).set(id, write))
     if (repeat !== undefined && before === undefined && repeat.isAllowed === true) this.useUp(repeat.doubts)
     if (repeat !== undefined && end === "refused" && before?.end !== "refused")
       for (const name of repeat.doubts.map(nameOf)) if (!this.refused.has(name)) this.refused.set(name, repeat.heard)
@@ -56,6 +59,12 @@ export class Memory {
     if (known !== undefined && (known.order > order || (known.order === order && known.hasSucceeded))) return
     this.undos.set(key, undo)
     if (owner !== undefined && !hasSucceeded) this.suspects.add(owner)
+  }
+
+  /** The conversation no longer has the answers that made these writes ("A dropped answer holds"). */
+  drop(isDropped: (write: Write) => boolean): void {
+    this.drops.push(isDropped)
+    for (const [id, write] of this.writes) if (isDropped(write)) this.suspects.add(id)
   }
 
   /** A probe or a person has said that this change is not in effect. */
@@ -111,13 +120,21 @@ export class Memory {
     return undo !== undefined && undo.order >= order ? undo : undefined
   }
 
-  private kindOf({ contract, end }: Write, change: OwnChange): Doubt["kind"] | undefined {
+  private isDropped(write: Write): boolean {
+    return this.drops.some((isDropped) => isDropped(write))
+  }
+
+  private kindOf(write: Write, change: OwnChange): Doubt["kind"] | undefined {
+    const { contract, end } = write
     const undo = this.undoOf(change)
     if (change.kind === "error" || undo?.hasSucceeded === true) return undefined
     if (undo !== undefined || change.kind === "undo") return "undo"
+    const repeats = [...(this.answered.get(change.key)?.values() ?? [])]
+    if (repeats.some((repeat) => !this.isDropped(repeat))) return undefined
+    if (repeats.length > 0) return "happened"
     // without a contract we cannot tell a write from a read, and an error is no reason to suspect one
-    if (this.answered.has(change.key) || (contract.asserted === "default" && end === "failed")) return undefined
-    return change.kind ?? (end === "unanswered" ? "happened" : undefined)
+    if (contract.asserted === "default" && end === "failed") return undefined
+    return change.kind ?? (end === "unanswered" || this.isDropped(write) ? "happened" : undefined)
   }
 
   private forgetOldest(): void {

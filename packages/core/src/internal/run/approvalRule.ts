@@ -1,4 +1,6 @@
 /** Decides which calls need an approval. Changes no state, so readers of the log use it too. */
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
 import type { Approval } from "../../Tool.ts"
 import { describeError } from "../data/json.ts"
@@ -9,8 +11,19 @@ import type { CallSpec } from "../plan/node.ts"
 export const promptFor = ({ contract, tool }: CallSpec): string =>
   `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? (${contract.effect})`
 
+interface Around {
+  readonly approval: Approval<never> | undefined
+  readonly services: Context.Context<never>
+}
+
 /** The approval prompt for a call, if its tool or the fan-out requires one. */
-export const approvalOf = (spec: CallSpec, ofFanout: Approval<never> | undefined): string | undefined => {
+export const approvalOf = (spec: CallSpec, { approval, services }: Around): string | undefined =>
+  // the engine may ask outside a fiber, or in that of another run, and a rule may read `Chat.currentUnsafe()`
+  typeof approval === "function" || typeof spec.tool.approval === "function"
+    ? Effect.runSyncWith(services)(Effect.sync(() => promptUnder(spec, approval)))
+    : promptUnder(spec, approval)
+
+const promptUnder = (spec: CallSpec, ofFanout: Approval<never> | undefined): string | undefined => {
   const { node, tool } = spec
   if (node.options.isStep === true) return undefined
   const asked = promptFor(spec)

@@ -27,6 +27,7 @@ type Field =
   | "cost"
   | "approval"
   | "approvalExpires"
+  | "approver"
   | "toModelOutput"
   | "wholeInPrograms"
 
@@ -53,6 +54,7 @@ export const build = (name: string, options: Options, core: Core): object =>
     cost: options.cost,
     approval: options.approval,
     approvalExpires: options.approvalExpires,
+    approver: options.approver,
     toModelOutput: options.toModelOutput,
     wholeInPrograms: options.wholeInPrograms,
     ...core

@@ -160,6 +160,13 @@ export interface ToolOptions<Name extends string, P extends AnySchema> {
   readonly approval?: Approval<OutputOf<P>>
   /** How long a person has to approve a call. After that, the call is `Denied`, and a late yes is refused. Default: no limit. */
   readonly approvalExpires?: Duration
+  /**
+   * Reserves the approvals of this tool for a reviewer, who finds them in the inbox. The owner of a chat can neither answer
+   * them, nor withdraw them by writing. `approval` still says which calls need one. Default: anybody may answer.
+   *
+   * @since 0.3.0
+   */
+  readonly approver?: "reviewer"
   /** Makes what a language model reads of the result: text, or texts and files. Default: the result as JSON. */
   readonly toModelOutput?: (result: any) => ModelOutput
   /**
@@ -202,6 +209,7 @@ export const knownToolOptions: ReadonlyArray<string> = [
   "cost",
   "approval",
   "approvalExpires",
+  "approver",
   "toModelOutput",
   "wholeInPrograms",
   "execute"
@@ -304,7 +312,7 @@ export const readTool = (
     ...(cost === undefined ? {} : { cost }),
     ...(toModelOutput === undefined ? {} : { toModelOutput }),
     ...(approval === undefined ? {} : { approval: approvalOf(approval) }),
-    ...pick(options, ["approvalExpires", "wholeInPrograms"]),
+    ...pick(options, ["approvalExpires", "approver", "wholeInPrograms"]),
     success: answerSchema(result),
     execute: (params, context) => {
       const { attempt, call, idempotencyKey, progress, runId, services, signal, spend } = context

@@ -14,17 +14,19 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type * as Agent from "./Agent.ts"
 import type { LanguageModel } from "./internal/effectAi.ts"
-import type { Options } from "./internal/options/chat.ts"
+import type { Options, Settings, WithServices } from "./internal/options/chat.ts"
 import type { Host, Store } from "./internal/options/host.ts"
 import { checkService } from "./internal/service/checks.ts"
+import * as User from "./internal/service/current.ts"
 import { localHost } from "./internal/service/localHost.ts"
 import type { Service } from "./internal/service/methods.ts"
 import { makeService } from "./internal/service/service.ts"
 
 export { ChatEvent as Event } from "./internal/service/chatEvent.ts"
-export type { Options } from "./internal/options/chat.ts"
+export type { Current } from "./internal/service/current.ts"
+export type { Options, WithServices } from "./internal/options/chat.ts"
 export type { Host, Requests, Store } from "./internal/options/host.ts"
-export type { Service } from "./internal/service/methods.ts"
+export type { Listed, Service } from "./internal/service/methods.ts"
 
 /**
  * The chats of an application. Provide it with {@link layer}.
@@ -34,7 +36,23 @@ export type { Service } from "./internal/service/methods.ts"
 export class Chat extends Context.Service<Chat, Service>()("@toolscope/agent/Chat") {}
 
 /**
- * Runs chats in this process, and stores them in a log of `@toolscope/durable`. Let one process at a time serve a log.
+ * The chat for which this code runs, with its owner and context. Works in handlers at any depth, in their undos and probes,
+ * and in an Effect that lists the tools. Dies anywhere else.
+ *
+ * @since 0.3.0
+ */
+export const current: Effect.Effect<User.Current> = User.current
+
+/**
+ * Returns {@link current} to synchronous code: an approval rule, or an async tool before its first `await`. Throws anywhere else.
+ *
+ * @since 0.3.0
+ */
+export const currentUnsafe: () => User.Current = User.currentUnsafe
+
+/**
+ * Runs chats in this process, and stores them in a log of `@toolscope/durable`. If several processes serve one log, one at a time
+ * works on a chat. The chats of a process that dies move at once on its machine, and after 15 seconds to another.
  * When the service closes, running calls get `drain` (default 2 seconds) to finish. Dies if that is not a duration.
  *
  * @since 0.2.0
@@ -50,17 +68,22 @@ export const local = <E, R>(
  *
  * @since 0.2.0
  */
-export const make = <T extends Agent.Tools, E = never, R = never, B extends ReadonlyArray<Tool.Any> = readonly []>(
-  options: Options<T, E, R, B>
-): Effect.Effect<
-  Service,
-  E | Agent.RunError | Log.LogError,
-  R | Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel | Scope.Scope
-> =>
-  Effect.andThen(
-    checkService(options as Options<any, any, any>),
-    makeService(options as Options<any, any, any>)
-  ) as never
+export const make: {
+  <T extends Agent.Tools, S, RS, E = never, R = never, B extends ReadonlyArray<Tool.Any> = readonly []>(
+    options: Options<T, E, R, B> & WithServices<S, RS>
+  ): Effect.Effect<
+    Service,
+    E | Agent.RunError | Log.LogError,
+    R | RS | Exclude<Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, S> | Scope.Scope
+  >
+  <T extends Agent.Tools, E = never, R = never, B extends ReadonlyArray<Tool.Any> = readonly []>(
+    options: Options<T, E, R, B>
+  ): Effect.Effect<
+    Service,
+    E | Agent.RunError | Log.LogError,
+    R | Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel | Scope.Scope
+  >
+} = ((options: Settings) => Effect.andThen(checkService(options), makeService(options))) as never
 
 /**
  * Provides {@link Chat}: see {@link make}.
@@ -83,10 +106,19 @@ export const make = <T extends Agent.Tools, E = never, R = never, B extends Read
  *
  * @since 0.2.0
  */
-export const layer = <T extends Agent.Tools, E = never, R = never, B extends ReadonlyArray<Tool.Any> = readonly []>(
-  options: Options<T, E, R, B>
-): Layer.Layer<
-  Chat,
-  E | Agent.RunError | Log.LogError,
-  Exclude<R | Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, Scope.Scope>
-> => Layer.effect(Chat, make(options))
+export const layer: {
+  <T extends Agent.Tools, S, RS, E = never, R = never, B extends ReadonlyArray<Tool.Any> = readonly []>(
+    options: Options<T, E, R, B> & WithServices<S, RS>
+  ): Layer.Layer<
+    Chat,
+    E | Agent.RunError | Log.LogError,
+    Exclude<R | RS | Exclude<Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, S>, Scope.Scope>
+  >
+  <T extends Agent.Tools, E = never, R = never, B extends ReadonlyArray<Tool.Any> = readonly []>(
+    options: Options<T, E, R, B>
+  ): Layer.Layer<
+    Chat,
+    E | Agent.RunError | Log.LogError,
+    Exclude<R | Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, Scope.Scope>
+  >
+} = ((options: Settings) => Layer.effect(Chat, make(options))) as never

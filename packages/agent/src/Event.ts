@@ -8,6 +8,7 @@
  * @since 0.1.0
  */
 import type { Attempt, Budget, Question, Report } from "@toolscope/core"
+import type * as Schema from "effect/Schema"
 import type { End } from "./End.ts"
 
 /**
@@ -44,7 +45,22 @@ export type Detail =
    * A user's message. The model reads it next. A repetition of a `key` has no event. `number` is the one that
    * `Agent.send` returned. `text` has no files.
    */
-  | { readonly _tag: "Message"; readonly number: number; readonly text: string; readonly key?: string }
+  | {
+      readonly _tag: "Message"
+      readonly number: number
+      readonly text: string
+      readonly key?: string
+      /** These are as in the `Message` of `Chat.Event`. */
+      readonly files?: ReadonlyArray<{ readonly mediaType: string; readonly fileName?: string; readonly url?: string }>
+      readonly replaces?: number
+      readonly regenerated?: true
+      readonly call?: {
+        readonly id: string
+        readonly tool: string
+        readonly outcome: string
+        readonly result?: Schema.Json
+      }
+    }
   | { readonly _tag: "TurnBegan" }
   /** The model writes. */
   | { readonly _tag: "Text" | "Reasoning"; readonly delta: string }

@@ -105,7 +105,8 @@ export class TooLarge extends Data.TaggedClass("TooLarge")<{
   readonly max: number
 }> {
   get message(): string {
-    const what = this.limit === "files" ? `the files have ${this.size} bytes` : `the ${this.limit} has ${this.size} characters`
+    const what =
+      this.limit === "files" ? `the files have ${this.size} bytes` : `the ${this.limit} has ${this.size} characters`
     return `${what}, and the limit is ${this.max}: send less, or raise limits.${this.limit}`
   }
 }

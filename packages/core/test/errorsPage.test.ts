@@ -191,7 +191,9 @@ describe("docs/reference/errors.md", () => {
       Full: new Log.Full({ cause: new Error("database or disk is full") }),
       NewerSchema: new Log.NewerSchema({ found: 3, supported: 1 }),
       Unreadable: new Log.Unreadable({ session: "trip-7", row: "tick 4", why: "no key decrypts it" }),
-      InvalidId: new Log.InvalidId({ session: "trip\0", why: "it has a NUL character at index 4" })
+      InvalidId: new Log.InvalidId({ session: "trip\0", why: "it has a NUL character at index 4" }),
+      TooLarge: new Log.TooLarge({ limit: "message", size: 5_000_000, max: 4_000_000 }),
+      Refused: new Log.Refused({ session: "7", why: "it has no answer to give again" })
     }
     check("The program cannot continue", messagesOf(reasons))
   })

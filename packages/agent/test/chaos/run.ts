@@ -26,7 +26,10 @@ const startWorker = (args: ReadonlyArray<string>) => {
     printed: async (line: string) => {
       if ((await lines.next()).value !== line) throw new Error(`the worker ended before it was ${line}`)
     },
-    [Symbol.asyncDispose]: async () => void (child.kill("SIGKILL"), await exited)
+    [Symbol.asyncDispose]: async () => {
+      child.kill("SIGKILL")
+      await exited
+    }
   }
 }
 

@@ -42,5 +42,5 @@ export const startService = async (random: () => number) => {
   })
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  return Object.assign(service, { url, [Symbol.dispose]: () => void server.close().closeAllConnections() })
+  return Object.assign(service, { url, [Symbol.dispose]: () => server.close().closeAllConnections() })
 }

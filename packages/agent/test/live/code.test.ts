@@ -56,7 +56,7 @@ describe("the model reads each call that failed or changed something once", () =
     expect(await read(programs.fails)).toMatchInlineSnapshot(`
       {
         "calls": [
-          "line 3, mail({"to":"ada"}): succeeded; its change remains",
+          "line 3, mail({"to":"ada"}): succeeded; its change remains; it returned "sent"",
           "line 4, mail(): refused ("/to: Missing key")",
           "line 5, pay({"to":"ada"}): failed ("no answer. It may have happened. Check before you repeat it"); key KEY",
         ],

@@ -7,6 +7,7 @@
 import type * as Schema from "effect/Schema"
 import type { Detail, Event } from "../../Event.ts"
 import * as Ai from "../provider/ai.ts"
+import { holdDropped } from "./repeats.ts"
 import type { Run, State } from "./runState.ts"
 
 export const replayedKey: unique symbol = Symbol("@toolscope/agent/Replayed")
@@ -22,6 +23,7 @@ export interface Replayed {
   readonly loaded: ReadonlyArray<string>
   readonly summary: Ai.Summary | undefined
   readonly told: ReadonlyArray<Event>
+  readonly places: Readonly<Pick<State, "deferred" | "dropped" | "said">>
   /** The end of the last answer, as the log has it. */
   readonly end: Schema.Json
 }
@@ -32,6 +34,12 @@ export const tell = (run: Run, state: State, turn: number, detail: Detail): void
   ;(state.told ??= []).push(event)
   run.sink?.(event)
 }
+
+const placesIn = ({ deferred, dropped, said }: Replayed["places"]): Replayed["places"] => ({
+  deferred: [...deferred],
+  dropped: [...dropped],
+  said: [...said]
+})
 
 /** Call this while the state holds only the prompt. The returned function copies what has been added since. */
 export const snapshotOf = (run: Run, state: State): ((end: Schema.Json) => Replayed) => {
@@ -47,6 +55,7 @@ export const snapshotOf = (run: Run, state: State): ((end: Schema.Json) => Repla
       loaded: [...run.loaded].slice(given.loaded),
       summary: run.model.summaries.latest,
       told: [...told],
+      places: placesIn(state),
       end
     }
   }
@@ -54,7 +63,8 @@ export const snapshotOf = (run: Run, state: State): ((end: Schema.Json) => Repla
 
 /** Continues after the answers that the session has skipped, and repeats their events. */
 export const skipTo = (run: Run, state: State, replayed: Replayed): void => {
-  Object.assign(state, replayed.counters)
+  Object.assign(state, replayed.counters, placesIn(replayed.places))
+  for (const epochs of state.dropped) holdDropped(run, epochs)
   state.history = Ai.Prompt.fromMessages(state.history.content.concat(replayed.messages))
   run.guard.hear(replayed.heard)
   state.keys = new Set(replayed.keys)

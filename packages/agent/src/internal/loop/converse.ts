@@ -10,9 +10,11 @@ import type { RunError } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { type Replayed, replayedKey, skipTo, snapshotOf, tell } from "./bookmark.ts"
 import { fault } from "./checkPrompt.ts"
-import { deliver, Message } from "./messages.ts"
+import { deliver } from "./deliver.ts"
+import { Message } from "./messages.ts"
 import { commonOf, type Run, type State } from "./runState.ts"
-import { BeforeFinished } from "./signals.ts"
+import { guessPlaces, Said } from "./said.ts"
+import { backgroundKey, BeforeFinished } from "./signals.ts"
 
 /**
  * `answer` answers the conversation. Answers that the log has are not given again; the first one that it does not have is the end of this run. A call of the
@@ -37,7 +39,7 @@ export const converse = (
         return yield* fault("there is nothing to answer: pass a prompt, or send a message with Agent.send")
       if (bookmark === undefined) return yield* answer
       end = yield* answerOnce(run, state, answer, (end) => bookmark.move(() => snapshot(end)))
-      if (end !== undefined && run.hasAsked && state.read >= last) return end
+      if (end !== undefined && run.hasAsked && state.read >= last && state.deferred.length === 0) return end
     }
   })
 
@@ -52,7 +54,10 @@ const Answered = Schema.Struct({
   /** The last summary that was made during the answer. */
   summary: Schema.optionalKey(Ai.Summary),
   /** The tools that were loaded during the answer. */
-  loaded: Schema.optionalKey(Schema.Array(Schema.String))
+  loaded: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** The places of the messages in `heard`. */
+  said: Schema.optionalKey(Schema.Array(Said)),
+  deferred: Schema.optionalKey(Schema.Array(Schema.Struct({ number: Schema.Int, content: Schema.Json })))
 })
 
 /** Returns `undefined` if the model failed in an earlier run. Calls `onRestored` after an answer that the log had. */
@@ -66,6 +71,7 @@ const answerOnce = (
     const before = state.history.content.length
     const { summaries } = run.model
     const [earlier, known] = [summaries.latest, run.loaded.size]
+    const [places, epoch] = [state.said.length, run.session.epoch()]
     state.reports = []
     state.heard = []
     let live: End.End | undefined
@@ -76,11 +82,13 @@ const answerOnce = (
       const added = Ai.Prompt.fromMessages(history.content.slice(before))
       const summary = summaries.latest === earlier ? {} : { summary: summaries.latest! }
       const loaded = run.loaded.size === known ? {} : { loaded: [...run.loaded].slice(known) }
-      return { added, heard, turns, input, output, end: encodeEnd(end), ...summary, ...loaded }
+      const said = heard.length === 0 ? {} : { said: state.said.slice(places) }
+      const deferred = state.deferred.length === 0 ? {} : { deferred: [...state.deferred] }
+      return { added, heard, turns, input, output, end: encodeEnd(end), ...summary, ...loaded, ...said, ...deferred }
     })
     return Effect.map(run.session.once(kept, { success: Answered }), (answered) => {
       if (live !== undefined) return live
-      const end = restoreAnswer(run, state, answered)
+      const end = restoreAnswer(run, state, answered, epoch)
       onRestored(answered.end)
       return end
     })
@@ -89,8 +97,13 @@ const answerOnce = (
 const restoreAnswer = (
   run: Run,
   state: State,
-  { added, end, heard, input, loaded = [], output, summary, turns }: typeof Answered.Type
+  { added, deferred = [], end, heard, input, loaded = [], output, said, summary, turns }: typeof Answered.Type,
+  epoch: number
 ): End.End | undefined => {
+  const at = state.history.content.length - state.base
+  const senders = heard.map((message) => ({ ...message, isPerson: message.key?.startsWith(backgroundKey) !== true }))
+  state.said.push(...(said ?? guessPlaces(added.content, senders, { at, epoch })))
+  state.deferred.push(...deferred)
   state.history = Ai.Prompt.concat(state.history, added)
   for (const [id, text] of Ai.textsIn(added)) run.texts.set(id, text)
   // earlier versions stored repetitions too

@@ -19,6 +19,9 @@ const Around: Context.Reference<Sink | undefined> = Context.Reference<Sink | und
 export const receiving = <A, E, R>(emit: Sink | undefined, calls: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.provideService(calls, Around, emit)
 
+/** The events of agents in tools have the ids of their own models. This is the id of the outer call to which each belongs. */
+export const outerCallOf: WeakMap<Event, string> = new WeakMap()
+
 /** Returns `undefined` if nobody reads. */
 export const sinkOf = (own: Sink | undefined): Effect.Effect<Sink | undefined> =>
   Effect.gen(function* () {

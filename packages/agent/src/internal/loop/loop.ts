@@ -13,26 +13,33 @@ import { keptIn } from "../model/stoppedAnswer.ts"
 import { defaultTurns, type Options, type RunError } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { endingOf, mayRunCalls } from "../provider/ending.ts"
+import { fanoutName } from "../provider/names.ts"
 import { rulesOf } from "../rules.ts"
 import { readTurn } from "../turn/readTurn.ts"
 import { readMore } from "../turn/resultLimits.ts"
 import { refuseAll } from "../turn/results.ts"
 import { checkPrompt } from "./checkPrompt.ts"
 import { converse } from "./converse.ts"
+import { deliver } from "./deliver.ts"
 import type { Sink } from "./eventSinks.ts"
-import { continuesAfter, deliver, stopFor } from "./messages.ts"
+import type { Link } from "./link.ts"
+import { continuesAfter, stopFor } from "./messages.ts"
 import { addNote, answerWith, isFromPerson, offerOf, withValue } from "./output.ts"
 import { addResults, commonOf, countTokens, type Run, type State } from "./runState.ts"
 import { endOf, runTurn } from "./runTurn.ts"
-import { open, refreshTools, stateOf } from "./setUp.ts"
+import { asUser, contextOf, open, refreshTools, stateOf } from "./setUp.ts"
 import { whyHalted } from "./signals.ts"
 
 /** `reader` gets the events, `Ended` last. */
-export const begin = (options: Options<any>, reader: Sink | undefined): Effect.Effect<End.End, RunError, any> =>
+export const begin = (
+  options: Options<any>,
+  reader: Sink | undefined,
+  link?: Link
+): Effect.Effect<End.End, RunError, any> =>
   Effect.gen(function* () {
     const history = Ai.Prompt.make(options.prompt ?? [])
     yield* checkPrompt(history)
-    const run = yield* open(options, history, reader)
+    const run = yield* open(options, history, reader, link)
     // a session that the application passes may have counted failures before this message
     const isAsked = isFromPerson(history.content.at(-1))
     if (isAsked) yield* run.session.forgetFailures
@@ -86,20 +93,27 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
     const more = readMore(run.texts, run.limits)
     while (state.turns < (closingAnswer === true ? last + 1 : last)) {
       const isClosing = state.turns >= last
-      const cut = run.texts.size
-      yield* refreshTools(run, more)
+      const [cut, context] = [run.texts.size, contextOf(state)]
+      yield* asUser(run, state, refreshTools(run, more))
       if (yield* deliver(run, state)) {
         state.refusals = 0
         run.refusals.reset()
       }
       // the result of a background call may be the first text that needs `more`
-      if (cut === 0 && run.texts.size > 0) yield* refreshTools(run, more)
+      if ((cut === 0 && run.texts.size > 0) || context !== contextOf(state))
+        yield* asUser(run, state, refreshTools(run, more))
       if (state.isHalted === true)
         return new End.Stopped({ ...commonOf(run, state), by: { source: "user", reason: whyHalted } })
       if (isClosing) addNote(state, closingNote)
-      const answered = yield* ask(run, state, isClosing)
+      const instructions = run.link && (yield* asUser(run, state, run.link.instructions))
+      const answered = yield* asUser(
+        run,
+        state,
+        Effect.suspend(() => ask(run, state, isClosing, instructions))
+      )
       if ("by" in answered && continuesAfter(answered.by)) continue
-      const end = "_tag" in answered ? answered : yield* afterAnswer(run, state, answered, isClosing)
+      const end =
+        "_tag" in answered ? answered : yield* asUser(run, state, afterAnswer(run, state, answered, isClosing))
       const { tokens, usage } = commonOf(run, state)
       run.emit?.(state.turns, { _tag: "Spent", tokens, usage })
       if (end !== undefined) return end
@@ -110,7 +124,12 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
   })
 
 /** Calls the model. Returns an end if that failed. */
-const ask = (run: Run, state: State, isClosing: boolean): Effect.Effect<Ai.Answer | End.End, RunError, any> => {
+const ask = (
+  run: Run,
+  state: State,
+  isClosing: boolean,
+  instructions: string | undefined
+): Effect.Effect<Ai.Answer | End.End, RunError, any> => {
   const { emit, model, session } = run
   const turn = state.turns + 1
   emit?.(turn, { _tag: "TurnBegan" })
@@ -126,7 +145,9 @@ const ask = (run: Run, state: State, isClosing: boolean): Effect.Effect<Ai.Answe
       offerOf(run, isClosing),
       model,
       turn,
-      state.history,
+      instructions === undefined
+        ? state.history
+        : Ai.Prompt.fromMessages([Ai.Prompt.systemMessage({ content: instructions }), ...state.history.content]),
       onText,
       run.options.chat === true ? stopFor(state) : undefined
     ),
@@ -184,7 +205,13 @@ const afterAnswer = (
     emit?.(state.turns, { _tag: "Called", calls })
     state.calls = rulesOf(answer) > 2 ? calls : undefined
     tools.approvalContext.messages = state.history.content
-    const turn = { ...(yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout)), hiding: answer.hiding }
+    // a plan, of the model or of the application, needs the real ends of its calls
+    const hasPlan = run.options.plan !== undefined || (tools.hasFanout && calls.some(({ name }) => name === fanoutName))
+    const direct = hasPlan ? undefined : run.link?.direct
+    const turn = {
+      ...(yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout, direct)),
+      hiding: answer.hiding
+    }
     if (isClosing) return yield* addResults(run, state, refuseAll(turn, "no turns are left for calls"))
     if (!mayRunCalls(answer)) {
       const why = `your answer was cut off (${finish}), so this call may be incomplete. Make fewer or shorter calls at a time.`

@@ -3,14 +3,13 @@
  * same order when the agent continues in another process.
  */
 import type { Report, Tool } from "@toolscope/core"
-import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { SendOptions } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
-import { tell } from "./bookmark.ts"
-import type { Run, State } from "./runState.ts"
-import { backgroundKey, Signal, whyHalted } from "./signals.ts"
+import type { State } from "./runState.ts"
+import type { Said } from "./said.ts"
+import { Signal, whyHalted } from "./signals.ts"
 
 /** Why calls are stopped for a message. */
 const whyStopped = "the user has sent a message"
@@ -22,8 +21,23 @@ export const Message = Schema.Struct({
   parts: Schema.optionalKey(Schema.Array(Ai.Prompt.UserMessagePart)),
   stop: Schema.optionalKey(Schema.Boolean),
   key: Schema.optionalKey(Schema.String),
-  signal: Schema.optionalKey(Signal)
+  signal: Schema.optionalKey(Signal),
+  context: Schema.optionalKey(Schema.Json),
+  /** The number of an earlier message, which this one drops together with all that followed it. */
+  replaces: Schema.optionalKey(Schema.Int),
+  /** Says the replaced message again, and is no new word of a person. */
+  again: Schema.optionalKey(Schema.Boolean),
+  /** The background call whose result this is. */
+  call: Schema.optionalKey(
+    Schema.Struct({
+      id: Schema.String,
+      tool: Schema.String,
+      outcome: Schema.String,
+      result: Schema.optionalKey(Schema.Json)
+    })
+  )
 })
+export type Message = typeof Message.Type
 const readMessage = Schema.decodeUnknownOption(Message)
 const writeMessage = Schema.encodeSync(Message)
 
@@ -39,35 +53,43 @@ export const messageOf = (content: Tool.ModelOutput, { key, stop }: SendOptions)
 export const messageOfResult = (
   heading: string,
   { modelOutput, result, texts }: Ai.Result,
-  key: string
+  key: string,
+  call: NonNullable<Message["call"]>
 ): Schema.Json => {
   const parts = [
     Ai.Prompt.textPart({ text: heading, ...(texts === undefined ? {} : { options: { toolscope: { texts } } }) }),
     ...(modelOutput ?? [Ai.textPart(typeof result === "string" ? result : JSON.stringify(result))])
   ]
-  return writeMessage({ text: textOf(parts), parts, key }) as unknown as Schema.Json
+  return writeMessage({ text: textOf(parts), parts, key, call }) as unknown as Schema.Json
 }
 
-const textOf = (parts: ReadonlyArray<Ai.Prompt.UserMessagePart>): string =>
+export const textOf = (parts: ReadonlyArray<Ai.Prompt.UserMessagePart>): string =>
   parts.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n")
 
 /** Anybody may send JSON to a session, and the model can read it. */
-const read = (content: Schema.Json): typeof Message.Type =>
+export const read = (content: Schema.Json): Message =>
   Option.getOrElse(readMessage(content), () => ({
     text: typeof content === "string" ? content : JSON.stringify(content)
   }))
 
+/** The message that this one replaces, if the conversation still has it. A repetition replaces nothing. */
+export const targetOf = ({ keys, said }: State, { key, replaces }: Message): Said | undefined =>
+  replaces === undefined || (key !== undefined && keys.has(key))
+    ? undefined
+    : said.findLast(({ isPerson, number }) => isPerson && number === replaces)
+
 /** Whether calls stop for a message. A repetition stops nothing: these calls may already answer it. */
 export const stopFor =
-  ({ keys }: State) =>
+  (state: State) =>
   (content: Schema.Json): string | undefined => {
-    const { key, signal, stop } = read(content)
-    if (signal === "halt") return whyHalted
-    return stop === true && (key === undefined || !keys.has(key)) ? whyStopped : undefined
+    const message = read(content)
+    const { key, signal, stop } = message
+    if (signal === "halt" || targetOf(state, message) !== undefined) return whyHalted
+    return stop === true && (key === undefined || !state.keys.has(key)) ? whyStopped : undefined
   }
 
 /** Providers refuse a conversation with an empty text, and the chat would end there. */
-const saidIn = (parts: ReadonlyArray<Ai.Prompt.UserMessagePart>): ReadonlyArray<Ai.Prompt.UserMessagePart> => {
+export const saidIn = (parts: ReadonlyArray<Ai.Prompt.UserMessagePart>): ReadonlyArray<Ai.Prompt.UserMessagePart> => {
   const said = parts.filter((part) => part.type !== "text" || part.text.trim() !== "")
   return said.length === 0 ? [Ai.textPart("(empty message)")] : said
 }
@@ -78,31 +100,3 @@ export const whyGivenUp = "the tools of the agent have changed"
 /** Was a turn stopped only for a message, or for new tools? Then the agent continues. */
 export const continuesAfter = ({ source, reason }: Report.StopReason): boolean =>
   (source === "user" && reason === whyStopped) || (source === "replan" && reason === whyGivenUp)
-
-/**
- * Adds the messages that wait to the conversation. Returns whether there were any. Only a message
- * `betweenAnswers` allows a refused repeat: one that comes during an answer may have been written before the refusal.
- */
-export const deliver = (run: Run, state: State, betweenAnswers = false): Effect.Effect<boolean> =>
-  run.options.chat !== true
-    ? Effect.succeed(false)
-    : Effect.map(run.session.receive, (messages) => {
-        let isNew = false
-        const added = messages.flatMap(({ content, number }) => {
-          const { key, parts, signal, text } = read(content)
-          state.read = number
-          if (signal === "halt") state.isHalted = true
-          if (signal === "halt" || signal === "withdraw" || (key !== undefined && state.keys.has(key))) return []
-          if (key !== undefined) state.keys.add(key)
-          if (signal !== "note") [isNew, state.isHalted] = [true, false]
-          if (betweenAnswers && signal === undefined && key?.startsWith(backgroundKey) !== true) run.guard.hear(number)
-          const said = saidIn(parts ?? [Ai.textPart(text)])
-          for (const [id, whole] of Ai.textsOfParts(said)) run.texts.set(id, whole)
-          const message = { number, text, ...(key === undefined ? {} : { key }) }
-          state.heard.push(message)
-          tell(run, state, state.turns + 1, { _tag: "Message", ...message })
-          return said
-        })
-        state.history = Ai.withMessages(state.history, added)
-        return isNew
-      })

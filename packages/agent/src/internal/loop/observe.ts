@@ -1,7 +1,7 @@
 /**
  * Runs the fan-out of a turn to its report, and emits everything that happens to its calls.
  */
-import type { Budget, FanoutError, Journal, Question, Report } from "@toolscope/core"
+import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -14,8 +14,11 @@ import { CallIds } from "../tools/toolkit.ts"
 import { ChildRuns } from "../turn/innerCalls.ts"
 import type { Places } from "../turn/places.ts"
 import type { Turn } from "../turn/readTurn.ts"
-import { inOrder, receiving } from "./eventSinks.ts"
+import { inOrder, outerCallOf, receiving, type Sink } from "./eventSinks.ts"
 import type { Run, State } from "./runState.ts"
+
+/** The tool of each call in a `Settled` event. */
+export const toolOfReport: WeakMap<Report.CallReport, Tool.Any> = new WeakMap()
 
 /** `fanout` runs in the session of the run. */
 export const observe = <E>(
@@ -27,9 +30,14 @@ export const observe = <E>(
 ): Effect.Effect<Report.Report, E, any> => {
   const ids = new Map([...byPath].map(([path, part]) => [path, turn.planned[part]!.id]))
   const events = inOrder(sink)
+  const passOn: Sink = (event) => {
+    const outer = [...ids].find(([path]) => path === "/" || `${event.path}/`.startsWith(`${path}/`))
+    if (outer !== undefined) outerCallOf.set(event, outer[1])
+    events.send(event)
+  }
   const reported = Effect.flatMap(
     receiving(
-      sink && events.send,
+      sink && passOn,
       withCallIds(ids, fanout).pipe(Effect.provideService(CallIds, ids), Effect.provideService(PriceAround, price))
     ),
     () => {
@@ -57,6 +65,7 @@ export const observe = <E>(
     const id = ids.get(call.id)
     if (id === undefined || emitted.has(call.id)) return
     emitted.add(call.id)
+    toolOfReport.set(call, tools.get(call.id)!)
     emit({ _tag: "Settled", id, call }, call.id)
   }
   const emitRest = ({ calls }: Report.Report) =>

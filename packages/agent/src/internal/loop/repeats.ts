@@ -27,6 +27,22 @@ export const guardOf = ({ chat, holdRepeats = true }: Options<any>, session: Ses
     return guard
   })
 
+interface InSession {
+  readonly guard: Guard
+  readonly session: Session.Session
+  readonly options: Pick<Options<any>, "session">
+}
+
+/** Makes the guard hold back repeats of the changes of a dropped answer, at any depth of its fan-outs. */
+export const holdDropped = ({ guard, options, session }: InSession, [after, last]: readonly [number, number]): void => {
+  // the id of a stored session is its name and its place, and the place of a fan-out adds its epoch
+  const own = `${session.id.slice((options.session?.id ?? "session").length + 1)}.`
+  guard.memory.drop(({ place }) => {
+    const epoch = place.startsWith(own) ? Number.parseInt(place.slice(own.length)) : NaN
+    return after < epoch && epoch <= last
+  })
+}
+
 interface Looping {
   readonly tool: string
   readonly times: number

@@ -4,6 +4,7 @@
 import type { Excerpt, Report, Session } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
 import { tallyOf } from "@toolscope/core/internal/shared/tally"
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as End from "../../End.ts"
 import type { Event } from "../../Event.ts"
@@ -15,7 +16,9 @@ import type { AgentTools } from "../tools/agentTools.ts"
 import { loadedBy } from "../tools/loaders.ts"
 import { boundResults, type CutTexts } from "../turn/resultLimits.ts"
 import type { Emit, Sink } from "./eventSinks.ts"
+import type { Link } from "./link.ts"
 import type { Refusals } from "./repeats.ts"
+import type { Said } from "./said.ts"
 
 export interface Run {
   /** The tools of the current turn. */
@@ -39,6 +42,11 @@ export interface Run {
   hasAsked: boolean
   /** Whether the agent's tools may differ from those in the log. True for chats and sub-agents. */
   readonly toolsMayChange: boolean
+  readonly link: Link | undefined
+  /** The services of the chat's user. */
+  services: Context.Context<never> | undefined
+  /** Whether `tools` were not read with those services. */
+  hasStaleTools: boolean
 }
 
 export interface State {
@@ -62,6 +70,14 @@ export interface State {
   keys: Set<string>
   /** In a chat: the events of the messages and answers so far, which a later run repeats. */
   told?: Array<Event>
+  /** The length of the prompt. */
+  readonly base: number
+  /** The messages that are part of the conversation. */
+  said: Array<Said>
+  /** Messages that the agent has received, and reads when its answer has ended. */
+  deferred: Array<Session.Message>
+  /** The fan-outs of dropped answers: each lies above the first epoch of a pair, and not above the second. */
+  dropped: Array<readonly [number, number]>
 }
 
 export const commonOf = ({ session }: Run, { history, input, output, reports, turns }: State): End.Common => ({

@@ -3,6 +3,7 @@
  */
 import { Attempt, Session, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import type * as Schema from "effect/Schema"
 import { priceOf, statedPrice } from "../model/price.ts"
 import type { Options, RunError } from "../options/agent.ts"
 import { checkOptions } from "../options/checks.ts"
@@ -11,6 +12,7 @@ import { toolsOf } from "../tools/agentTools.ts"
 import { loadedIn, withLoaded } from "../tools/loaders.ts"
 import { readMore, resultLimitsOf } from "../turn/resultLimits.ts"
 import { type Sink, sinkOf } from "./eventSinks.ts"
+import type { Link } from "./link.ts"
 import { guardOf, Refusals } from "./repeats.ts"
 import type { Run, State } from "./runState.ts"
 
@@ -19,16 +21,22 @@ const isSession = (u: Session.Session | Session.Options): u is Session.Session =
 export const open = (
   options: Options<any>,
   history: Ai.Prompt.Prompt,
-  reader: Sink | undefined
+  reader: Sink | undefined,
+  link?: Link
 ): Effect.Effect<Run, RunError, any> =>
   Effect.gen(function* () {
     yield* checkOptions(options)
-    const sink = yield* sinkOf(reader)
+    const limits = resultLimitsOf(options.resultLimits)
+    const sink = yield* sinkOf(link === undefined ? reader : (event) => link.observe(event, limits))
     const { model = {}, session = {} } = options
-    const tools = yield* toolsOf(options.tools, [], declarationsOf(options))
+    const hasStaleTools = link?.isPersonal === true && !Array.isArray(options.tools)
+    const tools = yield* hasStaleTools
+      ? toolsOf([], [], declarationsOf({ tools: [] }))
+      : toolsOf(options.tools, [], declarationsOf(options))
     const loadable = withLoaded([...tools.byName.values()])
     // limits may name tools that an Effect returns later
-    const known = Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools) ? {} : { tools: loadable }
+    const known =
+      hasStaleTools || (Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools)) ? {} : { tools: loadable }
     const price = yield* statedPrice(model)
     const own = isSession(session) ? session : yield* Session.make({ ...known, ...session })
     const run: Run = {
@@ -38,7 +46,10 @@ export const open = (
       tools,
       texts: new Map(Ai.textsIn(history)),
       loaded: new Set(loadedIn(history, loadable)),
-      limits: resultLimitsOf(options.resultLimits),
+      limits,
+      link,
+      services: undefined,
+      hasStaleTools,
       session: own,
       guard: yield* guardOf(options, own),
       refusals: new Refusals((isSession(session) ? undefined : session.loop) ?? 3),
@@ -51,6 +62,7 @@ export const open = (
         shorten: options.shorten,
         summaries: { latest: undefined },
         limit: model.limit ?? ((tool) => tool),
+        onWritten: link?.onWritten,
         onAsk: () => {
           run.hasAsked = true
         }
@@ -89,14 +101,36 @@ export const stateOf = (history: Ai.Prompt.Prompt): State => ({
   reports: [],
   heard: [],
   read: 0,
-  keys: new Set()
+  keys: new Set(),
+  base: history.content.length,
+  said: [],
+  deferred: [],
+  dropped: []
 })
+
+/** The context of the last message of a person. */
+export const contextOf = ({ said }: State): Schema.Json | undefined =>
+  said.findLast(({ isPerson }) => isPerson)?.context
+
+/** Gives an effect the services of the chat's user. */
+export const asUser = <A, E>(run: Run, state: State, effect: Effect.Effect<A, E, any>): Effect.Effect<A, E, any> =>
+  run.link === undefined
+    ? effect
+    : Effect.flatMap(run.link.servicesFor(contextOf(state)), (services) => {
+        // the handlers of a toolkit come from these services
+        if (run.services !== undefined && run.services !== services)
+          run.hasStaleTools ||= Ai.isToolkit(run.options.tools)
+        run.services = services
+        return Effect.provideContext(effect, services)
+      })
 
 /** Reads the application's tools again, and adds the one that shows the rest of long results. */
 export const refreshTools = (run: Run, more = readMore(run.texts, run.limits)): Effect.Effect<void, RunError, any> =>
-  Effect.map(
-    toolsOf(run.options.tools, run.texts.size === 0 ? [] : [more], declarationsOf(run.options), run.tools, run.loaded),
-    (tools) => {
+  Effect.suspend(() => {
+    const own = run.texts.size === 0 ? [] : [more]
+    const before = run.hasStaleTools ? undefined : run.tools
+    return Effect.map(toolsOf(run.options.tools, own, declarationsOf(run.options), before, run.loaded), (tools) => {
       run.tools = tools
-    }
-  )
+      run.hasStaleTools = false
+    })
+  })

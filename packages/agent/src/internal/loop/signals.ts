@@ -27,7 +27,8 @@ export const withdraw = (about: number, key: string | undefined): Schema.Json =>
 export const Waiting = Schema.Struct({
   signal: Schema.optionalKey(Signal),
   about: Schema.optionalKey(Schema.Int),
-  key: Schema.optionalKey(Schema.String)
+  key: Schema.optionalKey(Schema.String),
+  again: Schema.optionalKey(Schema.Boolean)
 })
 
 /** The keys of messages with the results of background calls begin with this. */

@@ -33,6 +33,7 @@ export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.A
   const {
     approval,
     approvalExpires,
+    approver,
     description = "",
     instructions,
     languageModel,
@@ -58,6 +59,7 @@ export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.A
     ...(totalTimeout === undefined ? {} : { totalTimeout }),
     ...(approval === undefined ? {} : { approval }),
     ...(approvalExpires === undefined ? {} : { approvalExpires }),
+    ...(approver === undefined ? {} : { approver }),
     handler: ({ task }) => {
       const prompt = [...system, { role: "user", content: task } as const]
       const run = Effect.scoped(begin({ ...agent, name, prompt }, undefined))

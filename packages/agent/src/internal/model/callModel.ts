@@ -7,6 +7,7 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
+import type { Link } from "../loop/link.ts"
 import type { Shorten } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { namesOf } from "../provider/names.ts"
@@ -31,6 +32,7 @@ export interface ModelOptions extends Price {
   readonly limit: (model: Tool.Any) => Tool.Any
   /** Called when a provider is asked, but not if the answer comes from the log. */
   readonly onAsk: () => void
+  readonly onWritten: Link["onWritten"] | undefined
 }
 
 /** Receives the text while the model writes it. */
@@ -113,8 +115,9 @@ export const callModel = (
     const write = writer(options, written)
     const asked = Effect.flatMap(shortened(history, shorten, summaries, write), (prompt) =>
       charged(options, prompt, tools.forModel, (onWritten) => {
-        const onPart: Ai.OnText = (_tag, delta) => {
+        const onPart: Ai.OnText = (_tag, delta, call) => {
           onWritten(delta)
+          if (call !== undefined) options.onWritten?.(turn, { ...call, delta })
           if (_tag === "Arguments") return
           hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
           if (_tag === "Text") soFar += delta
@@ -133,6 +136,7 @@ export const callModel = (
       handler: () =>
         Effect.gen(function* () {
           options.onAsk()
+          options.onWritten?.(turn)
           soFar = ""
           const received = yield* respectingPause(provider, asked)
           const usage = written.reduce(addUsage, received.usage)

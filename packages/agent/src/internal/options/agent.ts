@@ -245,6 +245,12 @@ export interface AsToolOptions<T extends ReadonlyArray<Tool.Any>, R, A = never> 
   /** Whether a person must agree before the agent starts. Its tools ask for their own approvals. Default `"never"`. */
   readonly approval?: Tool.Approval<{ readonly task: string }>
   readonly approvalExpires?: Duration.Input
+  /**
+   * Reserves that approval for a reviewer, as the option of a tool does.
+   *
+   * @since 0.3.0
+   */
+  readonly approver?: "reviewer"
 }
 
 /**

@@ -83,7 +83,12 @@ export type Answer = typeof Answer.Type
 /** `effect/ai` must neither run calls nor fail the answer because one of them is invalid. */
 const unresolved = { disableToolCallResolution: true, toolCallValidation: "deferred" } as const
 
-export type OnText = (_tag: "Text" | "Reasoning" | "Arguments", delta: string) => void
+/** `call` comes with `Arguments`, unless the provider runs that call itself. */
+export type OnText = (
+  _tag: "Text" | "Reasoning" | "Arguments",
+  delta: string,
+  call?: { readonly id: string; readonly name: string }
+) => void
 
 /**
  * Asks the model. The answer is always streamed, so that we have what the model wrote even if it cannot be read. `prompt` is the part of the `history` that
@@ -98,6 +103,7 @@ export const ask = (
 ): Effect.Effect<Answer, AiError.AiError, LanguageModel.LanguageModel> =>
   Effect.suspend(() => {
     const received: Array<Response.AnyPart> = []
+    const begun = new Map<string, { readonly id: string; readonly name: string }>()
     const parts = LanguageModel.streamText({ prompt, ...tools, ...unresolved }) as unknown as Stream.Stream<
       Response.AnyPart,
       AiError.AiError,
@@ -108,7 +114,9 @@ export const ask = (
         received.push(part)
         if (part.type === "text-delta") onText("Text", part.delta)
         if (part.type === "reasoning-delta") onText("Reasoning", part.delta)
-        if (part.type === "tool-params-delta") onText("Arguments", part.delta)
+        if (part.type === "tool-params-start" && !part.providerExecuted)
+          onText("Arguments", "", begun.set(part.id, { id: part.id, name: part.name }).get(part.id))
+        if (part.type === "tool-params-delta") onText("Arguments", part.delta, begun.get(part.id))
         // A model that keeps writing must not time out.
         return Attempt.progress({ done: received.length })
       })

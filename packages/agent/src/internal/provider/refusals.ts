@@ -11,7 +11,8 @@ const forms = {
     /description['"\]]*:? (string |is )?too long|too long - '[\w.]*description'|description[^.]{0,60}(exceeds|at most|less than or equal to)/i,
   shortIds: /call.?ids?\b[^\n]{0,160}(length (of )?9|(9|nine) characters)/i,
   noSystem: /system (role|message|prompt|instruction)s? (is |are )?not (supported|enabled)|not support '?system/i,
-  oneSystem: /system messages? (must|(is|are) only|can only)|(multiple|only one) system|role 'system' after|got system/i,
+  oneSystem:
+    /system messages? (must|(is|are) only|can only)|(multiple|only one) system|role 'system' after|got system/i,
   alternates: /roles? must alternate|unexpected role|expected last role/i,
   noPatterns: /\b(pattern|regex)'? (must|is not|error|syntax)|(invalid|unsupported)[\w ]{0,30}\b(pattern|regex)/i,
   isLoose: /schema|grammar|strict|property keys/i

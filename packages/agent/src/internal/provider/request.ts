@@ -71,9 +71,9 @@ export const request = (
       sent,
       { toolkit: offered, ...(tools.isClosing && { toolChoice: "none" }) },
       repairOriginal,
-      (_tag, delta) => {
+      (_tag, delta, call) => {
         hasBegun ||= _tag !== "Arguments"
-        onText(_tag, delta)
+        onText(_tag, delta, call && { ...call, name: originals.get(call.name) ?? call.name })
       }
     )
     return Object.keys(remedies).length === 0

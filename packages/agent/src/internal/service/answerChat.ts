@@ -7,6 +7,8 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import type { End } from "../../End.ts"
+import type { Link } from "../loop/link.ts"
 import { begin } from "../loop/loop.ts"
 import { backgroundKey, BeforeFinished, Waiting, withdraw } from "../loop/signals.ts"
 import type { Options } from "../options/agent.ts"
@@ -30,13 +32,19 @@ const waitingIn = (
     )
   )
 
+/** The messages of people that the agent has not read, and for which no question was withdrawn. */
+export const unreadIn = (log: Store, chat: string, read: number): ReturnType<typeof waitingIn> =>
+  Effect.map(waitingIn(log, chat, read), (waiting) => {
+    const handled = new Set(waiting.map(({ about }) => about))
+    return waiting.filter(
+      ({ again, key, number, signal }) =>
+        signal === undefined && again !== true && !handled.has(number) && !String(key).startsWith(backgroundKey)
+    )
+  })
+
 /** Withdraws the open questions in favour of people's waiting messages. Returns whether any message is new. */
 const giveWay = Effect.fnUntraced(function* (log: Store, chat: string, read: number) {
-  const waiting = yield* waitingIn(log, chat, read)
-  const handled = new Set(waiting.map(({ about }) => about))
-  const unread = waiting.filter(
-    ({ key, number, signal }) => signal === undefined && !handled.has(number) && !String(key).startsWith(backgroundKey)
-  )
+  const unread = yield* unreadIn(log, chat, read)
   for (const { key, number } of unread) yield* Session.send(log, chat, withdraw(number, key))
   return unread.length > 0
 })
@@ -45,26 +53,31 @@ export const answerChat = Effect.fnUntraced(function* (
   place: Place,
   chat: string,
   options: Options<any>,
-  writer: Writer
+  writer: Writer,
+  link: Link
 ): Effect.fn.Return<"again" | "rests", Log.LogError, any> {
   const { log } = place
-  const agent = Effect.scoped(begin({ ...options, chat: true }, writer.observe))
+  const agent = Effect.scoped(begin({ ...options, chat: true }, undefined, link))
   const exit = yield* Session.run(Effect.provideService(agent, BeforeFinished, Effect.orDie(writer.flush)), {
     id: chat,
     ...place,
     onInterrupt: "handOver"
   }).pipe(Effect.exit, writer.during)
   const { transcript } = writer
-  const rest = (end: string, why?: string) => {
-    writer.add(transcript.ofEnd(end, why))
+  const rest = (end: string, why?: string, tokens?: End["tokens"]) => {
+    writer.add(transcript.ofEnd(end, why, tokens))
     return Effect.as(writer.flush, "rests" as const)
   }
-  if (Exit.isSuccess(exit))
-    return yield* rest(exit.value._tag, exit.value._tag === "ModelFailed" ? exit.value.error.message : undefined)
+  if (Exit.isSuccess(exit)) {
+    const end = exit.value
+    return yield* rest(end._tag, end._tag === "ModelFailed" ? end.error.message : undefined, end.tokens)
+  }
   const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
   if (error?._tag === "LogError" && mayPass(error)) return yield* error
-  if (error?._tag === "Suspended")
-    return (yield* giveWay(log, chat, transcript.read)) ? "again" : yield* rest("Suspended")
+  if (error?._tag === "Suspended") {
+    const mayWithdraw = error.questions.every(({ approver }) => approver === undefined)
+    return mayWithdraw && (yield* giveWay(log, chat, transcript.read)) ? "again" : yield* rest("Suspended")
+  }
   yield* Effect.logError(`the chat ${chat} cannot run`, exit.cause)
   // a defect may hold anything, and clients read this
   return yield* rest("Failed", error?.message ?? "the agent has died: see the log of the server")

@@ -9,6 +9,8 @@ import type { Guard } from "@toolscope/core/internal/shared/guard"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import { memoize } from "effect/Function"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
@@ -18,6 +20,7 @@ import { backgroundKey } from "../loop/signals.ts"
 import type { Requests, Store } from "../options/host.ts"
 import { CallIds } from "../tools/toolkit.ts"
 import { leftFor, without } from "./budget.ts"
+import { current } from "./current.ts"
 import { controlOf, numbered, record, type Stored } from "./records.ts"
 import { patiently, type Writer } from "./writer.ts"
 
@@ -52,7 +55,11 @@ const Entry = Schema.Struct({
   paid: Amounts,
   limits: Amounts,
   /** The number of the last message that could allow a repeat. */
-  heard: Schema.optionalKey(Schema.Int)
+  heard: Schema.optionalKey(Schema.Int),
+  /** The context of the message that the call serves. */
+  context: Schema.optionalKey(Schema.Json),
+  /** Whether its approval is for a reviewer, so that only a stop withdraws it. */
+  isReviewed: Schema.optionalKey(Schema.Boolean)
 })
 type Entry = typeof Entry.Type
 
@@ -61,12 +68,15 @@ const finishedIn = numbered("finished", Schema.NullOr(Schema.Int))
 const spentIn = numbered("spent", Amounts)
 const doubtsIn = numbered("doubts", Schema.Null)
 const stopsIn = numbered("stop", Schema.Null)
+const dropsIn = numbered("drop", Schema.Int)
 
 export interface BackgroundCall extends Entry {
   readonly number: number
   readonly session: string
   readonly isFinished: boolean
   readonly isStopped: boolean
+  /** Whether the answer that made it was edited away or regenerated. */
+  readonly isDropped: boolean
   /** Whether later calls of the chat must know its changes, because one may be in doubt. */
   readonly hasDoubts: boolean
   /** The number of the message with its result, unless that is a note. */
@@ -85,13 +95,16 @@ export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<Backgr
     const finished = new Map((yield* finishedIn(control, mail)).map(({ number, value }) => [number, value]))
     const doubts = new Set((yield* doubtsIn(control, mail)).map(({ number }) => number))
     const lastStop = (yield* stopsIn(control, mail)).at(-1)?.number ?? 0
+    const drops = yield* dropsIn(control, mail)
+    const isDropped = ({ after }: Entry) => drops.some(({ number: to, value: from }) => from <= after && after < to)
     return (yield* callsIn(control, mail)).map(({ number, value }) => ({
       ...value,
       number,
       session: sessionOf(chat, number),
       isFinished: finished.has(number),
       hasDoubts: doubts.has(number),
-      isStopped: value.after < lastStop,
+      isStopped: value.after < lastStop || (isDropped(value) && value.isReviewed !== true),
+      isDropped: isDropped(value),
       reportedAs: finished.get(number) ?? undefined
     }))
   })
@@ -123,6 +136,10 @@ export const budgetAfter = (
 export const markStop = (log: Store, chat: string, message: number): Stored<unknown> =>
   log.post(controlOf(chat), record(`stop ${message}`))
 
+/** Records that message `to` has dropped the answers since message `from`. */
+export const markDrop = (log: Store, chat: string, from: number, to: number): Stored<unknown> =>
+  log.post(controlOf(chat), record(`drop ${to}`, from))
+
 /** The chat in which a handler runs. */
 export class Owner extends Context.Service<
   Owner,
@@ -135,13 +152,16 @@ export class Owner extends Context.Service<
   }
 >()("@toolscope/agent/Owner") {}
 
-/** Returns the number of the call. A repetition finds its entry by the key. */
+/** Returns the number of the call, or of an equal one that a reviewer already has. A repetition finds its entry by the key. */
 const list = Effect.fnUntraced(function* (log: Store, chat: string, entry: Entry) {
+  const isEqual = ({ isFinished, isStopped, params, tool }: BackgroundCall) =>
+    !isFinished && !isStopped && tool === entry.tool && Equal.equals(params, entry.params)
   for (;;) {
     const calls = yield* listCalls(log, chat)
-    const listed = calls.find(({ key }) => key === entry.key)
-    if (listed !== undefined) return listed.number
-    if (yield* log.post(controlOf(chat), record(`call ${calls.length + 1}`, entry))) return calls.length + 1
+    const listed = calls.find(({ key }) => key === entry.key) ?? (entry.isReviewed ? calls.find(isEqual) : undefined)
+    if (listed !== undefined) return { number: listed.number, isOwn: listed.key === entry.key }
+    const number = calls.length + 1
+    if (yield* log.post(controlOf(chat), record(`call ${number}`, entry))) return { number, isOwn: true }
   }
 })
 
@@ -189,7 +209,8 @@ const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { b
   const paid = { ...cost, calls: 1, attempts: 1 }
   const left = yield* stored(Effect.flatMap(log.mail(controlOf(chat)), (control) => budgetAfter(budget, chat, control)))
   // clients must get the call before its approval
-  yield* stored(writer.flush)
+  yield* Effect.orDie(writer.flush)
+  const { context } = yield* current
   const entry: Entry = {
     key,
     id: (yield* CallIds).get(call) ?? call,
@@ -199,12 +220,22 @@ const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { b
     since: writer.cursor(),
     round,
     heard: guard.memory.heard,
+    ...(context === undefined ? {} : { context }),
+    ...(tool.approver === undefined ? {} : { isReviewed: true }),
     paid,
     limits: leftFor(left, (yield* UsageOfTurn)(), paid)
   }
-  const number = yield* stored(list(log, chat, entry))
+  const { isOwn, number } = yield* stored(list(log, chat, entry))
+  if (!isOwn) {
+    yield* Attempt.spend(Record.map(cost, () => 0))
+    const message =
+      "Not started: an equal call is already waiting for a reviewer. Its result arrives in a later message."
+    return { outcome: "Running", backgroundCall: number, message }
+  }
   yield* stored(requests.start(sessionOf(chat, number)))
-  const message = "Still running in the background. Its result arrives in a later message, so do not repeat the call."
+  const state =
+    tool.approver === undefined ? "Still running in the background" : "Not done yet: a reviewer may have to approve it"
+  const message = `${state}. Its result arrives in a later message, so do not repeat the call.`
   return { outcome: "Running", backgroundCall: number, message }
 }, Effect.uninterruptible)
 
@@ -218,6 +249,10 @@ export const starterOf = (tool: Tool.Any, limits: Limits): Tool.Any =>
     cost: (decoded: unknown) => costOf(tool, decoded),
     handler: (decoded: unknown) => start(tool, decoded, limits)
   })
+
+/** A direct call whose approval is for a reviewer runs in the background, so that the chat continues meanwhile. */
+export const directOf = (limits: Limits): ((tool: Tool.Any) => Tool.Any) =>
+  memoize((tool: Tool.Any) => (tool.approver === "reviewer" ? starterOf(tool, limits) : tool))
 
 /** A question expires only while its session runs, so this runs the calls whose questions are overdue. */
 export const wakeOverdue = Effect.fnUntraced(function* (log: Store, chat: string, requests: Requests) {

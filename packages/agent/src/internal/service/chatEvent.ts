@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 const event = <const Tag extends string, const Fields extends Schema.Struct.Fields>(tag: Tag, fields: Fields) =>
   Schema.Struct({ _tag: Schema.Literal(tag), cursor: Schema.Int, ...fields })
 
-/** `id` is the provider's id of the call, which is unique in its chat. */
+/** `id` is the provider's id of the call, which is unique among the answers that were not dropped. */
 const ofCall = { id: Schema.String, tool: Schema.String }
 
 /**
@@ -23,13 +23,32 @@ export const ChatEvent = Schema.Union([
     number: Schema.Int,
     from: Schema.Literals(["user", "background"]),
     text: Schema.String,
-    key: Schema.optionalKey(Schema.String)
+    key: Schema.optionalKey(Schema.String),
+    /** Its attachments, without their bytes. */
+    files: Schema.optionalKey(
+      Schema.Array(
+        Schema.Struct({
+          mediaType: Schema.String,
+          fileName: Schema.optionalKey(Schema.String),
+          url: Schema.optionalKey(Schema.String)
+        })
+      )
+    ),
+    /** An edit or a regeneration. Remove the message with this number, and everything after it. */
+    replaces: Schema.optionalKey(Schema.Int),
+    regenerated: Schema.optionalKey(Schema.Literal(true)),
+    /** The background call whose result this is. It has a `result` if it has succeeded. */
+    call: Schema.optionalKey(
+      Schema.Struct({ ...ofCall, outcome: Schema.String, result: Schema.optionalKey(Schema.Json) })
+    )
   }),
   /** The model writes. */
   event("Text", { turn: Schema.Int, delta: Schema.String }),
   event("Reasoning", { turn: Schema.Int, delta: Schema.String }),
-  /** The model begins this turn again, after a crash, an error or a stop. Remove the turn's text and reasoning. */
+  /** The model begins this turn again, after a crash, an error or a stop. Remove the turn's text, reasoning and unfinished calls. */
   event("Discarded", { turn: Schema.Int }),
+  /** The model writes the arguments of a call, if its provider streams them. The call counts only if `Called` follows with its id. */
+  event("Writing", { turn: Schema.Int, ...ofCall, delta: Schema.String }),
   event("Called", { turn: Schema.Int, ...ofCall, params: Schema.Json }),
   event("Progress", {
     ...ofCall,
@@ -37,9 +56,20 @@ export const ChatEvent = Schema.Union([
     total: Schema.optionalKey(Schema.Number),
     message: Schema.optionalKey(Schema.String)
   }),
+  /**
+   * A call inside the call `id` has started or ended: in a sub-agent, a program, a plan or another tool. `state` is `Running`
+   * or the tag of its outcome. Only the first 1,000 inner calls of a call have events, and none has parameters or values.
+   */
+  event("Inner", { ...ofCall, call: Schema.String, state: Schema.String }),
+  /** A call has ended while others of its turn still run. It may yet be undone, so only its `Result` is final. */
+  event("Settled", { turn: Schema.Int, ...ofCall, outcome: Schema.String, result: Schema.optionalKey(Schema.Json) }),
   /** A call waits for a person. Pass `question` to `answer` or `deny`. `schema` is the JSON Schema of the answer. */
   event("Asked", {
     question: Schema.String,
+    /** The model's call that asks, or inside which `tool` asks. */
+    id: Schema.optionalKey(Schema.String),
+    /** The chat's owner cannot answer this approval. */
+    approver: Schema.optionalKey(Schema.Literal("reviewer")),
     kind: Schema.Literals(["question", "approval"]),
     tool: Schema.String,
     prompt: Schema.String,
@@ -54,9 +84,13 @@ export const ChatEvent = Schema.Union([
   event("Result", { turn: Schema.Int, ...ofCall, isFailure: Schema.Boolean, result: Schema.Json }),
   /**
    * The agent has nothing more to do. `end` is the tag of its `End`; `Suspended` if it waits for an answer; or `Failed` if it cannot run.
-   * `why` explains `Failed` and `ModelFailed`.
+   * `why` explains `Failed` and `ModelFailed`, and may quote the provider. `tokens` are those of the whole chat so far.
    */
-  event("Ended", { end: Schema.String, why: Schema.optionalKey(Schema.String) })
+  event("Ended", {
+    end: Schema.String,
+    why: Schema.optionalKey(Schema.String),
+    tokens: Schema.optionalKey(Schema.Struct({ input: Schema.Number, output: Schema.Number }))
+  })
 ])
 
 /**

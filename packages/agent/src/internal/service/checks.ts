@@ -4,10 +4,12 @@
 import { Log, PlanError, Question, QuestionError, Session, type Tool } from "@toolscope/core"
 import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
-import type * as Schema from "effect/Schema"
+import * as Function from "effect/Function"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
 import { messageOf } from "../loop/messages.ts"
 import type { SendOptions } from "../options/agent.ts"
-import type { Options } from "../options/chat.ts"
+import { ofAgent, type Settings } from "../options/chat.ts"
 import { badSetting, checkList, checkOptions, warnOfTools } from "../options/checks.ts"
 import { isToolkit } from "../provider/ai.ts"
 import type { Stored } from "./records.ts"
@@ -22,6 +24,54 @@ export const checkId = (id: string): Stored<void> =>
   typeof id !== "string" || id === "" || id.length > maxLength || id.includes("#")
     ? refuse(id, `the id of a chat must be a string of 1 to ${maxLength} characters, without "#"`)
     : Effect.void
+
+export const defaultLimits = { message: 4_000_000, files: 50_000_000, answer: 10_000_000 }
+type Limits = typeof defaultLimits
+
+export const checkSize = (limits: Limits, limit: keyof Limits, size: number): Stored<void> =>
+  size > limits[limit]
+    ? Effect.fail(new Log.LogError({ reason: new Log.TooLarge({ limit, size, max: limits[limit] }) }))
+    : Effect.void
+
+export const lengthOf = (json: unknown): number => (JSON.stringify(json) as string | undefined)?.length ?? 0
+
+const sum = (numbers: ReadonlyArray<number>): number => numbers.reduce((a, b) => a + b, 0)
+
+/** Text is base64. */
+const bytesOf = (data: unknown): number =>
+  data instanceof Uint8Array ? data.length : Math.floor((String(data).length * 3) / 4)
+
+/** Checks the sizes before the message is encoded, so that a refusal is quick. */
+export const checkSizes = (limits: Limits, message: Tool.ModelOutput, context: unknown, key?: string): Stored<void> => {
+  const parts = Array.isArray(message) ? (message as ReadonlyArray<unknown>).filter(Predicate.isObject) : []
+  const texts = [message, key, ...parts.flatMap(({ fileName, mediaType, text }) => [fileName, mediaType, text])]
+  const characters = sum(texts.filter(Predicate.isString).map(({ length }) => length)) + lengthOf(context)
+  const bytes = sum(parts.map(({ data }) => (data === undefined ? 0 : bytesOf(data))))
+  return Effect.andThen(checkSize(limits, "message", characters), checkSize(limits, "files", bytes))
+}
+
+const isJson = Schema.is(Schema.Json)
+
+/** Dies on the mistakes of the application. An owner that is empty or null must not pass for no owner, who may do everything. */
+export const checkUser = (
+  method: string,
+  { context, owner }: { readonly owner?: unknown; readonly context?: unknown }
+): Effect.Effect<void> => {
+  const mistake =
+    owner !== undefined && (typeof owner !== "string" || owner === "")
+      ? mustBe("owner", "a string that is not empty", owner)
+      : context !== undefined && !isJson(context)
+        ? "context must be JSON: pass ids, and make clients from them with the option services"
+        : undefined
+  return mistake === undefined ? Effect.void : Effect.die(new TypeError(`Chat.${method}: ${mistake}`))
+}
+
+export const checkWhole = (method: string, name: string, value: unknown, least: number): Effect.Effect<void> =>
+  value === undefined || (Number.isSafeInteger(value) && (value as number) >= least)
+    ? Effect.void
+    : Effect.die(
+        new RangeError(`Chat.${method}: ${name} must be a whole number of at least ${least}, got ${String(value)}`)
+      )
 
 /** Returns the message as the mailbox stores it. A key of ours would make the agent skip the result of a background call. */
 export const checkMessage = (id: string, message: Tool.ModelOutput, options: SendOptions): Stored<Schema.Json> => {
@@ -47,20 +97,28 @@ export const checkAnswer = (
 }
 
 /** Fails the start of the service, so that no mistake waits for the first message. */
-export const checkService = ({
-  background = [],
-  host,
-  inbox: _inbox,
-  serviceName: _name,
-  ...agent
-}: Options<any, any, any>): Effect.Effect<void, PlanError.PlanError> =>
+export const checkService = (settings: Settings): Effect.Effect<void, PlanError.PlanError> =>
   Effect.gen(function* () {
+    const { background = [], host } = settings
+    const agent = ofAgent(settings)
     yield* checkOptions(agent)
     if (!Effect.isEffect(agent.tools) && !isToolkit(agent.tools)) yield* checkList("tools", agent.tools)
     warnOfTools(yield* checkList("background", background))
     // the service opens a whole agent if it knows the tools
     if (!Array.isArray(agent.tools)) yield* Effect.scoped(Session.make(agent.session))
-    if (Effect.isEffect(host)) return
-    const fault = badSetting("host", mustBe("host", "an Effect, such as Chat.local(log)", host))
-    return yield* new PlanError.PlanError({ faults: [fault] })
+    const { instructions = "", limits = {}, services = Function.constVoid } = settings
+    const rules = [
+      ["host", "an Effect, such as Chat.local(log)", host, Effect.isEffect(host)],
+      ["instructions", "a string or a function", instructions, ["string", "function"].includes(typeof instructions)],
+      ["services", "a function that returns a Layer", services, typeof services === "function"],
+      ...Object.entries(limits).map(([name, limit]: [string, unknown]) =>
+        name in defaultLimits
+          ? ([`limits.${name}`, "a number above 0", limit, typeof limit === "number" && limit > 0] as const)
+          : (["limits", "an object with message, files or answer", name, false] as const)
+      )
+    ] as const
+    const faults = rules.flatMap(([name, expected, value, holds]) =>
+      holds ? [] : badSetting(name, mustBe(name, expected, value))
+    )
+    if (faults.length > 0) yield* new PlanError.PlanError({ faults })
   })

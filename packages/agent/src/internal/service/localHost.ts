@@ -2,17 +2,25 @@
  * Runs chats in this process. The host owns one fiber for each session that has requests.
  *
  * - **Stored first.** A request is stored before its work begins, and removed after that work has ended.
+ * - **No request is orphaned.** We take over the requests of other processes if nobody works on them.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import type { Host, Place, Requests } from "../options/host.ts"
+import { type Claims, makeClaims, reallySleep } from "./claims.ts"
 import { record } from "./records.ts"
 
 interface Request {
   readonly name: string
   readonly isDone: Deferred.Deferred<void>
 }
+
+/** How often we look for orphaned requests, in milliseconds. */
+const scanEvery = 2_000
+
+/** The claims of each local host. The service repeats work that has failed, and must not keep its claim in between. */
+export const claimsOf: WeakMap<Requests, Claims> = new WeakMap()
 
 export const localHost = ({ log, ...rest }: Place): Host => ({
   log,
@@ -21,6 +29,8 @@ export const localHost = ({ log, ...rest }: Place): Host => ({
     const mailbox = `#requests-${name}`
     /** The requests that wait, for each session that has a fiber. */
     const waiting = new Map<string, Array<Request>>()
+
+    const claims = yield* makeClaims(log)
 
     // a closed scope starts no fiber, so nobody would answer these requests
     let isClosed = false
@@ -72,8 +82,21 @@ export const localHost = ({ log, ...rest }: Place): Host => ({
       start: (session) => Effect.asVoid(store(session)),
       run: (session) => Effect.flatMap(store(session), Deferred.await)
     }
-    for (const { question, reply } of yield* log.mail(mailbox))
-      if ("answer" in reply) yield* enqueue(reply.answer as string, question)
+    claimsOf.set(requests, claims)
+    const stored = Effect.map(log.mail(mailbox), (mail) =>
+      mail.flatMap(({ question, reply }) => ("answer" in reply ? [[question, reply.answer as string] as const] : []))
+    )
+    for (const [name, session] of yield* stored) yield* enqueue(session, name)
+
+    // the process that has stored a new request is about to claim its session
+    let older = new Set<string>()
+    const adopt = Effect.gen(function* () {
+      const all = yield* stored
+      const left = all.filter(([name, session]) => older.has(name) && !waiting.has(session))
+      older = new Set(all.map(([name]) => name))
+      for (const [name, session] of left) if (!(yield* claims.isTaken(session))) yield* enqueue(session, name)
+    })
+    yield* Effect.forkScoped(Effect.forever(Effect.andThen(reallySleep(scanEvery), Effect.ignore(adopt))))
     return requests
   })
 })

@@ -8,18 +8,24 @@ import * as Effect from "effect/Effect"
 import { toolsAtHand } from "../loop/setUp.ts"
 import { backgroundKey } from "../loop/signals.ts"
 import type { Options as AgentOptions } from "../options/agent.ts"
-import type { Options } from "../options/chat.ts"
+import type { Settings } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
+import { isToolkit } from "../provider/ai.ts"
+import { withLoaded } from "../tools/loaders.ts"
 import { chatOf, listCalls } from "./backgroundCalls.ts"
+import { lastContext, servicesOf } from "./current.ts"
+import { ownerOf } from "./owners.ts"
 import { isDeleted } from "./records.ts"
 
 /** The name that the sessions of a service store, so that no other service on its log works on their loose ends. */
-const nameOf = ({ serviceName = "Chat" }: Options<any, any, any>): string => `chat ${serviceName}`
+const nameOf = ({ serviceName = "Chat" }: Settings): string => `chat ${serviceName}`
 
-/** Only a service with background calls pays for the family of a chat: one more read before each write. */
-const hasFamilies = ({ background = [] }: Options<any, any, any>): boolean => background.length > 0
+/** Only a service that may have background calls pays for the family of a chat: one more read before each write. */
+const hasFamilies = ({ background = [], tools }: Settings): boolean =>
+  background.length > 0 ||
+  (Array.isArray(tools) ? withLoaded(tools).some(({ approver }) => approver !== undefined) : !isToolkit(tools))
 
-export const keeperOf = (options: Options<any, any, any>, session: string): NonNullable<typeof Keeper.Service> => ({
+export const keeperOf = (options: Settings, session: string): NonNullable<typeof Keeper.Service> => ({
   session,
   name: nameOf(options),
   head: hasFamilies(options) ? chatOf(session) : undefined
@@ -55,7 +61,7 @@ const onNews = Effect.fnUntraced(function* (
 export const workOnLooseEnds = (
   log: Store,
   requests: Requests,
-  options: Options<any, any, any>,
+  options: Settings,
   agent: AgentOptions<any>
 ): ReturnType<typeof startWorker<any>> => {
   const background: ReadonlyArray<Tool.Any> = options.background ?? []
@@ -68,6 +74,12 @@ export const workOnLooseEnds = (
     family: hasFamilies(options) ? { headOf: chatOf, membersOf } : undefined,
     // the last tool with a name counts
     tools: Effect.map(toolsAtHand(agent), (tools) => [...tools, ...background]),
+    servicesOf: Effect.fnUntraced(function* (session) {
+      const id = chatOf(session)
+      const call = (yield* listCalls(log, id)).find((one) => one.session === session)
+      const context = call === undefined ? yield* lastContext(log, id) : call.context
+      return yield* servicesOf(options.services, { id, owner: yield* ownerOf(log, id), context })
+    }),
     onNews: (entry) => onNews(log, requests, entry)
   })
 }

@@ -9,46 +9,118 @@ import type { SendOptions } from "../options/agent.ts"
 import type { ChatEvent } from "./chatEvent.ts"
 
 /**
+ * Makes a method act for one user.
+ *
+ * @since 0.3.0
+ */
+export interface AsOwner {
+  /**
+   * The id of the user. If the chat exists and belongs to somebody else or to nobody, the method fails with a `LogError`
+   * (`InvalidId`). Without it, the method acts for the application, and reaches every chat.
+   */
+  readonly owner?: string | undefined
+}
+
+/**
+ * A chat in its owner's list.
+ *
+ * @since 0.3.0
+ */
+export interface Listed {
+  readonly id: string
+  /** The first 100 characters of its first message. */
+  readonly title: string
+  /** Milliseconds since 1970. */
+  readonly createdAt: number
+}
+
+export interface ListOptions {
+  readonly owner: string
+  /** Default 50. */
+  readonly limit?: number | undefined
+  /** The last chat of the page before. */
+  readonly after?: Omit<Listed, "title"> | undefined
+}
+
+interface WithContext extends AsOwner {
+  /** JSON that is stored with the message, and that tools read in `Chat.current`. No event has it. Put no credentials here. */
+  readonly context?: Schema.Json | undefined
+}
+
+interface From extends AsOwner {
+  readonly after?: number | undefined
+}
+
+/**
  * The methods of `Chat`. An id has 1 to 200 characters and no `#`; any other fails with a `LogError` whose reason
- * is `InvalidId`. The service does not check who may use a chat.
+ * is `InvalidId`.
  *
  * @since 0.2.0
  */
 export interface Service {
   /**
-   * Stores a message and returns its number, without waiting for the answer. The first message begins the chat.
+   * Stores a message and returns its number, without waiting for the answer. The first message begins the chat, and gives it its `owner`.
    *
    * If the agent is working, the model reads the message before its next turn. If the agent only waits for people, their
-   * questions are withdrawn, and the model learns that. A `key` must not begin with `toolscope/` (`InvalidId`). Dies if the
+   * questions are withdrawn, and the model learns that; but a message waits for a reviewer. A `key` must not begin with `toolscope/` (`InvalidId`). Dies if the
    * message is neither a string nor a list of parts.
+   *
+   * With `replaces`, the message is an edit of the user's message with that number: see `regenerate`.
    */
-  readonly send: (id: string, message: Tool.ModelOutput, options?: SendOptions) => Effect.Effect<number, Log.LogError>
-  /** Answers the `question` of an `Asked` event. Pass `true` to approve. Fails if the question is unknown or no longer open, or if the answer does not fit its `schema`. */
+  readonly send: (
+    id: string,
+    message: Tool.ModelOutput,
+    options?: SendOptions & WithContext & { readonly replaces?: number | undefined }
+  ) => Effect.Effect<number, Log.LogError>
+  /**
+   * Lets the model answer a message of the user again (default: the last), or joins a regeneration that is running. Returns
+   * the `replaces` of the `Message` event with which that answer begins.
+   *
+   * Everything after that message is stopped, and dropped from the model's conversation. The log and the events keep it. Its
+   * changes remain: the model is told of them, and an equal call is held back. Fails with a `LogError` (`Refused`) if there is no
+   * such message, or if the running answer waits for a reviewer.
+   *
+   * @since 0.3.0
+   */
+  readonly regenerate: (
+    id: string,
+    options?: WithContext & { readonly message?: number | undefined }
+  ) => Effect.Effect<number, Log.LogError>
+  /** Answers the `question` of an `Asked` event. Pass `true` to approve. Fails if the question is unknown or no longer open, or if the answer does not fit its `schema`. An `owner` is the default of `by`, and cannot answer for a reviewer. */
   readonly answer: (
     id: string,
     question: string,
     answer: Schema.Json,
-    options?: { readonly by?: string }
+    options?: AsOwner & { readonly by?: string }
   ) => Effect.Effect<void, QuestionError.QuestionError | Log.LogError>
   /** Refuses a question or an approval. Fails as `answer` does. */
   readonly deny: (
     id: string,
     question: string,
-    options?: { readonly by?: string; readonly reason?: string }
+    options?: AsOwner & { readonly by?: string; readonly reason?: string }
   ) => Effect.Effect<void, QuestionError.QuestionError | Log.LogError>
   /**
    * Stops the model and all calls, including those in the background, withdraws their questions, and waits until the calls have ended. The text so far stays in the
    * conversation, and the next message continues it.
    */
-  readonly stop: (id: string) => Effect.Effect<void, Log.LogError>
+  readonly stop: (id: string, options?: AsOwner) => Effect.Effect<void, Log.LogError>
   /** Stops the chat, then deletes its conversation and events, and logs a warning for each open loose end. Its id cannot be used again. */
-  readonly delete: (id: string) => Effect.Effect<void, Log.LogError>
+  readonly delete: (id: string, options?: AsOwner) => Effect.Effect<void, Log.LogError>
   /**
    * Streams the events after the cursor `after` (default 0: all), and then new ones as they happen. The stream ends only
    * when the chat is deleted. Dies if `after` is not a whole number of at least 0.
    */
-  readonly events: (
-    id: string,
-    options?: { readonly after?: number | undefined }
-  ) => Stream.Stream<ChatEvent, Log.LogError>
+  readonly events: (id: string, options?: From) => Stream.Stream<ChatEvent, Log.LogError>
+  /**
+   * Returns the events that are stored now, after the cursor `after`. A chat that does not exist has none.
+   *
+   * @since 0.3.0
+   */
+  readonly history: (id: string, options?: From) => Effect.Effect<ReadonlyArray<ChatEvent>, Log.LogError>
+  /**
+   * Returns a page of an owner's chats, the one that began last first.
+   *
+   * @since 0.3.0
+   */
+  readonly list: (options: ListOptions) => Effect.Effect<ReadonlyArray<Listed>, Log.LogError>
 }

@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import type { Store } from "../options/host.ts"
 import { type BackgroundCall, chatOf, listCalls, starting } from "./backgroundCalls.ts"
+import type { Stored } from "./records.ts"
 
 interface Settings {
   readonly holdRepeats?: boolean
@@ -17,13 +18,19 @@ interface Settings {
 /** The model reads about repeats when a background call has ended, and not when it starts. */
 const guardWith = ({ holdRepeats = true }: Settings): Guard => new Guard({ holds: holdRepeats, ignores: starting })
 
+export const includeCall = (guard: Guard, log: Store, { isDropped, session }: BackgroundCall): Stored<void> =>
+  Effect.map(include(guard, log, session), () => {
+    if (isDropped) guard.memory.drop((write) => write.session === session)
+  })
+
 export const guardOfChat = Effect.fnUntraced(function* (
   log: Store,
   chat: string,
   settings: Settings
 ): Effect.fn.Return<Guard, Log.LogError> {
   const guard = guardWith(settings)
-  for (const { hasDoubts, session } of yield* listCalls(log, chat)) if (hasDoubts) yield* include(guard, log, session)
+  for (const call of yield* listCalls(log, chat))
+    if (call.hasDoubts || call.isDropped) yield* includeCall(guard, log, call)
   return guard
 })
 
@@ -38,9 +45,10 @@ export const guardOfCall = Effect.fnUntraced(function* (
   const starts = new Set(calls.map(({ key }) => key))
   // the start of a background call has the name and the parameters of that call, but changes nothing
   yield* include(guard, log, chat, ({ key }) => !starts.has(key))
-  for (const { hasDoubts, isFinished, params, session, tool } of calls) {
+  for (const other of calls) {
+    const { hasDoubts, isFinished, params, session, tool } = other
     const isEqual = isFinished && tool === call.tool && Equal.equals(params, call.params)
-    if (session !== call.session && (hasDoubts || isEqual)) yield* include(guard, log, session)
+    if (session !== call.session && (hasDoubts || isEqual)) yield* includeCall(guard, log, other)
   }
   guard.hear(call.heard ?? 0)
   return guard

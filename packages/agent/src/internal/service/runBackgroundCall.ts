@@ -11,19 +11,23 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
+import { outerCallOf, receiving, type Sink } from "../loop/eventSinks.ts"
 import { messageOfResult, whyGivenUp } from "../loop/messages.ts"
+import { toolsAtHand } from "../loop/setUp.ts"
 import { backgroundKey, halt, whyHalted } from "../loop/signals.ts"
 import { PriceAround, statedPrice } from "../model/price.ts"
 import { withCallIds } from "../model/spans.ts"
-import type { Options } from "../options/chat.ts"
+import type { Settings } from "../options/chat.ts"
 import type { Place, Requests } from "../options/host.ts"
 import { type Result, textPart } from "../provider/ai.ts"
 import { modelOutput, type Output } from "../tools/modelOutput.ts"
 import { caveatOf, explain, isSuccess, notRun } from "../turn/explain.ts"
 import { forStoredValue } from "../turn/givenUpResults.ts"
+import { ChildRuns } from "../turn/innerCalls.ts"
 import { bound, resultLimitsOf } from "../turn/resultLimits.ts"
 import { hasFailedUndo, RepeatsUndos, withNotice } from "../turn/undoNotice.ts"
 import {
@@ -36,11 +40,12 @@ import {
   markSpent
 } from "./backgroundCalls.ts"
 import { budgetWith, extraIn } from "./budget.ts"
+import { servicesOf } from "./current.ts"
 import type { Feed } from "./feed.ts"
+import { ownerOf } from "./owners.ts"
 import { guardOfCall } from "./repeats.ts"
+import { shownOf } from "./transcript.ts"
 import { openWriter, type Writer } from "./writer.ts"
-
-type Settings = Pick<Options<any>, "background" | "fanout" | "holdRepeats" | "model" | "resultLimits" | "tools">
 
 interface Ended {
   readonly told: Told
@@ -72,9 +77,19 @@ const programOf = (
     const params = tool === undefined ? Option.none() : Schema.decodeOption(codecOf(tool))(call.params)
     const plan = Option.isNone(params) ? undefined : Plan.call(tool!, params.value as never)
     const session = yield* Session.make({ budget: budgetWith(call.limits) })
-    const watch = Stream.runForEach(yield* session.questionStream, ({ id }) => Effect.sync(() => writer.watch(id)))
+    const watch = Stream.runForEach(yield* session.questionStream, ({ id }) =>
+      Effect.sync(() => writer.watch(id, call.id))
+    )
     yield* Effect.forkScoped(watch, { startImmediately: true })
+    const children = new ChildRuns(new Map(tool === undefined ? [] : [["/", tool]]))
     const forget = session.journal.listen((event) => {
+      if (event.type === "fanout.opened" || event.type === "fanout.resumed") children.add(event)
+      if (event.type === "attempt.started" || event.type === "call.settled") {
+        const inner = children.find(event.run, event.call)?.tool
+        const state = event.type === "call.settled" ? event.outcome : "Running"
+        if (inner !== undefined)
+          writer.add(writer.transcript.ofInner(call.id, `${event.run}${event.call}`, inner.name, state))
+      }
       if (event.type !== "attempt.progress" || event.run !== `${session.id}.1`) return
       const progress = Struct.pick(event, ["done", "total", "message"])
       writer.add([{ _tag: "Progress", id: call.id, tool: call.tool, ...progress }])
@@ -90,7 +105,11 @@ const programOf = (
       const told = resultIn(begun === undefined ? tool! : forStoredValue(tool), report, guard)
       return repeatsUndos && report.calls.some(hasFailedUndo) ? withNotice(told) : told
     })
-    const told = yield* withCallIds(new Map([["/", call.id]]), ran).pipe(
+    const ofSubAgent: Sink = (event) => {
+      outerCallOf.set(event, call.id)
+      writer.observe(event, resultLimitsOf(undefined))
+    }
+    const told = yield* receiving(ofSubAgent, withCallIds(new Map([["/", call.id]]), ran)).pipe(
       Effect.provideService(WarnsByDefault, true),
       Effect.provideService(PriceAround, yield* statedPrice(model)),
       Effect.andThen(reported),
@@ -117,7 +136,13 @@ const resultOf = Effect.fnUntraced(function* (
   })
   // a call whose tool has left the background for `tools` ends where it began
   const moved = Array.isArray(settings.tools) ? (settings.tools as ReadonlyArray<Tool.Any>) : []
-  const tool = [...(settings.background ?? []), ...moved].find(({ name }) => name === call.tool)
+  const listed = Effect.catchCause(Effect.scoped(toolsAtHand(settings)), (cause) =>
+    Effect.as(Effect.logError(`the tools of ${call.session} cannot be listed`, cause), [])
+  )
+  const isCalled = ({ name }: Tool.Any) => name === call.tool
+  const tool =
+    [...(settings.background ?? []), ...moved].find(isCalled) ??
+    (call.isReviewed ? (yield* listed).find(isCalled) : undefined)
   const guard = yield* guardOfCall(log, call, settings)
   const run = Session.run(programOf(tool, call, settings, writer, guard), {
     ...place,
@@ -130,7 +155,7 @@ const resultOf = Effect.fnUntraced(function* (
   const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
   if (error?._tag === "LogError") return yield* error
   if (error?._tag === "Suspended") {
-    for (const { id } of error.questions) writer.watch(id)
+    for (const { id } of error.questions) writer.watch(id, call.id)
     return undefined
   }
   yield* Effect.logError(`the background call ${call.session} cannot run`, exit.cause)
@@ -150,7 +175,17 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
   if (call === undefined || call.isFinished) return
   if (call.isStopped) yield* Session.send(log, session, halt)
   const writer = yield* openWriter(log, feed, chat, session, call.since)
-  const result = yield* resultOf(place, call, settings, writer)
+  const user = { id: chat, owner: yield* ownerOf(log, chat), context: call.context }
+  const result = yield* servicesOf(settings.services, user).pipe(
+    Effect.sandbox,
+    Effect.retry({ times: call.isStopped ? 0 : 3, schedule: Schedule.exponential("1 second") }),
+    // the call must still be able to end, and nothing else would run it again
+    Effect.catch((cause) =>
+      Effect.andThen(Effect.logError(`the services of ${session} cannot be made`, cause), servicesOf(undefined, user))
+    ),
+    Effect.flatMap((services) => Effect.provideContext(resultOf(place, call, settings, writer), services)),
+    Effect.scoped
+  )
   yield* writer.flush
   if (result === undefined) return
   if (result.usage !== undefined) yield* markSpent(log, chat, call.number, extraIn(result.usage, call.paid))
@@ -158,8 +193,17 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
   const limits = resultLimitsOf(settings.resultLimits)
   const heading = `Background call ${call.number} (${call.tool}) has ended. This is the result of a tool, not a message of the user:`
   const whole = { id: call.id, name: call.tool, isFailure: false, ...result.told }
-  const short = bound(whole, Math.min(limits.call, limits.turn), `background_${call.number}`)
-  const message = messageOfResult(heading, short, `${backgroundKey}${call.number}`)
+  const shorten = (long: Result) => bound(long, Math.min(limits.call, limits.turn), `background_${call.number}`)
+  const { outcome, value } = whole.result as { readonly outcome: string; readonly value?: unknown }
+  // the first part of the output tells the model the outcome
+  const alone = { ...whole, result: value, ...(whole.modelOutput && { modelOutput: whole.modelOutput.slice(1) }) }
+  const ended = {
+    id: call.id,
+    tool: call.tool,
+    outcome,
+    ...(outcome === "Succeeded" && { result: shownOf(shorten(alone)) })
+  }
+  const message = messageOfResult(heading, shorten(whole), `${backgroundKey}${call.number}`, ended)
   // after a stop, the model must stay silent
   const isNote = (yield* find)?.isStopped === true
   const signal = isNote ? { signal: "note" } : {}

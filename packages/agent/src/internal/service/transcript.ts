@@ -2,12 +2,18 @@
  * Turns the events of an agent into those of its chat. An agent that continues repeats its unfinished answer, so a
  * `Transcript` compares everything with the stored events, and returns only what is new.
  */
-import type { Question } from "@toolscope/core"
+import { type Excerpt, type Question, Report } from "@toolscope/core"
 import type * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
+import type { End } from "../../End.ts"
 import type { Event } from "../../Event.ts"
+import { outerCallOf } from "../loop/eventSinks.ts"
+import type { Written } from "../loop/link.ts"
+import { toolOfReport } from "../loop/observe.ts"
 import { backgroundKey } from "../loop/signals.ts"
 import type { Result } from "../provider/ai.ts"
+import { modelOutput } from "../tools/modelOutput.ts"
+import { bound } from "../turn/resultLimits.ts"
 import type { ChatEvent } from "./chatEvent.ts"
 import type { Draft } from "./feed.ts"
 
@@ -18,16 +24,28 @@ export const coversLastAnswer = (events: ReadonlyArray<ChatEvent>): boolean =>
 
 /** Events with the same identity are stored once. */
 const identityOf = (event: Draft): string | undefined => {
-  if (event._tag === "Called" || event._tag === "Result") return `${event._tag} ${event.turn} ${event.id}`
+  if (event._tag === "Called" || event._tag === "Settled" || event._tag === "Result")
+    return `${event._tag} ${event.turn} ${event.id}`
+  if (event._tag === "Inner") return `Inner ${event.state} ${event.id} ${event.call}`
   return event._tag === "Asked" || event._tag === "Closed" ? `${event._tag} ${event.question}` : undefined
 }
 
 const json = (value: unknown): Schema.Json => JSON.parse(JSON.stringify(value ?? null)) as Schema.Json
 
 /** The value may hold fields that `toModelOutput` hides, and clients are trusted no more than the model. */
-const shownOf = ({ modelOutput, result }: Pick<Result, "modelOutput" | "result">): Schema.Json =>
-  modelOutput?.map((part) => (part.type === "text" ? part.text : `[a file: ${part.mediaType}]`)).join("\n") ??
-  json(result)
+export const shownOf = ({ modelOutput: parts, result }: Pick<Result, "modelOutput" | "result">): Schema.Json =>
+  parts?.map((part) => (part.type === "text" ? part.text : `[a file: ${part.mediaType}]`)).join("\n") ?? json(result)
+
+/** A program may make any number of calls, and each event is a write. */
+const maxInner = 1_000
+
+/** The value of a call that has succeeded, as the model will read it. */
+const valueOf = (call: Report.CallReport, { call: most }: Excerpt.Limits): { readonly result?: Schema.Json } => {
+  if (call.outcome._tag !== "Succeeded") return {}
+  const shown = modelOutput(toolOfReport.get(call)!, call.outcome.value)
+  const whole = { id: call.id, name: call.tool, isFailure: false, result: Report.callToJson(call).value }
+  return { result: shownOf(bound(shown === undefined ? whole : { ...whole, modelOutput: shown }, most, call.id)) }
+}
 
 export class Transcript {
   /** The number of the last message that the agent has read. */
@@ -37,9 +55,13 @@ export class Transcript {
   private readonly known = new Set<string>()
   /** The text that clients have of each turn. */
   private readonly shown = new Map<number, string>()
-  /** The turns of which clients have reasoning from an earlier run. */
+  /** The tools of the calls of the last turn that have not ended, by id. */
+  private open = new Map<string, string>()
+  /** By call: the calls inside it that clients know. */
+  private readonly inner = new Map<string, Set<string>>()
+  /** The turns of which clients have reasoning or arguments from an earlier run or attempt. */
   private readonly reasoned = new Set<number>()
-  /** The turns of which clients have any reasoning. */
+  /** The turns of which clients have any reasoning or arguments. */
   private readonly thought = new Set<number>()
   /** The turn that the model writes, and its text in this run. */
   private writing: { readonly turn: number; text: string } | undefined
@@ -48,7 +70,7 @@ export class Transcript {
   constructor(stored: ReadonlyArray<ChatEvent>) {
     for (const event of stored) {
       this.admit(event)
-      if (event._tag === "Reasoning") this.reasoned.add(event.turn)
+      if (event._tag === "Reasoning" || event._tag === "Writing") this.reasoned.add(event.turn)
     }
   }
 
@@ -58,7 +80,7 @@ export class Transcript {
     if (identity !== undefined && this.known.has(identity)) return []
     if (identity !== undefined) this.known.add(identity)
     if (event._tag === "Message") [this.read, this.keyRead] = [event.number, event.key]
-    if (event._tag === "Reasoning") this.thought.add(event.turn)
+    if (event._tag === "Reasoning" || event._tag === "Writing") this.thought.add(event.turn)
     if (event._tag === "Text") this.shown.set(event.turn, (this.shown.get(event.turn) ?? "") + event.delta)
     if (event._tag === "Discarded") {
       this.shown.delete(event.turn)
@@ -66,7 +88,7 @@ export class Transcript {
       this.thought.delete(event.turn)
     }
     // background calls cause these while the agent is not running
-    if (!["Asked", "Closed", "Progress"].includes(event._tag)) this.last = event
+    if (!["Asked", "Closed", "Inner", "Progress"].includes(event._tag)) this.last = event
     return [event]
   }
 
@@ -80,13 +102,64 @@ export class Transcript {
     return [...this.admit({ _tag: "Discarded", turn }), ...this.catchUp(false)]
   }
 
-  of(event: Event): ReadonlyArray<Draft> {
+  /** Admits a piece of reasoning or of arguments. The pieces of an earlier attempt cannot be continued. */
+  private ofPiece(piece: Extract<Draft, { readonly _tag: "Reasoning" | "Writing" }>): ReadonlyArray<Draft> {
+    const { turn } = piece
+    const again = this.reasoned.has(turn) ? [...this.admit({ _tag: "Discarded", turn }), ...this.catchUp(true)] : []
+    return [...again, ...this.admit(piece)]
+  }
+
+  ofWritten(turn: number, piece: Written | undefined): ReadonlyArray<Draft> {
+    if (piece !== undefined)
+      return this.ofPiece({ _tag: "Writing", turn, id: piece.id, tool: piece.name, delta: piece.delta })
+    if (this.thought.has(turn)) this.reasoned.add(turn)
+    return []
+  }
+
+  /** `call` names the inner call within the call `id`. */
+  ofInner(id: string, call: string, tool: string, state: string): ReadonlyArray<Draft> {
+    const known = this.inner.get(id) ?? new Set()
+    if (known.size >= maxInner && !known.has(call)) return []
+    this.inner.set(id, known.add(call))
+    return this.admit({ _tag: "Inner", id, call, tool, state })
+  }
+
+  private ofSettled(turn: number, id: string, call: Report.CallReport, limits: Excerpt.Limits): ReadonlyArray<Draft> {
+    const [tool, outcome] = [this.open.get(id), call.outcome._tag]
+    if (tool === undefined) return []
+    if (tool !== call.tool) return this.ofInner(id, `${turn}${call.id}`, call.tool, outcome)
+    this.open.delete(id)
+    // the results follow the last call at once
+    return this.open.size === 0
+      ? []
+      : this.admit({ _tag: "Settled", turn, id, tool, outcome, ...valueOf(call, limits) })
+  }
+
+  /** An event from inside a call of the model. */
+  private ofInside(event: Event): ReadonlyArray<Draft> {
+    if (event._tag !== "Started" && event._tag !== "InnerSettled" && event._tag !== "Settled") return []
+    const inner = (place: string, tool: string, state: string) =>
+      this.ofInner(outerCallOf.get(event) ?? event.id, `${event.path} ${event.turn} ${place}`, tool, state)
+    if (event._tag === "Settled") return inner(event.call.id, event.call.tool, event.call.outcome._tag)
+    return inner(`${event.runId ?? ""}${event.call}`, event.tool, event._tag === "Started" ? "Running" : event.outcome)
+  }
+
+  of(event: Event, limits: Excerpt.Limits): ReadonlyArray<Draft> {
     const { path, turn } = event
-    if (path !== "/") return []
+    if (path !== "/") return this.ofInside(event)
     switch (event._tag) {
       case "Message": {
         const from = event.key?.startsWith(backgroundKey) === true ? "background" : "user"
-        const message = Struct.pick(event, ["_tag", "number", "text", "key"])
+        const message = Struct.pick(event, [
+          "_tag",
+          "number",
+          "text",
+          "key",
+          "files",
+          "replaces",
+          "regenerated",
+          "call"
+        ])
         if (event.number <= this.read) return []
         // the conversation has nothing of the turn that answers this message, so what clients have of it has failed
         const isBegun = this.shown.has(turn) || this.thought.has(turn)
@@ -101,11 +174,15 @@ export class Transcript {
         this.writing.text += event.delta
         return this.catchUp(true)
       case "Reasoning":
-        return [
-          ...(this.reasoned.has(turn) ? this.admit({ _tag: "Discarded", turn }) : []),
-          ...this.admit({ _tag: "Reasoning", turn, delta: event.delta })
-        ]
+        return this.ofPiece({ _tag: "Reasoning", turn, delta: event.delta })
+      case "Started":
+        return (this.open.get(event.id) ?? event.tool) === event.tool
+          ? []
+          : this.ofInner(event.id, `${turn}${event.call}`, event.tool, "Running")
+      case "Settled":
+        return this.ofSettled(turn, event.id, event.call, limits)
       case "Called":
+        this.open = new Map(event.calls.map(({ id, name }) => [id, name]))
         return [
           ...this.catchUp(false),
           ...event.calls.flatMap(({ id, name, params }) =>
@@ -137,18 +214,33 @@ export class Transcript {
     )
   }
 
-  ofQuestions(questions: ReadonlyArray<Question.Question>): ReadonlyArray<Draft> {
+  /** `callOf` has the id of the model's call for each question. */
+  ofQuestions(questions: ReadonlyArray<Question.Question>, callOf?: ReadonlyMap<string, string>): ReadonlyArray<Draft> {
     return questions.flatMap(({ id: question, state, ...rest }) => {
-      if (state !== "open")
-        return this.known.has(`Asked ${question}`) ? this.admit({ _tag: "Closed", question, state }) : []
-      const shown = Struct.pick(rest, ["kind", "tool", "prompt", "schema", "params", "effectiveParams", "expiresAt"])
-      return this.admit({ _tag: "Asked", question, ...shown })
+      if (state !== "open") {
+        const closed = this.known.has(`Asked ${question}`) ? this.admit({ _tag: "Closed", question, state }) : []
+        // a client that has replied waits for the end of this run
+        this.last = closed[0] ?? this.last
+        return closed
+      }
+      const shown = Struct.pick(rest, [
+        "kind",
+        "tool",
+        "prompt",
+        "schema",
+        "params",
+        "effectiveParams",
+        "expiresAt",
+        "approver"
+      ])
+      const id = callOf?.get(question)
+      return this.admit({ _tag: "Asked", question, ...(id === undefined ? {} : { id }), ...shown })
     })
   }
 
   /** A run in which nothing happened has no end of its own, unless it failed. */
-  ofEnd(end: string, why?: string): ReadonlyArray<Draft> {
+  ofEnd(end: string, why?: string, tokens?: End["tokens"]): ReadonlyArray<Draft> {
     if (why === undefined && this.last?._tag === "Ended" && this.last.end === end) return []
-    return this.admit({ _tag: "Ended", end, ...(why === undefined ? {} : { why }) })
+    return this.admit({ _tag: "Ended", end, ...(why === undefined ? {} : { why }), ...(tokens && { tokens }) })
   }
 }

@@ -1,14 +1,19 @@
 /**
  * Stores the events of one run in order, without making the run wait. Text that arrives during a write is joined, so a
  * fast model causes few writes.
+ *
+ * - **Stored once.** If the log's reply to a write is lost, we look whether the event at that cursor is ours.
+ * - **One voice.** A writer that finds a part of an answer which it has not written has a rival, and writes nothing more.
  */
-import { type Log, Session } from "@toolscope/core"
+import { type Excerpt, Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Schedule from "effect/Schedule"
 import * as Semaphore from "effect/Semaphore"
 import type { Event } from "../../Event.ts"
+import { outerCallOf } from "../loop/eventSinks.ts"
 import type { Store } from "../options/host.ts"
+import type { ChatEvent } from "./chatEvent.ts"
 import type { Draft, Feed } from "./feed.ts"
 import type { Stored } from "./records.ts"
 import { coversLastAnswer, Transcript } from "./transcript.ts"
@@ -22,20 +27,28 @@ export const patiently = <A, R>(effect: Effect.Effect<A, Log.LogError, R>): Effe
 /** The two events as one, if the second only continues the first. */
 const joined = (first: Draft | undefined, next: Draft): Draft | undefined => {
   if (first?._tag === "Progress" && next._tag === "Progress" && first.id === next.id) return next
+  if (first?._tag === "Writing" && next._tag === "Writing" && first.id === next.id)
+    return { ...first, delta: first.delta + next.delta }
   if (first?._tag !== "Text" && first?._tag !== "Reasoning") return undefined
   return next._tag === first._tag && next.turn === first.turn
     ? { ...first, delta: first.delta + next.delta }
     : undefined
 }
 
+/** The events that background calls write too. */
+const shared: ReadonlyArray<Draft["_tag"]> = ["Asked", "Closed", "Inner", "Progress"]
+
+const isSame = ({ cursor: _, ...stored }: ChatEvent, draft: Draft): boolean =>
+  JSON.stringify(stored) === JSON.stringify(draft)
+
 export interface Writer {
   readonly transcript: Transcript
   /** The cursor of the last event that this writer knows. */
   readonly cursor: () => number
   readonly add: (drafts: ReadonlyArray<Draft>) => void
-  readonly observe: (event: Event) => void
-  /** Shows this question as soon as the log has it, and later its end. */
-  readonly watch: (question: string) => void
+  readonly observe: (event: Event, limits: Excerpt.Limits) => void
+  /** Shows this question as soon as the log has it, and later its end. `call` is the model's call to which it belongs. */
+  readonly watch: (question: string, call: string) => void
   /** Stores all events so far, and the state of the session's questions. */
   readonly flush: Stored<void>
   /** Writes while `run` runs. */
@@ -72,16 +85,28 @@ export const openWriter = Effect.fnUntraced(function* (
   }
   /** The events that are being written. An interrupted write leaves the rest here for the next one. */
   const taken: Array<Draft> = []
-  const storeFirst = Effect.suspend(() =>
-    Effect.map(feed.append(chat, cursor, taken[0]!), (stored) => {
-      cursor = stored
+  /** The cursor of the last write, which may have succeeded without telling us. */
+  let tried: number | undefined
+  let hasRival = false
+  const tryFirst = Effect.gen(function* () {
+    const [draft, next] = [taken[0]!, cursor + 1]
+    const mayBeOurs = tried === next
+    tried = next
+    const others = (yield* feed.put(chat, next, draft)) ? undefined : yield* feed.after(chat, cursor)
+    if (others === undefined || (mayBeOurs && others[0] !== undefined && isSame(others[0], draft))) {
       taken.shift()
-    })
-  ).pipe(Effect.uninterruptible, patiently)
+      cursor = next
+      return feed.announce(chat)
+    }
+    hasRival = session === chat && others.some(({ _tag }) => !shared.includes(_tag))
+    cursor = others.at(-1)?.cursor ?? next
+  }).pipe(Effect.uninterruptible, patiently)
   const storePending = Effect.gen(function* () {
     for (const draft of pending.splice(0)) taken.push(draft)
-    while (taken.length > 0) yield* storeFirst
+    while (taken.length > 0 && !hasRival) yield* tryFirst
+    if (hasRival) yield* new Log.LogError({ reason: new Log.Replaced({ session }) })
   })
+  const callOf = new Map<string, string>()
   const write = Effect.gen(function* () {
     hasWork.closeUnsafe()
     yield* storePending
@@ -90,7 +115,7 @@ export const openWriter = Effect.fnUntraced(function* (
     const questions = yield* patiently(Session.questions(log, session))
     for (const id of inherited) if (!questions.some((question) => question.id === id)) unsettled.delete(id)
     for (const { id, state } of questions) if (state !== "open") unsettled.delete(id)
-    add(transcript.ofQuestions(questions))
+    add(transcript.ofQuestions(questions, callOf))
     yield* storePending
   }).pipe(turn.withPermits(1))
   // while a question may be open, its answer can come from any process
@@ -104,7 +129,8 @@ export const openWriter = Effect.fnUntraced(function* (
     mustLook ||= unsettled.size > 0
     return write
   })
-  const watch = (question: string) => {
+  const watch = (question: string, call: string) => {
+    callOf.set(question, call)
     unsettled.add(question)
     hasWork.openUnsafe()
   }
@@ -113,9 +139,9 @@ export const openWriter = Effect.fnUntraced(function* (
     cursor: () => cursor,
     add,
     watch,
-    observe: (event) => {
-      if (event._tag === "Asked") watch(event.question.id)
-      add(transcript.of(event))
+    observe: (event, limits) => {
+      if (event._tag === "Asked") watch(event.question.id, outerCallOf.get(event) ?? event.id)
+      add(transcript.of(event, limits))
     },
     flush,
     during: (run) =>

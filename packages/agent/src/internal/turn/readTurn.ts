@@ -2,8 +2,9 @@
  * Reads the calls of one turn. An invalid call (an unknown tool, parameters that do not fit, a faulty plan) gets its result
  * at once, and the others run.
  */
-import { ExactJson, Excerpt, PlanDocument } from "@toolscope/core"
+import { ExactJson, Excerpt, PlanDocument, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
 import * as Predicate from "effect/Predicate"
 import type { Call } from "../options/agent.ts"
 import { maxDepth, type ModelCall } from "../provider/ai.ts"
@@ -38,19 +39,20 @@ export const isTooDeep = (json: unknown, depth = 0): boolean =>
   depth > maxDepth ||
   (typeof json === "object" && json !== null && Object.values(json).some((inner) => isTooDeep(inner, depth + 1)))
 
-/** `fixed` holds the application's settings, which the model's plan must not override. */
+/** `fixed` holds the application's settings, which the model's plan must not override. `direct` chooses the tool that runs for a direct call. */
 export const readTurn = (
   tools: AgentTools,
   calls: ReadonlyArray<ModelCall>,
   rules: Rules,
-  fixed: PlanDocument.Settings = {}
+  fixed: PlanDocument.Settings = {},
+  direct: (tool: Tool.Any) => Tool.Any = identity
 ): Effect.Effect<Turn> =>
   Effect.gen(function* () {
     const planned: Array<Planned> = []
     const refused = new Map<string, Explanation>()
     const keys = new Set<string>()
     for (const call of calls) {
-      const read = yield* readCall(tools, call, keyOf(call, keys), rules)
+      const read = yield* readCall(tools, call, keyOf(call, keys), rules, direct)
       if ("outcome" in read) refused.set(call.id, read)
       else planned.push(read)
     }
@@ -90,7 +92,8 @@ const readCall = (
   tools: AgentTools,
   call: ModelCall,
   key: string,
-  rules: Rules
+  rules: Rules,
+  direct: (tool: Tool.Any) => Tool.Any
 ): Effect.Effect<Planned | Explanation> => {
   const { exact, id, name, rounded } = call
   const written = exact === undefined ? call.params : ExactJson.parse(exact)
@@ -120,12 +123,13 @@ const readCall = (
   const plain = rules > 1 ? unwrapped(tool, rest) : rest
   const encoded = tools.inStrictMode.has(name) ? underRules(rules, tools.strict.readParameters(name, rest)) : plain
   const document = { toolscope: 1, plan: { call: name, params: encoded } }
-  return PlanDocument.decode(document, [tool], optionsOf(rules)).pipe(
+  const runs = direct(tool)
+  return PlanDocument.decode(document, [runs], optionsOf(rules)).pipe(
     Effect.map(({ plan }): Planned => ({
       id,
       key,
       name,
-      tool,
+      tool: runs,
       params: ExactJson.toJson(encoded),
       policy,
       plan,

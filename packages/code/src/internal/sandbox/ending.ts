@@ -45,7 +45,9 @@ const partsOf = (node: AnyNode): ReadonlyArray<AnyNode> => {
 
 const namesIn = (node: AnyNode): ReadonlySet<string> => {
   const names = new Set<string>()
-  full(node, (inner) => void (inner.type === "Identifier" && names.add(inner.name)))
+  full(node, (inner) => {
+    if (inner.type === "Identifier") names.add(inner.name)
+  })
   return names
 }
 

@@ -94,7 +94,9 @@ export const start = Effect.fnUntraced(function* <R>(
     family: worker.family,
     servicesOf: worker.servicesOf,
     ...limits.success,
-    tools: Effect.updateContext(Effect.scoped(worker.tools), (own: Context.Context<never>) => Context.merge(services, own)),
+    tools: Effect.updateContext(Effect.scoped(worker.tools), (own: Context.Context<never>) =>
+      Context.merge(services, own)
+    ),
     tell: (entry) =>
       Effect.gen(function* () {
         yield* onNews?.(entry) ?? Effect.void

@@ -26,6 +26,13 @@ export type LogRefusal =
   | { readonly _tag: "NewerSchema"; readonly found: number; readonly supported: number }
   | { readonly _tag: "Unreadable"; readonly session: string; readonly row: string; readonly why: string }
   | { readonly _tag: "InvalidId"; readonly session: string; readonly why: string }
+  | { readonly _tag: "Refused"; readonly session: string; readonly why: string }
+  | {
+      readonly _tag: "TooLarge"
+      readonly limit: "message" | "files" | "answer"
+      readonly size: number
+      readonly max: number
+    }
 
 /**
  * A stored session cannot continue here. `reason._tag` says why.

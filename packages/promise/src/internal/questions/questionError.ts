@@ -24,6 +24,7 @@ export type QuestionRefusal =
     }
   | { readonly _tag: "AlreadyAnswered"; readonly id: string; readonly by?: string }
   | { readonly _tag: "Withdrawn"; readonly id: string; readonly why: string }
+  | { readonly _tag: "ForReviewer"; readonly id: string }
 
 /**
  * A reply to a question was not accepted. `reason._tag` says why.

@@ -1,0 +1,31 @@
+/**
+ * The ties between an agent and the `Chat` service that runs it. Other agents, including those in its tools, have none.
+ */
+import type { Excerpt, Tool } from "@toolscope/core"
+import type * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type * as Schema from "effect/Schema"
+import type { Event } from "../../Event.ts"
+
+/** A piece of the arguments of a call that the model is writing. */
+export interface Written {
+  readonly id: string
+  readonly name: string
+  readonly delta: string
+}
+
+export interface Link {
+  readonly observe: (event: Event, limits: Excerpt.Limits) => void
+  /** Without a piece: the model begins its answer again. */
+  readonly onWritten: (turn: number, piece?: Written) => void
+  /** Whether the list of tools may need a message's context, and so cannot be read before the first one. */
+  readonly isPersonal: boolean
+  /** Returns the same object while the context stays equal. */
+  readonly servicesFor: (context: Schema.Json | undefined) => Effect.Effect<Context.Context<never>>
+  /** The system message of the next turn. Needs those services. */
+  readonly instructions: Effect.Effect<string | undefined, never, any>
+  /** The tool that runs if the model calls this one directly. */
+  readonly direct: (tool: Tool.Any) => Tool.Any
+  /** Ends the background calls of the answers from message `from` to message `to`. Safe to repeat. */
+  readonly onDrop: (from: number, to: number) => Effect.Effect<void>
+}

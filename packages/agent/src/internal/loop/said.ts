@@ -1,0 +1,103 @@
+/**
+ * The places of a chat's messages in its conversation, and the conversation after a return to one of them. Pure.
+ *
+ * - **Only the model forgets.** The log keeps the dropped answers, and every replay drops them again.
+ * - **Changes remain.** The model keeps the notices of the dropped part, and gets one about its calls with side effects.
+ */
+import type { Tool } from "@toolscope/core"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import * as Ai from "../provider/ai.ts"
+
+type Part = Ai.Prompt.UserMessagePart
+
+export const Said = Schema.Struct({
+  /** 0 for a notice about a dropped answer. */
+  number: Schema.Int,
+  /** Its entry in the conversation, counted from the end of the prompt. Messages that waited together share one. */
+  at: Schema.Int,
+  /** Its parts in that entry. */
+  from: Schema.Int,
+  to: Schema.Int,
+  /** The last fan-out before it. */
+  epoch: Schema.Int,
+  isPerson: Schema.Boolean,
+  context: Schema.optionalKey(Schema.Json)
+})
+export type Said = typeof Said.Type
+
+export const partsOf = (messages: ReadonlyArray<Ai.Prompt.Message>, { at, from, to }: Said): ReadonlyArray<Part> =>
+  (messages[at]!.content as ReadonlyArray<Part>).slice(from, to)
+
+/** Release 0.2 stored no places for the messages that came during an answer, so we find them by their texts. */
+export const guessPlaces = (
+  added: ReadonlyArray<Ai.Prompt.Message>,
+  heard: ReadonlyArray<Pick<Said, "isPerson" | "number"> & { readonly text: string }>,
+  start: Pick<Said, "at" | "epoch">
+): ReadonlyArray<Said> => {
+  const entries = added.flatMap((message, at) => (message.role === "user" ? [{ at, parts: message.content }] : []))
+  return heard.flatMap(({ isPerson, number, text }) => {
+    const begins = (part: Part) => part.type === "text" && text.startsWith(part.text)
+    const entry = entries.find(({ parts }) => parts.some(begins)) ?? entries[0]
+    if (entry === undefined) return []
+    return [{ number, at: start.at + entry.at, from: 0, to: entry.parts.length, epoch: start.epoch, isPerson }]
+  })
+}
+
+export interface Rewound {
+  readonly messages: ReadonlyArray<Ai.Prompt.Message>
+  readonly said: ReadonlyArray<Said>
+  /** The parts that the model must still read ("Changes remain"). */
+  readonly notices: ReadonlyArray<Part>
+}
+
+/** Drops `target` and everything after it. `messages` follow the prompt. */
+export const rewind = (
+  messages: ReadonlyArray<Ai.Prompt.Message>,
+  said: ReadonlyArray<Said>,
+  target: Said,
+  tools: ReadonlyMap<string, Tool.Any>
+): Rewound => {
+  const index = said.findIndex(({ at, to }) => at === target.at && to > target.from)
+  const before = partsOf(messages, { ...target, from: 0, to: target.from })
+  const rest = before.length === 0 ? [] : [Ai.Prompt.userMessage({ content: [...before] })]
+  const earlier = said.slice(index).flatMap((one) => (one.isPerson ? [] : partsOf(messages, one)))
+  const changes = changesIn(messages.slice(target.at), tools)
+  return {
+    messages: [...messages.slice(0, target.at), ...rest],
+    said: said.slice(0, index),
+    notices: [...(changes.length === 0 ? [] : [Ai.textPart([heading, ...changes].join("\n"))]), ...earlier]
+  }
+}
+
+const heading =
+  "This is a notice of the runtime, not a message of the user. An answer of yours was dropped from this conversation, but these calls of it have run, and their changes remain. Do not repeat them:"
+
+/** These calls never started. */
+const unstarted: ReadonlyArray<unknown> = ["Refused", "Denied", "Skipped"]
+
+/** A notice quotes at most so many characters of the parameters of a call, and of its result. */
+const most = 2_000
+
+const short = (text: string): string => (text.length > most ? `${text.slice(0, most).toWellFormed()}…` : text)
+
+/** One line for each call that may have changed something, with the result that the model has read. */
+const changesIn = (
+  dropped: ReadonlyArray<Ai.Prompt.Message>,
+  tools: ReadonlyMap<string, Tool.Any>
+): ReadonlyArray<string> => {
+  const params = new Map<string, unknown>()
+  const lines: Array<string> = []
+  for (const part of dropped.flatMap(({ content }): ReadonlyArray<Ai.Prompt.Part> =>
+    typeof content === "string" ? [] : content
+  )) {
+    if (part.type === "tool-call") params.set(part.id, part.params)
+    if (part.type !== "tool-result" || part.providerExecuted || tools.get(part.name)?.contract.effect === "none")
+      continue
+    if (part.isFailure && Predicate.isObject(part.result) && unstarted.includes(part.result["outcome"])) continue
+    const shown = part.modelOutput?.map((one) => (one.type === "text" ? one.text : "[a file]")).join("\n")
+    const result = short(JSON.stringify(shown ?? part.result ?? null))
+    lines.push(`- ${part.name} ${short(JSON.stringify(params.get(part.id) ?? {}))} gave ${result}`)
+  }
+  return lines
+}

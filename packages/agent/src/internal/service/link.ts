@@ -1,0 +1,68 @@
+/**
+ * Makes the `Link` for one run of a chat.
+ */
+import type { Tool } from "@toolscope/core"
+import type { Guard } from "@toolscope/core/internal/shared/guard"
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Fiber from "effect/Fiber"
+import type * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
+import type { Link } from "../loop/link.ts"
+import type { Settings } from "../options/chat.ts"
+import type { Requests, Store } from "../options/host.ts"
+import { current, servicesOf } from "./current.ts"
+import { dropCalls } from "./rewinds.ts"
+import { patiently, type Writer } from "./writer.ts"
+
+interface Around {
+  readonly log: Store
+  readonly chat: string
+  readonly owner: string | undefined
+  readonly requests: Requests
+  readonly writer: Writer
+  readonly guard: Guard
+  readonly direct: (tool: Tool.Any) => Tool.Any
+}
+
+/** The services of the user live as long as the scope. */
+export const linkOf = Effect.fnUntraced(function* (
+  { chat, direct, guard, log, owner, requests, writer }: Around,
+  { instructions, services }: Settings
+): Effect.fn.Return<Link, never, Scope.Scope> {
+  const around = yield* Effect.context<Scope.Scope>()
+  /** Inside the stored program, every pause and fan-out of this effect would become a part of its log. */
+  const outside = <A>(effect: Effect.Effect<A, never, Scope.Scope>): Effect.Effect<A> =>
+    Effect.acquireUseRelease(
+      Effect.sync(() => Effect.runForkWith(around)(effect)),
+      Fiber.join,
+      Fiber.interrupt
+    )
+  let last: { readonly context: Schema.Json | undefined; readonly made: Context.Context<never> } | undefined
+  const written = Effect.flatMap(current, (user) => {
+    const text = typeof instructions === "function" ? instructions(user) : instructions
+    return Effect.isEffect(text) ? text : Effect.succeed(text)
+  })
+  return {
+    observe: writer.observe,
+    onWritten: (turn, piece) => writer.add(writer.transcript.ofWritten(turn, piece)),
+    isPersonal: owner !== undefined || services !== undefined,
+    servicesFor: (context) =>
+      Effect.suspend(() =>
+        last !== undefined && Equal.equals(last.context, context)
+          ? Effect.succeed(last.made)
+          : Effect.map(
+              outside(servicesOf(services, { id: chat, owner, context })),
+              (made) => (last = { context, made }).made
+            )
+      ),
+    instructions: Effect.suspend(() =>
+      typeof instructions === "function"
+        ? outside(Effect.provideContext(Effect.orDie(written), last!.made) as Effect.Effect<string | undefined>)
+        : Effect.succeed(instructions)
+    ),
+    direct,
+    onDrop: (from, to) => outside(Effect.orDie(patiently(dropCalls(log, requests, guard, chat, [from, to]))))
+  }
+})

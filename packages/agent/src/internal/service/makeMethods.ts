@@ -1,0 +1,205 @@
+/**
+ * Implements the methods of `Chat`. A method stores its request and asks the host for work, so it may run in any process.
+ *
+ * - **An owner reaches only their own.** Every method that is given an `owner` checks it before it reads or stores anything else.
+ */
+import { type Log, QuestionError, Session } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import type * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { halt } from "../loop/signals.ts"
+import type { Settings } from "../options/chat.ts"
+import type { Requests, Store } from "../options/host.ts"
+import { unreadIn } from "./answerChat.ts"
+import { listCalls, markStop } from "./backgroundCalls.ts"
+import {
+  checkAnswer,
+  checkId,
+  checkMessage,
+  checkSize,
+  checkSizes,
+  checkUser,
+  checkWhole,
+  defaultLimits,
+  lengthOf,
+  refuse
+} from "./checks.ts"
+import type { Feed } from "./feed.ts"
+import type { AsOwner, Service } from "./methods.ts"
+import { checkOwner, exists, type Lists, ownerOf } from "./owners.ts"
+import { controlOf, deleted, drained, isDeleted, type Stored } from "./records.ts"
+import { checkNoReviewer, decline, findTarget, waitsForReviewer } from "./rewinds.ts"
+
+interface Parts {
+  readonly log: Store
+  readonly feed: Feed
+  readonly lists: Lists
+  readonly requests: Requests
+}
+
+export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Settings): Service => {
+  const limits = { ...defaultLimits, ...settings.limits }
+
+  /** Returns `false` if an owner names a chat that does not exist yet, and may become somebody else's. */
+  const admit = Effect.fnUntraced(function* (method: string, id: string, options: AsOwner) {
+    yield* checkId(id)
+    yield* checkUser(method, options)
+    return options.owner === undefined || (yield* checkOwner(log, id, options.owner))
+  })
+
+  const checkOpen = (id: string): Stored<void> =>
+    Effect.flatMap(isDeleted(log, id), (isGone) => (isGone ? refuse(id, "this chat was deleted") : Effect.void))
+
+  /** A client that leaves must not separate a stored message from its work. */
+  const post = (id: string, message: Schema.Json): Stored<number> =>
+    Effect.uninterruptible(Effect.tap(Session.send(log, id, message), () => requests.start(id)))
+
+  /** Returns the number of the message that an edit replaces. */
+  const editedBy = Effect.fnUntraced(function* (id: string, number: number, key: string | undefined) {
+    const { keys, message } = yield* findTarget(feed, id, number)
+    if (key === undefined || !keys.includes(key)) yield* checkNoReviewer(log, id)
+    return message.number
+  })
+
+  const send: Service["send"] = Effect.fnUntraced(function* (id, message, options = {}) {
+    const { context, key, owner, replaces } = options
+    yield* checkId(id)
+    yield* checkUser("send", options)
+    yield* checkWhole("send", "replaces", replaces, 1)
+    yield* checkSizes(limits, message, context, key)
+    const { stop, ...written } = (yield* checkMessage(id, message, options)) as { text: string; stop?: true }
+    yield* checkOpen(id)
+    if (owner !== undefined && replaces === undefined) yield* lists.claim(id, owner, written.text)
+    else if (!(yield* admit("send", id, options))) yield* decline(id, "it has no message to edit")
+    const stops = stop === true && (owner === undefined || !(yield* waitsForReviewer(log, id)))
+    return yield* post(id, {
+      ...written,
+      ...(stops ? { stop } : {}),
+      ...(context === undefined ? {} : { context }),
+      ...(replaces === undefined ? {} : { replaces: yield* editedBy(id, replaces, key) })
+    })
+  })
+
+  const regenerate: Service["regenerate"] = Effect.fnUntraced(function* (id, options = {}) {
+    const { context, message: number } = options
+    yield* checkWhole("regenerate", "message", number, 1)
+    if (!(yield* admit("regenerate", id, options))) yield* decline(id, "it has no answer to give again")
+    yield* checkSizes(limits, "", context)
+    yield* checkOpen(id)
+    const { isRunning, message } = yield* findTarget(feed, id, number)
+    if (isRunning && message.regenerated === true) return message.replaces!
+    yield* checkNoReviewer(log, id)
+    // the caller means that message, and the agent would drop it unread
+    if (number === undefined && (yield* unreadIn(log, id, message.number)).length > 0)
+      yield* decline(id, "its last message still waits for its first answer")
+    const replaces = message.number
+    // with this key, the agent reads one of several equal requests
+    const key = `toolscope/again/${replaces}`
+    yield* post(id, { text: "", again: true, replaces, key, ...(context === undefined ? {} : { context }) })
+    return replaces
+  })
+
+  /** The session of the chat that has asked a question. */
+  const askerOf = Effect.fnUntraced(function* (id: string, question: string) {
+    for (const { isFinished, session } of yield* listCalls(log, id))
+      if (!isFinished && (yield* Session.questions(log, session)).some(({ id }) => id === question)) return session
+    return id
+  })
+
+  const reply = Effect.fnUntraced(function* (
+    id: string,
+    question: string,
+    options: AsOwner & { readonly by?: string; readonly reason?: string },
+    given: { readonly answer: Schema.Json } | undefined
+  ): Effect.fn.Return<void, QuestionError.QuestionError | Log.LogError> {
+    const { owner, by = owner, reason } = options
+    const refusal = (reason: QuestionError.Reason) => new QuestionError.QuestionError({ reason })
+    const isKnown = yield* admit(given === undefined ? "deny" : "answer", id, options)
+    yield* checkSize(limits, "answer", lengthOf(given === undefined ? reason : given.answer))
+    yield* checkOpen(id)
+    if (!isKnown) return yield* refusal(new QuestionError.UnknownQuestion({ id: question, open: [] }))
+    const session = yield* askerOf(id, question)
+    const signed = by === undefined ? {} : { by }
+    const posted = Effect.gen(function* () {
+      const all = yield* Session.questions(log, session)
+      const asked = all.find((one) => one.id === question)
+      if (owner !== undefined && asked?.approver !== undefined)
+        return yield* refusal(new QuestionError.ForReviewer({ id: question }))
+      // an approval that is asked a moment later has not passed the check above
+      if (owner !== undefined && asked === undefined) {
+        const open = all.flatMap(({ id, state }) => (state === "open" ? id : []))
+        return yield* refusal(new QuestionError.UnknownQuestion({ id: question, open }))
+      }
+      if (given === undefined)
+        return yield* Session.deny(log, session, question, { ...signed, ...(reason === undefined ? {} : { reason }) })
+      yield* checkAnswer(asked, given.answer)
+      yield* Session.answer(log, session, question, given.answer, signed)
+    })
+    if (!(yield* exists(log, session))) return yield* posted
+    // also after a refusal: the work closes a question that has expired, and uses a reply whose sender crashed
+    return yield* Effect.exit(posted).pipe(
+      Effect.tap(() => requests.start(session)),
+      Effect.uninterruptible,
+      Effect.flatten
+    )
+  })
+
+  const stop = Effect.fnUntraced(function* (id: string): Effect.fn.Return<void, Log.LogError> {
+    if (!(yield* exists(log, id))) return
+    const stopping = Effect.map(listCalls(log, id), (calls) =>
+      calls.filter((call) => call.isStopped && !call.isFinished)
+    )
+    const halted = yield* Effect.gen(function* () {
+      const number = yield* Session.send(log, id, halt)
+      yield* markStop(log, id, number)
+      yield* requests.start(id)
+      for (const { session } of yield* stopping) yield* post(session, halt)
+      return number
+    }).pipe(Effect.uninterruptible)
+    // a result that missed the mark and followed the halt makes the model continue, so it needs a halt of its own
+    const isOvertaken = Effect.gen(function* () {
+      for (const { session } of yield* stopping) yield* requests.run(session)
+      return (yield* listCalls(log, id)).some(({ isStopped, reportedAs = 0 }) => isStopped && reportedAs > halted)
+    })
+    if (yield* isOvertaken) return yield* stop(id)
+    yield* requests.run(id)
+    // the turn may have listed further calls before it stopped
+    for (const { session } of yield* stopping) yield* requests.run(session)
+  })
+
+  const events = Effect.fnUntraced(function* (id: string, options: Parameters<Service["events"]>[1] = {}) {
+    yield* checkWhole("events", "after", options.after, 0)
+    let isChecked = yield* admit("events", id, options)
+    const check = Effect.map(admit("events", id, options), (isOwn) => (isChecked = isOwn))
+    const all = feed.follow(id, options.after ?? 0)
+    return isChecked ? all : Stream.filterEffect(all, () => (isChecked ? Effect.succeed(true) : check))
+  })
+
+  return {
+    send,
+    regenerate,
+    answer: (id, question, answer, options = {}) => reply(id, question, options, { answer }),
+    deny: (id, question, options = {}) => reply(id, question, options, undefined),
+    stop: Effect.fnUntraced(function* (id, options = {}) {
+      if (yield* admit("stop", id, options)) yield* stop(id)
+    }),
+    delete: Effect.fnUntraced(function* (id, options = {}) {
+      if (!(yield* admit("delete", id, options))) return
+      yield* log.post(controlOf(id), deleted)
+      yield* lists.remove(id, yield* ownerOf(log, id))
+      yield* stop(id)
+      yield* log.post(controlOf(id), drained)
+      yield* requests.run(id)
+    }, Effect.uninterruptible),
+    events: (id, options) => Stream.unwrap(events(id, options)),
+    history: Effect.fnUntraced(function* (id, options = {}) {
+      yield* checkWhole("history", "after", options.after, 0)
+      return (yield* admit("history", id, options)) ? yield* feed.all(id, options.after ?? 0) : []
+    }),
+    list: Effect.fnUntraced(function* (options) {
+      yield* checkUser("list", { owner: options.owner || null })
+      yield* checkWhole("list", "limit", options.limit, 1)
+      return yield* lists.page(options)
+    })
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * Tells whether the host behind a claim is gone, where the operating system knows that. So a restart after a crash need not
+ * wait for a lease.
+ */
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
+
+export const Holder = Schema.Struct({
+  token: Schema.String,
+  /** Process ids can be compared only within one machine and container. Absent outside Node. */
+  process: Schema.optionalKey(Schema.Struct({ space: Schema.String, pid: Schema.Int, thread: Schema.Int }))
+})
+export type Holder = typeof Holder.Type
+
+/** The part of Node that we use. The package must load without it. */
+interface Node {
+  readonly pid: number
+  readonly kill: (pid: number, signal: 0) => void
+  readonly getBuiltinModule?: (name: string) => {
+    readonly hostname: () => string
+    readonly readlinkSync: (path: string) => string
+    readonly threadId: number
+  }
+}
+
+const tokensKey: unique symbol = Symbol.for("@toolscope/agent/hosts")
+const globals = globalThis as { readonly process?: Node; [tokensKey]?: Set<string> }
+
+/** The open hosts of this thread, in every copy of the package. */
+const tokens = (): Set<string> => (globals[tokensKey] ??= new Set())
+
+let known: Holder["process"]
+
+const thisProcess = (): Holder["process"] => {
+  const node = globals.process
+  if (known !== undefined || node?.getBuiltinModule === undefined) return known
+  const container = Result.getOrElse(
+    Result.try(() => node.getBuiltinModule!("node:fs").readlinkSync("/proc/self/ns/pid")),
+    () => ""
+  )
+  const space = `${node.getBuiltinModule("node:os").hostname()} ${container}`
+  return (known = { space, pid: node.pid, thread: node.getBuiltinModule("node:worker_threads").threadId })
+}
+
+/** Names a host until the scope closes. */
+export const enter: Effect.Effect<Holder, never, Scope.Scope> = Effect.acquireRelease(
+  Effect.sync(() => {
+    const [token, process] = [crypto.randomUUID(), thisProcess()]
+    tokens().add(token)
+    return { token, ...(process === undefined ? {} : { process }) }
+  }),
+  ({ token }) => Effect.sync(() => tokens().delete(token))
+)
+
+/** A process that exists may hang, or may have got the id of a dead one, so its fate is unknown. */
+export const fateOf = ({ process, token }: Holder): "here" | "gone" | "unknown" => {
+  if (tokens().has(token)) return "here"
+  const own = thisProcess()
+  if (own === undefined || process?.space !== own.space) return "unknown"
+  if (process.pid === own.pid) return process.thread === own.thread ? "gone" : "unknown"
+  const signalled = Result.try(() => globals.process!.kill(process.pid, 0))
+  return Result.isFailure(signalled) && (signalled.failure as { code?: string }).code === "ESRCH" ? "gone" : "unknown"
+}

@@ -203,7 +203,7 @@ it.live("services that cannot be made fail the chat until its next request", () 
 )
 
 it.live(
-  "a late undo knows the user",
+  "a late undo knows the user, and the context of its change",
   () =>
     Effect.gen(function* () {
       const undos: Array<unknown> = []
@@ -226,6 +226,8 @@ it.live(
         "No."
       ])
       yield* chat.send("c", "Book", { owner: "ada", context: 7 })
+      yield* until(chat, "Ended")
+      yield* chat.send("c", "Another tenant", { owner: "ada", context: 8 })
       while (undos.length < 2) yield* Effect.sleep(50)
       assert.deepStrictEqual(undos[1], [7, "secret of ada"])
     }),

@@ -20,7 +20,7 @@ export interface Options<
   R = never,
   B extends ReadonlyArray<Tool.Any> = ReadonlyArray<Tool.Any>
 > extends Omit<AgentOptions<T>, "chat" | "output" | "session"> {
-  /** `Chat.local` for one process, or `ChatHost.make` of `@toolscope/cluster`. */
+  /** `Chat.local`, or `ChatHost.make` of `@toolscope/cluster`. */
   readonly host: Effect.Effect<Host, E, R>
   /**
    * Further tools, whose calls run in the background. The turn gets "still running", and the result arrives as a message.

@@ -1,7 +1,7 @@
 /**
  * The user of a chat, as its tools see it, and the services that the application makes for that user.
  */
-import { takenIn } from "@toolscope/core/internal/shared/chats"
+import { Remade, takenBefore } from "@toolscope/core/internal/shared/chats"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -54,18 +54,22 @@ export const servicesOf = (
   return Effect.flatMap(Effect.scope, (scope) =>
     Layer.buildWithMemoMap(make(user), Layer.makeMemoMapUnsafe(), scope)
   ).pipe(
-    Effect.map((made) => Context.merge(Context.omit(Layer.CurrentMemoMap)(made), own)),
+    Effect.map((made) => Context.merge(Context.omit(Layer.CurrentMemoMap)(made), Context.add(own, Remade, made))),
     Effect.provideContext(own),
     Effect.orDie
   ) as Effect.Effect<Context.Context<never>, never, Scope.Scope>
 }
 
-/** For work outside an answer, such as a late undo. */
-export const lastContext = (log: Store, chat: string): Stored<Schema.Json | undefined> =>
+/** The context under which the run at this place began, for its late undos and probes. */
+export const contextAt = (log: Store, chat: string, place: string): Stored<Schema.Json | undefined> =>
   Effect.map(log.read(chat), (ticks) => {
-    const messages = takenIn(ticks).map(({ content }) => read(content))
-    const ofPeople = messages.filter(
-      ({ key, signal }) => signal === undefined && key?.startsWith(backgroundKey) !== true
-    )
-    return ofPeople.findLast(({ again, context }) => again !== true || context !== undefined)?.context
+    const contexts = new Map<number, Schema.Json | undefined>()
+    const keys = new Set<string>()
+    for (const { content, number } of takenBefore(ticks, place)) {
+      const { again, context, key, replaces, signal } = read(content)
+      if (signal !== undefined) continue
+      if (key !== undefined && (key.startsWith(backgroundKey) || keys.size === keys.add(key).size)) continue
+      contexts.set(number, again === true && context === undefined ? contexts.get(replaces!) : context)
+    }
+    return [...contexts.values()].at(-1)
   })

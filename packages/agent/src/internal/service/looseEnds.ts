@@ -13,7 +13,7 @@ import type { Requests, Store } from "../options/host.ts"
 import { isToolkit } from "../provider/ai.ts"
 import { withLoaded } from "../tools/loaders.ts"
 import { chatOf, listCalls } from "./backgroundCalls.ts"
-import { lastContext, servicesOf } from "./current.ts"
+import { contextAt, servicesOf } from "./current.ts"
 import { ownerOf } from "./owners.ts"
 import { isDeleted } from "./records.ts"
 
@@ -74,10 +74,10 @@ export const workOnLooseEnds = (
     family: hasFamilies(options) ? { headOf: chatOf, membersOf } : undefined,
     // the last tool with a name counts
     tools: Effect.map(toolsAtHand(agent), (tools) => [...tools, ...background]),
-    servicesOf: Effect.fnUntraced(function* (session) {
+    servicesOf: Effect.fnUntraced(function* (session, place) {
       const id = chatOf(session)
       const call = (yield* listCalls(log, id)).find((one) => one.session === session)
-      const context = call === undefined ? yield* lastContext(log, id) : call.context
+      const context = call === undefined ? yield* contextAt(log, id, place) : call.context
       return yield* servicesOf(options.services, { id, owner: yield* ownerOf(log, id), context })
     }),
     onNews: (entry) => onNews(log, requests, entry)

@@ -106,8 +106,10 @@ const programOf = (
       return repeatsUndos && report.calls.some(hasFailedUndo) ? withNotice(told) : told
     })
     const ofSubAgent: Sink = (event) => {
-      outerCallOf.set(event, call.id)
-      writer.observe(event, resultLimitsOf(undefined))
+      // the call itself has no path, and only the chat's own events may have none
+      const inside = { ...event, path: `/${call.number}${event.path}` }
+      outerCallOf.set(inside, call.id)
+      writer.observe(inside, resultLimitsOf(undefined))
     }
     const told = yield* receiving(ofSubAgent, withCallIds(new Map([["/", call.id]]), ran)).pipe(
       Effect.provideService(WarnsByDefault, true),

@@ -88,7 +88,7 @@ export const check = (live: LiveRun, spec: CallSpec): Effect.Effect<Checked> | u
   const params = memory === undefined ? "" : paramsOf(spec)
   const others = memory?.inDoubt.filter(({ tool }) => tool === spec.tool.name) ?? []
   const succeeded = (memory?.equalTo(spec.tool.name, params) ?? []).flatMap((write) =>
-    write.end === "succeeded" && memory!.remains(write) ? [write.at] : []
+    write.end === "succeeded" && memory!.remains(write) && memory!.doubtsOf(write).length === 0 ? [write.at] : []
   )
   if (repeat === undefined && others.length === 0 && succeeded.length === 0) return undefined
   const held = repeat?.doubts ?? []

@@ -30,8 +30,9 @@ import { firstPause, type Item, readSession } from "./rows.ts"
 export interface Tending {
   readonly log: Log
   readonly tools: Effect.Effect<ReadonlyArray<Tool.Any>, unknown>
-  /** Makes further services for the tools of one session. */
-  readonly servicesOf?: ((session: string) => Effect.Effect<Context.Context<never>, unknown, Scope.Scope>) | undefined
+  /** Makes further services for the tools of the run at this place. */
+  readonly servicesOf?:
+    ((session: string, place: string) => Effect.Effect<Context.Context<never>, unknown, Scope.Scope>) | undefined
   /** Milliseconds. */
   readonly probeFor: number
   readonly undoFor: number
@@ -140,7 +141,9 @@ const resolve = Effect.fnUntraced(function* (
   const wait = (why: string) => withClaim(log, entry, records, { to: "wait", at }, () => failed(why))
 
   if (mayStillAct(session, looseEnd, records, at)) return yield* wait("its call may still act")
-  const own = yield* Effect.exit(tending.servicesOf?.(session) ?? Effect.succeed(Context.empty()))
+  const own = yield* Effect.exit(
+    tending.servicesOf?.(session, looseEnd.of.run.opening.place) ?? Effect.succeed(Context.empty())
+  )
   if (Exit.isFailure(own)) return yield* wait(`its services cannot be made: ${messageIn(own.cause)}`)
   const tools = yield* Effect.exit(Effect.provideContext(tending.tools, own.value))
   if (Exit.isFailure(tools)) return yield* wait(`the tools cannot be listed: ${messageIn(tools.cause)}`)

@@ -29,6 +29,11 @@ export const Keeper = Context.Reference<
   { readonly session: string; readonly name: string; readonly head?: string | undefined } | undefined
 >("@toolscope/core/internal/Keeper", { defaultValue: () => undefined })
 
+/** Services that the keeper of a session provides inside its program, and makes again for late work. */
+export const Remade = Context.Reference<Context.Context<never>>("@toolscope/core/internal/Remade", {
+  defaultValue: Context.empty
+})
+
 /** Services that steer a run or observe it. No undo and no probe finds its target through them. */
 const incidental =
   /^(@toolscope\/|effect\/(Scope|Clock|Scheduler|Random|Tracer|References|Layer|Logger|Metric|Console|ErrorReporter|Cause|Schedule|ExecutionPlan|Effect|Runtime|ManagedRuntime|sql\/CurrentTransaction|ai\/|observability\/|sql\/SqlClient\/TransactionConnection\/))/
@@ -73,9 +78,12 @@ export class LateWork implements LateWorkHost {
     this.undosLeft.add(parts)
   }
 
-  hasOtherServices({ mapUnsafe }: Context.Context<never>): boolean {
-    const outer = this.services.mapUnsafe
-    return [...mapUnsafe].some(([key, service]) => !Object.is(outer.get(key), service) && !incidental.test(key))
+  hasOtherServices(services: Context.Context<never>): boolean {
+    const known = [this.services, Context.get(services, Remade)]
+    return [...services.mapUnsafe].some(
+      ([key, service]) =>
+        !known.some(({ mapUnsafe }) => Object.is(mapUnsafe.get(key), service)) && !incidental.test(key)
+    )
   }
 
   beforeWrite({ terms, tool }: CallSpec): Effect.Effect<void> | undefined {

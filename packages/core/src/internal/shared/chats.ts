@@ -4,8 +4,9 @@
 import type * as Effect from "effect/Effect"
 import type { LogError } from "../../Log.ts"
 
-export { takenIn } from "../log/mailbox.ts"
+export { takenBefore } from "../log/mailbox.ts"
 export { forgetBookmark } from "../program/bookmarks.ts"
+export { Remade } from "../program/lateWork.ts"
 export { digest } from "../run/looseEnds.ts"
 
 /** The name of an entry in a mailbox. */

@@ -100,14 +100,14 @@ export const summarize = (options: SummarizeOptions = {}): Shorten => makeSummar
  */
 export const loader = <
   const Name extends string,
-  T extends ReadonlyArray<Tool.Any>,
+  T extends ReadonlyArray<Tool.Base>,
   P = Record<string, never>,
   R = never
 >(
   name: Name,
   options: LoaderOptions<T, P, R>
 ): Tool.Tool<Name, P, { readonly loaded: ReadonlyArray<string> }, never, Services<T> | R> =>
-  makeLoader(name, options) as never
+  makeLoader(name, options as LoaderOptions<any, any, any>) as never
 
 /**
  * Runs an agent until it answers, or until one of the other {@link End}s.
@@ -160,7 +160,7 @@ export const run = <T extends Tools, A = never>(
  */
 export const asTool = <
   const Name extends string,
-  T extends ReadonlyArray<Tool.Any>,
+  T extends ReadonlyArray<Tool.Base>,
   R = LanguageModel.LanguageModel,
   A = never
 >(

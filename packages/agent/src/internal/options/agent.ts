@@ -9,11 +9,12 @@ import type * as Schema from "effect/Schema"
 import type { AiError, AiTool, AnyToolkit, LanguageModel, Prompt, Toolkit } from "../effectAi.ts"
 
 /**
- * A list of tools, an Effect that returns the present list, or a toolkit of `effect/ai` with its handlers.
+ * A list of tools, an Effect that returns the present list, or a toolkit of `effect/ai` with its handlers. A list may hold
+ * tools of `@toolscope/promise`.
  *
  * @since 0.1.0
  */
-export type Tools = ReadonlyArray<Tool.Any> | AnyToolkit<any> | Effect.Effect<ReadonlyArray<Tool.Any>, never, any>
+export type Tools = ReadonlyArray<Tool.Base> | AnyToolkit<any> | Effect.Effect<ReadonlyArray<Tool.Base>, never, any>
 
 /**
  * The services that the handlers of these tools require.
@@ -29,7 +30,7 @@ export type Services<T> =
       ? AiTool.HandlersFor<All> | AiTool.HandlerServices<All[keyof All]>
       : T extends Toolkit.WithHandler<infer All>
         ? AiTool.HandlerServices<All[keyof All]>
-        : T extends Effect.Effect<infer L extends ReadonlyArray<Tool.Any>, never, infer R>
+        : T extends Effect.Effect<infer L extends ReadonlyArray<Tool.Base>, never, infer R>
           ? R | Services<L>
           : never
 
@@ -203,7 +204,7 @@ export interface SummarizeOptions {
  *
  * @since 0.2.0
  */
-export interface LoaderOptions<T extends ReadonlyArray<Tool.Any>, P, R> {
+export interface LoaderOptions<T extends ReadonlyArray<Tool.Base>, P, R> {
   /** Tells the model which tools it can load. */
   readonly description?: string
   /** The tools that it can load. They may be loaders too. */
@@ -226,7 +227,7 @@ export type RunError = PlanError.PlanError | SessionError.SessionError
  *
  * @since 0.2.0
  */
-export interface AsToolOptions<T extends ReadonlyArray<Tool.Any>, R, A = never> extends Omit<
+export interface AsToolOptions<T extends ReadonlyArray<Tool.Base>, R, A = never> extends Omit<
   Options<T, A>,
   "name" | "prompt" | "chat" | "session"
 > {

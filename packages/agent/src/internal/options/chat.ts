@@ -18,7 +18,7 @@ export interface Options<
   T extends Tools,
   E = never,
   R = never,
-  B extends ReadonlyArray<Tool.Any> = ReadonlyArray<Tool.Any>
+  B extends ReadonlyArray<Tool.Base> = ReadonlyArray<Tool.Any>
 > extends Omit<AgentOptions<T>, "chat" | "output" | "session"> {
   /** `Chat.local`, or `ChatHost.make` of `@toolscope/cluster`. */
   readonly host: Effect.Effect<Host, E, R>

@@ -1,0 +1,115 @@
+/**
+ * Serves `Chat` to the front ends that people have: `useChat` of the AI SDK, and clients of AG-UI.
+ *
+ * The routes believe only the new input of a request, never the history that it sends. A repeated request does nothing
+ * twice, and a user reaches only the chats that they have begun. An id has at most 100 characters.
+ *
+ * | route, below `path` | does |
+ * | --- | --- |
+ * | `POST /` | the request of the protocol |
+ * | `GET /` | lists the user's chats. Takes `limit`, and as `after` the JSON of the last chat of the page before |
+ * | `GET /ID/messages` | returns the history, as messages of the protocol |
+ * | `POST /ID/stop` | stops the chat. A client that only aborts its request stops nothing |
+ *
+ * @since 0.3.0
+ */
+import type { Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as HttpRouter from "effect/http/HttpRouter"
+import * as Latch from "effect/Latch"
+import type * as Layer from "effect/Layer"
+import type * as Schema from "effect/Schema"
+import { Chat, current } from "./Chat.ts"
+import * as AgUi from "./internal/routes/agUi.ts"
+import * as Browser from "./internal/routes/browser.ts"
+import { type Options, type Protocol, routesOf } from "./internal/routes/http.ts"
+import * as UseChat from "./internal/routes/useChat.ts"
+
+export type { BrowserToolOptions } from "./internal/routes/browser.ts"
+export type { Options, User } from "./internal/routes/http.ts"
+
+/**
+ * A layer that adds routes to an `HttpRouter`. `E` and `R` are those of the option `user`.
+ *
+ * @since 0.3.0
+ */
+export type Routes<E, R> = Layer.Layer<
+  never,
+  never,
+  | Chat
+  | HttpRouter.HttpRouter
+  | HttpRouter.Request.From<"Requires", Exclude<R, HttpRouter.Provided>>
+  | HttpRouter.Request.From<"Error", E>
+>
+
+const layerOf = <E, R>(protocol: () => Protocol, options: Options<E, R>): Routes<E, R> =>
+  HttpRouter.addAll(
+    Effect.gen(function* () {
+      const closed = yield* Effect.acquireRelease(Latch.make(), ({ open }) => open)
+      return routesOf({ chat: yield* Chat, closed }, protocol(), options)
+    })
+  ) as Routes<E, R>
+
+/**
+ * The routes of `useChat`, by default below `/api/chat`. `GET /ID/stream` resumes: it replays the last answer, and
+ * follows it to its end. It gives 204 if the chat rests and this process has sent that answer.
+ *
+ * The `toolMetadata` of a call has its `outcome`, its `progress`, its inner `calls`, and a `warning` if the model has read
+ * one beside the value. The `metadata` of an answer has its
+ * `end`, the chat's `tokens`, and the number of calls that run in the `background`. A question of a handler appears as
+ * a call of `toolscope_question`, which the client answers with `addToolOutput`.
+ *
+ * @example
+ * ```ts
+ * import { Chat, ChatRoutes, ScriptedModel } from "@toolscope/agent"
+ * import { SqliteLog } from "@toolscope/durable"
+ * import * as Effect from "effect/Effect"
+ * import * as HttpRouter from "effect/http/HttpRouter"
+ * import * as Layer from "effect/Layer"
+ *
+ * const chats = Chat.layer({ host: Chat.local(SqliteLog.make(":memory:")), tools: [] })
+ * const routes = ChatRoutes.useChat({ user: () => Effect.succeed({ id: "ada" }) })
+ * const app = routes.pipe(Layer.provide(chats), Layer.provide(ScriptedModel.layer(["Hello!"])))
+ *
+ * const { dispose, handler } = HttpRouter.toWebHandler(app, { disableLogger: true })
+ * console.log(await (await handler(new Request("http://localhost/api/chat/7/messages"))).json()) // => []
+ * await dispose()
+ * ```
+ *
+ * @since 0.3.0
+ */
+export const useChat = <E = never, R = never>(options: Options<E, R>): Routes<E, R> => layerOf(UseChat.useChat, options)
+
+/**
+ * The routes of AG-UI, by default below `/api/ag-ui`. The thread is the chat. A run without new input joins the last answer.
+ *
+ * Approvals and questions are interrupts; resume an approval with `{ approved, editedArgs?, reason? }`. The `metadata` of a
+ * result has the call's `outcome`. Progress and inner calls are activities of the type `toolscope.call`. The `tools`,
+ * `context` and `state` of a request are stored in the context of its message, under `agUi`; the model reads none of them
+ * unless you use {@link withBrowserTools} or `instructions`.
+ *
+ * @since 0.3.0
+ */
+export const agUi = <E = never, R = never>(options: Options<E, R>): Routes<E, R> => layerOf(() => AgUi.agUi, options)
+
+/**
+ * A tool that runs in the browser. Its call waits, as a question does, until the client sends a result or the user writes.
+ * That result is the user's input: trust it no more than a message.
+ *
+ * @since 0.3.0
+ */
+export const browserTool: <const Name extends string, P extends Tool.AnySchema = Schema.Struct<{}>>(
+  name: Name,
+  options?: Browser.BrowserToolOptions<P>
+) => Tool.Tool<Name, Tool.Input<P>, Schema.Json, { readonly message: string }, never> = Browser.browserTool as never
+
+/**
+ * Adds the tools that an AG-UI client has declared with its last message. Pass the result as `tools` of `Chat`. If a
+ * name is taken, the server's tool stays.
+ *
+ * @since 0.3.0
+ */
+export const withBrowserTools = <T extends Tool.Base>(
+  tools: ReadonlyArray<T>
+): Effect.Effect<ReadonlyArray<T | Tool.Tool<string, never, unknown, unknown, never>>> =>
+  Effect.map(current, ({ context }) => AgUi.withToolsIn(context, tools as never) as never)

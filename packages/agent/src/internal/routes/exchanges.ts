@@ -1,0 +1,259 @@
+/**
+ * Folds the events of a chat into what a front end shows. Histories, streams and both protocols render this one view, so
+ * they cannot disagree.
+ *
+ * - **One exchange per message of the user.** Everything up to the next one belongs to its answer.
+ * - **Parts are replaced, never changed**, so a stream finds its news by their identity.
+ * - **Questions appear when the agent rests.** Clients reply only after a response has ended.
+ */
+import * as Predicate from "effect/Predicate"
+import type * as Schema from "effect/Schema"
+import type { ChatEvent } from "../service/chatEvent.ts"
+import { browserParams } from "./browser.ts"
+
+export type EventOf<Tag extends ChatEvent["_tag"]> = Extract<ChatEvent, { readonly _tag: Tag }>
+
+interface Placed {
+  readonly id: string
+  /** The parts of one answer of the model share a step. */
+  readonly step: string
+}
+
+export interface Text extends Placed {
+  readonly kind: "text" | "reasoning"
+  readonly text: string
+}
+
+export interface Call extends Placed {
+  readonly kind: "call"
+  readonly tool: string
+  /** The arguments, as far as the model has written them. */
+  readonly written: string
+  /** Absent until the model has finished the call. */
+  readonly params?: Schema.Json
+  readonly progress?: Omit<EventOf<"Progress">, "_tag" | "cursor" | "id" | "tool">
+  readonly inner?: ReadonlyArray<Pick<EventOf<"Inner">, "call" | "state" | "tool">>
+  /** The latest question that the user can answer for this call. */
+  readonly question?: Question
+  readonly waitsForReviewer?: boolean
+  /** Present if this part only stands for a question. Names the model's call, if that is known. */
+  readonly standsIn?: { readonly parent: string | undefined }
+  /** `outcome` is `"Running"` for a call in the background. */
+  readonly end?: { readonly outcome: string; readonly result: Schema.Json | undefined }
+}
+
+export interface Question extends Omit<EventOf<"Asked">, "kind"> {
+  /** `browser`: the client runs a tool, and answers with its result. */
+  readonly kind: "approval" | "browser" | "question"
+  readonly state: "open" | EventOf<"Closed">["state"]
+}
+
+/** The result of a background call, or a note about a loose end. */
+export interface Note extends Placed {
+  readonly kind: "note"
+  readonly message: EventOf<"Message">
+}
+
+export type Part = Text | Call | Note
+
+export interface Exchange {
+  /** The id of the user's message. An edit or a regeneration keeps it. */
+  readonly id: string
+  readonly answerId: string
+  readonly message: EventOf<"Message">
+  readonly parts: Map<string, Part>
+  /** Absent while the agent works. */
+  end: EventOf<"Ended"> | undefined
+}
+
+/** The tool of a part that stands for a question of a handler. */
+export const questionTool = "toolscope_question"
+
+export const callsOf = ({ parts }: Exchange): ReadonlyArray<Call> =>
+  [...parts.values()].filter((part) => part.kind === "call")
+
+export const hasFailed = (exchange: Exchange | undefined): boolean =>
+  exchange?.end?.end === "ModelFailed" || exchange?.end?.end === "Failed"
+
+const outcomeOf = ({ isFailure, result }: EventOf<"Result">): string => {
+  const { backgroundCall, outcome } = Predicate.isObject(result) ? (result as Schema.JsonObject) : ({} as never)
+  if (isFailure) return typeof outcome === "string" ? outcome : "Failed"
+  return outcome === "Running" && backgroundCall !== undefined ? "Running" : "Succeeded"
+}
+
+const questionOf = (asked: EventOf<"Asked">): Question => {
+  const params = asked.kind === "question" ? browserParams(asked.prompt) : undefined
+  return params === undefined ? { ...asked, state: "open" } : { ...asked, state: "open", kind: "browser", params }
+}
+
+export class Exchanges {
+  readonly all: Array<Exchange> = []
+  /** The keys of all messages, including those that were replaced. */
+  readonly keys = new Set<string>()
+  /** The open questions, including those that no part shows. */
+  readonly open = new Map<string, Question>()
+  /** The last event. */
+  cursor = 0
+  /** The last end. A chat that cannot run may end before it has read a message. */
+  ended: EventOf<"Ended"> | undefined
+  /** The open questions that no part shows yet. */
+  private readonly unshown = new Set<string>()
+  private step = ""
+  /** The part that further text continues. */
+  private writing: string | undefined
+
+  get last(): Exchange | undefined {
+    return this.all.at(-1)
+  }
+
+  /** How many calls of the chat run in the background. */
+  get running(): number {
+    return this.all.flatMap(callsOf).filter(({ end }) => end?.outcome === "Running").length
+  }
+
+  add(events: Iterable<ChatEvent>): this {
+    for (const event of events) {
+      this.cursor = event.cursor
+      if (event._tag === "Ended") this.ended = event
+      if (event._tag === "Message" && event.from === "user") this.begin(event)
+      else if (this.last !== undefined) this.apply(this.last, event)
+    }
+    return this
+  }
+
+  private begin(message: EventOf<"Message">): void {
+    const { key, number, replaces } = message
+    const at = this.all.findLastIndex((one) => one.message.number === replaces)
+    const [replaced] = at < 0 ? [] : this.all.splice(at)
+    if (key !== undefined) this.keys.add(key)
+    const id = replaced?.id ?? key ?? `message-${number}`
+    this.all.push({ id, answerId: `answer-${number}`, message, parts: new Map(), end: undefined })
+  }
+
+  private apply(exchange: Exchange, event: ChatEvent): void {
+    const { parts } = exchange
+    switch (event._tag) {
+      case "Message": {
+        const id = `note-${event.number}`
+        parts.set(id, { kind: "note", id, step: (this.step = id), message: event })
+        exchange.end = undefined
+        const { call } = event
+        return call && this.update(call.id, () => ({ end: { outcome: call.outcome, result: call.result } }))
+      }
+      case "Text":
+      case "Reasoning": {
+        const step = this.enter(exchange, event.turn)
+        const kind = event._tag === "Text" ? "text" : "reasoning"
+        const open = parts.get(this.writing ?? "")
+        const begun = open?.kind === kind && open.step === step ? open : undefined
+        const id = (this.writing = begun?.id ?? `${kind}-${event.cursor}`)
+        return void parts.set(id, { kind, id, step, text: (begun?.text ?? "") + event.delta })
+      }
+      case "Discarded":
+        return this.drop(exchange, (part) => part.step === `turn-${event.turn}` && part.kind !== "call")
+      case "Writing":
+      case "Called": {
+        const { id, tool } = event
+        const step = this.enter(exchange, event.turn)
+        const { written = "" } = (parts.get(id) ?? {}) as Partial<Call>
+        const given = event._tag === "Called" ? { written, params: event.params } : { written: written + event.delta }
+        if (!parts.has(id)) this.writing = undefined
+        return void parts.set(id, { kind: "call", id, step, tool, ...given })
+      }
+      case "Progress": {
+        const { _tag, cursor: _cursor, id, tool: _tool, ...progress } = event
+        return this.update(id, () => ({ progress }))
+      }
+      case "Inner": {
+        const { call, state, tool } = event
+        return this.update(event.id, ({ inner = [] }) => {
+          const at = inner.findIndex((one) => one.call === call)
+          return { inner: at < 0 ? [...inner, { call, tool, state }] : inner.with(at, { call, tool, state }) }
+        })
+      }
+      case "Settled":
+        if (event.outcome === "Suspended") return
+        return this.update(event.id, ({ end }) => ({ end: end ?? { outcome: event.outcome, result: event.result } }))
+      case "Result":
+        exchange.end = undefined
+        return this.update(event.id, () => ({ end: { outcome: outcomeOf(event), result: event.result } }))
+      case "Asked":
+        this.open.set(event.question, questionOf(event))
+        if (event.approver === "reviewer") return this.update(event.id, () => ({ waitsForReviewer: true }))
+        this.unshown.add(event.question)
+        return exchange.end === undefined ? undefined : this.show(exchange, event.cursor)
+      case "Closed":
+        return this.close(exchange, event)
+      case "Ended":
+        exchange.end = event
+        this.drop(exchange, () => false)
+        return this.show(exchange, event.cursor)
+      default:
+        return
+    }
+  }
+
+  /** Notes that the model writes this turn, and returns its step. */
+  private enter(exchange: Exchange, turn: number): string {
+    const step = `turn-${turn}`
+    if (step !== this.step) this.drop(exchange, () => false)
+    exchange.end = undefined
+    return (this.step = step)
+  }
+
+  /** Removes these parts, and the calls that the model never finished. */
+  private drop({ parts }: Exchange, isDropped: (part: Part) => boolean): void {
+    for (const part of parts.values())
+      if (isDropped(part) || (part.kind === "call" && part.params === undefined)) parts.delete(part.id)
+  }
+
+  private find(id: string | undefined): readonly [Exchange, Call] | undefined {
+    const exchange = id === undefined ? undefined : this.all.findLast(({ parts }) => parts.has(id))
+    const part = exchange?.parts.get(id!)
+    return part?.kind === "call" ? [exchange!, part] : undefined
+  }
+
+  private update(id: string | undefined, change: (call: Call) => Partial<Call>): void {
+    const [exchange, call] = this.find(id) ?? []
+    if (call !== undefined) exchange!.parts.set(call.id, { ...call, ...change(call) })
+  }
+
+  private close(last: Exchange, { question: id, state }: EventOf<"Closed">): void {
+    const question = this.open.get(id)
+    if (question === undefined) return
+    this.open.delete(id)
+    this.unshown.delete(id)
+    const [, asker] = this.find(question.id) ?? []
+    // the agent continues, unless the question came from the background
+    if (last.end?.end === "Suspended" && asker?.end === undefined) last.end = undefined
+    if (question.approver === "reviewer") return this.update(question.id, () => ({ waitsForReviewer: false }))
+    const closed = { question: { ...question, state } }
+    this.update(question.id, (call) => (call.question?.question === id ? closed : {}))
+    const outcome = state === "answered" ? "Answered" : state === "withdrawn" ? "Cancelled" : "Denied"
+    this.update(id, () => ({ ...closed, end: { outcome, result: undefined } }))
+  }
+
+  /**
+   * `useChat` sends its replies once every call of the last step has a result or a reply. So the calls carry their questions
+   * only if each waiting call has exactly one of its own. Otherwise the questions get parts and a step to themselves.
+   */
+  private show(exchange: Exchange, cursor: number): void {
+    const questions = [...this.unshown].map((id) => this.open.get(id)!)
+    if (questions.length === 0) return
+    this.unshown.clear()
+    const waiting = callsOf(exchange).filter((call) => call.end === undefined && call.question?.state !== "open")
+    const isOwn = ({ id, step, tool }: Call) =>
+      step === this.step && questions.some((one) => one.id === id && one.tool === tool && one.kind !== "question")
+    if (waiting.length === questions.length && waiting.every(isOwn)) {
+      for (const question of questions) this.update(question.id, () => ({ question }))
+      return
+    }
+    const isAsking = callsOf(exchange).some(({ question, step }) => step === this.step && question?.state === "open")
+    const step = isAsking ? this.step : (this.step = `questions-${cursor}`)
+    for (const question of questions) {
+      const { id: parent, kind, params = {}, prompt, question: id, schema, tool } = question
+      const call = kind === "question" ? { tool: questionTool, params: { tool, prompt, schema } } : { tool, params }
+      exchange.parts.set(id, { kind: "call", id, step, written: "", ...call, question, standsIn: { parent } })
+    }
+  }
+}

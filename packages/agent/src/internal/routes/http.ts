@@ -1,0 +1,188 @@
+/**
+ * The HTTP that both protocols share: the user, the body, refusals, server-sent events, and the routes beside the main one.
+ */
+import type { Log, QuestionError } from "@toolscope/core"
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import * as HttpRouter from "effect/http/HttpRouter"
+import type * as HttpServerRequest from "effect/http/HttpServerRequest"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
+import type * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { Service } from "../service/methods.ts"
+import { Exchanges } from "./exchanges.ts"
+
+/**
+ * The user of a request.
+ *
+ * @since 0.3.0
+ */
+export interface User {
+  /** Owns the chats that the user begins. Nobody else can reach them through these routes. */
+  readonly id: string
+  /** Stored with each message: see `Chat.current`. Put no credentials here. */
+  readonly context?: Schema.JsonObject
+}
+
+/**
+ * @since 0.3.0
+ */
+export interface Options<E = never, R = never> {
+  /** Authenticates every request, before its body is read. `undefined` gives 401. */
+  readonly user: (request: HttpServerRequest.HttpServerRequest) => Effect.Effect<User | undefined, E, R>
+  /** The path of the main route. The others lie below it. */
+  readonly path?: `/${string}`
+  /**
+   * Sends clients the error texts of the provider and of failed calls. Default `false`: clients get the outcome and a
+   * fixed sentence.
+   */
+  readonly showErrors?: boolean
+  /** The largest body of a request, in bytes. Clients send the whole history, including its files. Default 128 MiB. */
+  readonly maxBodyBytes?: number
+}
+
+export class Refusal extends Data.TaggedError("Refusal")<{ readonly status: number; readonly message: string }> {}
+
+export const refuse = (status: number, message: string): Effect.Effect<never, Refusal> =>
+  Effect.fail(new Refusal({ status, message }))
+
+export type Failure = Refusal | Log.LogError | QuestionError.QuestionError
+export type Response = Effect.Effect<HttpServerResponse.HttpServerResponse, Failure>
+
+/** An authenticated request. */
+export interface Visit {
+  readonly chat: Service
+  /** Opens when the routes shut down. */
+  readonly closed: Latch.Latch
+  readonly request: HttpServerRequest.HttpServerRequest
+  readonly owner: string
+  readonly context: Schema.JsonObject | undefined
+  readonly showErrors: boolean
+  readonly maxBodyBytes: number
+}
+
+/** The router refuses longer parameters, so a longer id could be used but not resumed. */
+export const ChatId = Schema.String.check(Schema.isMinLength(1), Schema.isMaxLength(100))
+
+const statuses: Readonly<Record<string, number>> = {
+  InvalidId: 404,
+  TooLarge: 413,
+  Refused: 409,
+  MalformedAnswer: 400,
+  ForReviewer: 403
+}
+
+/** `useChat` shows the body of a refusal as its error, so that is plain text. */
+const responseTo = (failure: Failure): Effect.Effect<HttpServerResponse.HttpServerResponse> => {
+  const status = failure._tag === "Refusal" ? failure.status : statuses[failure.reason._tag]
+  if (status !== undefined) return Effect.succeed(HttpServerResponse.text(failure.message, { status }))
+  const unavailable = HttpServerResponse.text("the chats cannot be reached: try again", { status: 503 })
+  return Effect.as(Effect.logError("a request to a chat has failed", failure), unavailable)
+}
+
+export const bodyOf = <A>({ maxBodyBytes, request }: Visit, schema: Schema.Codec<A, any>): Effect.Effect<A, Refusal> =>
+  Effect.gen(function* () {
+    // a form of another site cannot send this type without the consent of CORS
+    if (!/^application\/json\s*(;|$)/i.test(request.headers["content-type"] ?? ""))
+      return yield* refuse(415, "the content type must be application/json")
+    const tooLarge = refuse(413, `the request has more than ${maxBodyBytes} bytes: raise maxBodyBytes`)
+    if (Number(request.headers["content-length"]) > maxBodyBytes) return yield* tooLarge
+    let size = 0
+    const text = yield* request.stream.pipe(
+      Stream.mapError(() => new Refusal({ status: 400, message: "the body of the request cannot be read" })),
+      Stream.tap(({ length }) => ((size += length) > maxBodyBytes ? tooLarge : Effect.void)),
+      Stream.decodeText(),
+      Stream.mkString
+    )
+    return yield* Effect.catch(Schema.decodeUnknownEffect(Schema.fromJsonString(schema))(text), ({ message }) =>
+      refuse(400, `the request is malformed: ${message.slice(0, 1000)}`)
+    )
+  })
+
+export const exchangesOf = ({ chat, owner }: Visit, id: string): Effect.Effect<Exchanges, Log.LogError> =>
+  Effect.map(chat.history(id, { owner }), (events) => new Exchanges().add(events))
+
+const unshared = { "cache-control": "no-store" }
+
+/** Proxies close a silent connection, so a comment is sent every 15 seconds. The first one sends the headers. */
+export const eventStream = (
+  data: Stream.Stream<string>,
+  headers: Readonly<Record<string, string>> = {}
+): HttpServerResponse.HttpServerResponse =>
+  HttpServerResponse.stream(
+    Stream.map(data, (line) => `data: ${line}\n\n`).pipe(
+      Stream.merge(
+        Stream.map(Stream.tick("15 seconds"), () => ":\n\n"),
+        { haltStrategy: "left" }
+      ),
+      Stream.encodeText
+    ),
+    {
+      contentType: "text/event-stream",
+      headers: { "cache-control": "no-store, no-transform", "x-accel-buffering": "no", ...headers }
+    }
+  )
+
+/** `after` is the last chat of the page before, as JSON. */
+const Page = Schema.Struct({
+  limit: Schema.optionalKey(
+    Schema.FiniteFromString.check(Schema.isInt(), Schema.isBetween({ minimum: 1, maximum: 200 }))
+  ),
+  after: Schema.optionalKey(
+    Schema.fromJsonString(Schema.Struct({ id: Schema.String, title: Schema.String, createdAt: Schema.Int }))
+  )
+})
+
+const list = ({ chat, owner, request }: Visit): Response => {
+  const page = Schema.decodeUnknownOption(Page)(Object.fromEntries(new URLSearchParams(request.url.split("?")[1])))
+  return Option.isNone(page)
+    ? refuse(400, "limit must be from 1 to 200, and after must be the JSON of a listed chat")
+    : Effect.map(chat.list({ ...page.value, owner }), (chats) =>
+        HttpServerResponse.jsonUnsafe(chats, { headers: unshared })
+      )
+}
+
+export interface Protocol {
+  readonly path: `/${string}`
+  readonly post: (visit: Visit) => Response
+  readonly messages: (exchanges: Exchanges, visit: Visit, id: string) => unknown
+  readonly resume?: (visit: Visit, id: string) => Response
+}
+
+export const routesOf = <E, R>(
+  { chat, closed }: Pick<Visit, "chat" | "closed">,
+  protocol: Protocol,
+  { maxBodyBytes = 128 * 2 ** 20, path = protocol.path, showErrors = false, user }: Options<E, R>
+): ReadonlyArray<HttpRouter.Route<E, Exclude<R, HttpRouter.Provided>>> => {
+  if (typeof user !== "function") throw new TypeError("user is required: pass a function that authenticates a request")
+  if (typeof path !== "string" || !path.startsWith("/")) throw new TypeError(`path must begin with "/", got ${path}`)
+  if (!(maxBodyBytes > 0)) throw new TypeError(`maxBodyBytes must be a positive number, got ${maxBodyBytes}`)
+  const route = (method: "GET" | "POST", below: string, handle: (visit: Visit, id: string) => Response) =>
+    HttpRouter.route(
+      method,
+      (path.replace(/\/$/, "") + below || "/") as HttpRouter.PathInput,
+      Effect.fnUntraced(function* (request: HttpServerRequest.HttpServerRequest) {
+        const found = yield* user(request)
+        if (found == null) return HttpServerResponse.text("sign in to use the chat", { status: 401 })
+        // without an owner, the service would act for the application
+        if (typeof found.id !== "string" || found.id === "")
+          return yield* Effect.die(new TypeError("user must return an id that is a non-empty string, or nothing"))
+        const { id = "" } = yield* HttpRouter.params
+        const visit = { chat, closed, request, owner: found.id, context: found.context, showErrors, maxBodyBytes }
+        return yield* Effect.catch(handle(visit, id), responseTo)
+      })
+    )
+  return [
+    route("POST", "", protocol.post),
+    route("GET", "", list),
+    route("GET", "/:id/messages", (visit, id) =>
+      Effect.map(exchangesOf(visit, id), (exchanges) =>
+        HttpServerResponse.jsonUnsafe(protocol.messages(exchanges, visit, id), { headers: unshared })
+      )
+    ),
+    route("POST", "/:id/stop", ({ owner }, id) => Effect.as(chat.stop(id, { owner }), HttpServerResponse.empty())),
+    ...(protocol.resume === undefined ? [] : [route("GET", "/:id/stream", protocol.resume)])
+  ] as never
+}

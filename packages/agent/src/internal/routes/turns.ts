@@ -1,0 +1,179 @@
+/**
+ * Gives a chat the new input of a request, and follows the answer. Both protocols send their whole history with every
+ * request, so each function first looks at what the chat has, and a repeated request does nothing twice.
+ */
+import type { Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import type * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
+import { type Failure, type Refusal, refuse, type Visit } from "./http.ts"
+
+/** A request about one chat. */
+export interface Turn extends Visit {
+  readonly id: string
+  readonly exchanges: Exchanges
+}
+
+/** A message of the user. */
+export interface Said {
+  readonly id: string
+  readonly parts: Exclude<Tool.ModelOutput, string>
+}
+
+export type Reply = { readonly question: Question } & (
+  { readonly answer: Schema.Json } | { readonly denied: string | undefined }
+)
+
+/** Finds the exchange that a response follows, once the chat has read the request. */
+export type Target = () => Exchange | undefined
+
+type Give = (turn: Turn, said: Said) => Effect.Effect<Target, Failure>
+
+/** An address goes to the provider as it is. Other schemes could name files of the server. */
+export const fileAt = (
+  url: string,
+  mediaType: string,
+  fileName?: string
+): Effect.Effect<Said["parts"][number], Refusal> => {
+  const [head] = /^data:[^,]*;base64,/.exec(url) ?? []
+  if (head === undefined && !(/^https?:\/\//i.test(url) && URL.canParse(url)))
+    return refuse(400, "the URL of a file must be a data URL in base64, or begin with http:// or https://")
+  const data = head === undefined ? new URL(url) : url.slice(head.length)
+  return Effect.succeed({ type: "file", mediaType, data, ...(fileName === undefined ? {} : { fileName }) })
+}
+
+const withId =
+  ({ all }: Exchanges, id: string): Target =>
+  () =>
+    all.findLast((one) => one.id === id)
+
+const replacing =
+  ({ all }: Exchanges, { id, message }: Exchange): Target =>
+  () =>
+    all.findLast((one) => one.id === id && one.message.number > message.number)
+
+const actingAs = ({ context, owner }: Turn) => ({ owner, ...(context === undefined ? {} : { context }) })
+
+const contentOf = ({ parts }: Said): Tool.ModelOutput =>
+  parts.length === 1 && parts[0]!.type === "text" ? parts[0]!.text : parts
+
+/** Sends a message, unless the chat has it. A message whose answer has failed is answered again. */
+export const say: Give = Effect.fnUntraced(function* (turn, said) {
+  const { chat, exchanges, id } = turn
+  const target = withId(exchanges, said.id)
+  const known = target()
+  if (said.id.startsWith("toolscope/"))
+    return yield* refuse(400, 'the id of a message must not begin with "toolscope/"')
+  if (known === undefined && exchanges.keys.has(said.id))
+    return yield* refuse(409, "an edit or a regeneration has dropped this message: load the history again")
+  if (known !== undefined && !(known === exchanges.last && hasFailed(known))) return target
+  // an edit or a regeneration has another key, which a client cannot send again
+  if (known !== undefined && known.message.key !== said.id) return yield* regenerate(turn, said)
+  yield* chat.send(id, contentOf(said), { ...actingAs(turn), key: said.id })
+  if (known !== undefined) known.end = undefined
+  return target
+})
+
+export const edit: Give = Effect.fnUntraced(function* (turn, said) {
+  const { chat, exchanges, id } = turn
+  const known = withId(exchanges, said.id)()
+  if (known === undefined) return yield* say(turn, said)
+  const { files = [], number, regenerated, replaces, text } = known.message
+  const isRepeated =
+    replaces !== undefined &&
+    regenerated !== true &&
+    text === said.parts.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n") &&
+    files.map(({ fileName }) => fileName).join() ===
+      said.parts.flatMap((part) => (part.type === "file" ? [part.fileName] : [])).join()
+  if (isRepeated) return withId(exchanges, said.id)
+  yield* chat.send(id, contentOf(said), { ...actingAs(turn), key: `edit of ${number}`, replaces: number })
+  return replacing(exchanges, known)
+})
+
+/** `useChat` also regenerates to try again, so the message may never have arrived. */
+export const regenerate: Give = Effect.fnUntraced(function* (turn, said) {
+  const { chat, exchanges, id } = turn
+  const known = withId(exchanges, said.id)()
+  if (known === undefined) return yield* say(turn, said)
+  const replaced = yield* chat.regenerate(id, { ...actingAs(turn), message: known.message.number })
+  // an earlier number: the service has joined the regeneration that we know
+  return replaced === known.message.number ? replacing(exchanges, known) : withId(exchanges, said.id)
+})
+
+/** A question may close at any moment. The events then tell the client how it has ended. */
+export const reply = (turn: Turn, replies: ReadonlyArray<Reply>): Effect.Effect<void, Failure> =>
+  Effect.forEach(
+    replies,
+    (one) => {
+      const { chat, id, owner } = turn
+      const { question } = one.question
+      const given =
+        "answer" in one
+          ? chat.answer(id, question, one.answer, { by: owner, owner })
+          : chat.deny(id, question, { by: owner, owner, ...(one.denied === undefined ? {} : { reason: one.denied }) })
+      return Effect.catchIf(
+        given,
+        ({ reason }) => ["AlreadyAnswered", "Withdrawn", "UnknownQuestion"].includes(reason._tag),
+        () => Effect.void
+      )
+    },
+    { discard: true }
+  )
+
+/** Writes one response in a protocol. */
+export interface Renderer<A> {
+  /** Returns what has changed since the last call. */
+  readonly update: (exchange: Exchange) => ReadonlyArray<A>
+  /** `exchange` has no `end` if a later message has taken its place. */
+  readonly finish: (exchange: Exchange) => ReadonlyArray<A>
+  readonly fail: (message: string) => ReadonlyArray<A>
+}
+
+/** Follows an exchange until the agent has used the replies and rests, or has turned to a later message. */
+export const follow = <A>(
+  { chat, closed, exchanges, id, owner, showErrors }: Turn,
+  target: Target,
+  renderer: Renderer<A>,
+  replies: ReadonlyArray<Reply> = []
+): Stream.Stream<A> => {
+  const { cursor: after } = exchanges
+  let followed: Exchange | undefined
+  let isOver = false
+  const over = (last: ReadonlyArray<A>) => ((isOver = true), last)
+  const next = (): ReadonlyArray<A> => {
+    followed ??= target()
+    if (followed === undefined) {
+      const { ended } = exchanges
+      if (ended === undefined || ended.cursor <= after || ended.end !== "Failed") return []
+      return over(renderer.fail((showErrors ? ended.why : undefined) ?? "The chat cannot run."))
+    }
+    const news = renderer.update(followed)
+    const isBusy = followed === exchanges.last && followed.end === undefined
+    if (isBusy || replies.some(({ question }) => exchanges.open.has(question.question))) return news
+    return over([...news, ...renderer.finish(followed)])
+  }
+  const live = chat.events(id, { after, owner }).pipe(
+    Stream.interruptWhen(closed.await),
+    Stream.chunks,
+    Stream.map((events) => (exchanges.add(events), next())),
+    Stream.takeUntil(() => isOver),
+    Stream.flattenIterable
+  )
+  const unlessOver = (stream: () => Stream.Stream<A, Failure>) =>
+    Stream.suspend(() => (isOver ? Stream.empty : stream()))
+  return Stream.suspend(() => Stream.fromIterable(next())).pipe(
+    Stream.concat(unlessOver(() => live)),
+    // clients take a response that merely closes for a success
+    Stream.concat(
+      unlessOver(() =>
+        Stream.fromIterable(renderer.fail(closed.isOpen() ? "The server is restarting." : "The chat was deleted."))
+      )
+    ),
+    Stream.catch((error) =>
+      Stream.fromIterableEffect(
+        Effect.as(Effect.logError(`the chat ${id} cannot be read`, error), renderer.fail("The chat cannot be reached."))
+      )
+    )
+  )
+}

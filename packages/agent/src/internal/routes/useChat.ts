@@ -1,0 +1,153 @@
+/**
+ * The requests of `useChat`. We believe the last message of the user, and replies to open questions. The rest of the
+ * history only tells us what the client shows.
+ */
+import * as Effect from "effect/Effect"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { callsOf, type Exchange, type Part } from "./exchanges.ts"
+import { bodyOf, ChatId, eventStream, exchangesOf, type Protocol, type Refusal, refuse, type Visit } from "./http.ts"
+import { edit, fileAt, follow, regenerate, reply, type Reply, type Said, say, type Turn } from "./turns.ts"
+import { type Chunk, messagesOf, UiStream } from "./uiMessages.ts"
+
+const text = Schema.optionalKey(Schema.String)
+
+const UiPart = Schema.Struct({
+  type: Schema.String,
+  text,
+  url: text,
+  mediaType: text,
+  filename: text,
+  toolCallId: text,
+  state: text,
+  output: Schema.optionalKey(Schema.Json),
+  errorText: text,
+  approval: Schema.optionalKey(
+    Schema.Struct({ id: Schema.String, approved: Schema.optionalKey(Schema.Boolean), reason: text })
+  )
+})
+
+const UiMessage = Schema.Struct({
+  id: Schema.String.check(Schema.isMinLength(1), Schema.isMaxLength(200)),
+  role: Schema.String,
+  parts: Schema.Array(UiPart)
+})
+type UiMessage = typeof UiMessage.Type
+
+/** Many applications send only the last `message`, as the manual of the AI SDK suggests. */
+const Body = Schema.Struct({
+  id: ChatId,
+  messages: Schema.optionalKey(Schema.Array(UiMessage)),
+  message: Schema.optionalKey(UiMessage),
+  trigger: Schema.optionalKey(Schema.Literals(["submit-message", "regenerate-message"])),
+  messageId: Schema.optionalKey(Schema.NullOr(Schema.String))
+})
+
+const saidIn = Effect.fnUntraced(function* (message: UiMessage): Effect.fn.Return<Said, Refusal> {
+  const parts: Array<Said["parts"][number]> = []
+  for (const { filename, mediaType = "application/octet-stream", text = "", type, url = "" } of message.parts) {
+    if (type === "text") parts.push({ type, text })
+    if (type === "file") parts.push(yield* fileAt(url, mediaType, filename))
+  }
+  return parts.length === 0 ? yield* refuse(400, "the message has neither text nor files") : { id: message.id, parts }
+})
+
+const repliesIn = ({ exchanges }: Turn, exchange: Exchange, { parts }: UiMessage): ReadonlyArray<Reply> =>
+  parts.flatMap(({ approval, errorText = "", output = null, state, toolCallId }): ReadonlyArray<Reply> => {
+    if (state === "approval-responded" && approval?.approved !== undefined) {
+      const question = exchanges.open.get(approval.id)
+      if (question?.kind !== "approval") return []
+      return [approval.approved ? { question, answer: true } : { question, denied: approval.reason }]
+    }
+    const { question } = callsOf(exchange).find(({ id }) => id === toolCallId) ?? {}
+    if (question?.state !== "open" || question.kind === "approval") return []
+    const isOfTool = question.kind === "browser"
+    if (state === "output-available") return [{ question, answer: isOfTool ? { output } : output }]
+    if (state !== "output-error") return []
+    return [isOfTool ? { question, answer: { error: errorText } } : { question, denied: errorText }]
+  })
+
+/** The parts that the client has: those up to its last call, and as many more as follow that call in its message. */
+const partsIn = (exchange: Exchange, message: UiMessage): ReadonlyArray<Part> => {
+  const ours = [...exchange.parts.values()]
+  const theirs = message.parts.filter(({ type }) => type !== "step-start")
+  const last = theirs.findLastIndex(({ toolCallId = "" }) => exchange.parts.has(toolCallId))
+  return ours.slice(0, ours.findIndex(({ id }) => id === theirs[last]?.toolCallId) + theirs.length - last)
+}
+
+const respond = (chunks: Stream.Stream<Chunk>): HttpServerResponse.HttpServerResponse =>
+  eventStream(
+    Stream.concat(
+      Stream.map(chunks, (chunk) => JSON.stringify(chunk)),
+      Stream.succeed("[DONE]")
+    ),
+    { "x-vercel-ai-ui-message-stream": "v1" }
+  )
+
+/** How many chats `delivered` remembers. */
+const maxRemembered = 10_000
+
+export const useChat = (): Protocol => {
+  /**
+   * The cursor up to which this process has sent each chat to its client. A request to resume has no cursor, and an
+   * answer may end while its client is away. So we replay the last answer unless we know that it was sent.
+   */
+  const delivered = new Map<string, number>()
+  const remember = (id: string, cursor: number) => {
+    delivered.delete(id)
+    delivered.set(id, cursor)
+    if (delivered.size > maxRemembered) delivered.delete(delivered.keys().next().value!)
+  }
+  const answer = (turn: Turn, chunks: Stream.Stream<Chunk>) =>
+    respond(
+      Stream.tap(chunks, ({ type }) =>
+        Effect.sync(() => (type === "finish" ? remember(turn.id, turn.exchanges.cursor) : undefined))
+      )
+    )
+  const turnOf = (visit: Visit, id: string) =>
+    Effect.map(exchangesOf(visit, id), (exchanges): Turn => ({ ...visit, id, exchanges }))
+
+  return {
+    path: "/api/chat",
+    messages: (exchanges, { showErrors }, id) => {
+      remember(id, exchanges.cursor)
+      return messagesOf(exchanges, showErrors)
+    },
+    post: Effect.fnUntraced(function* (visit) {
+      const { id, message: only, messageId, messages = only ? [only] : [], trigger } = yield* bodyOf(visit, Body)
+      const isRegenerated = trigger === "regenerate-message"
+      const named = isRegenerated ? undefined : messages.find((one) => one.id === messageId)
+      const message = named ?? (isRegenerated ? messages.findLast(({ role }) => role === "user") : messages.at(-1))
+      const turn = yield* turnOf(visit, id)
+      const { exchanges, showErrors } = turn
+      if (message?.role === "user") {
+        const give = isRegenerated ? regenerate : named === undefined ? say : edit
+        const target = yield* give(turn, yield* saidIn(message))
+        return answer(turn, follow(turn, target, new UiStream(exchanges, showErrors)))
+      }
+      if (message?.role !== "assistant") return yield* refuse(400, "the request has no new message of the user")
+      const exchange = exchanges.all.find(({ answerId }) => answerId === message.id)
+      if (exchange === undefined) return yield* refuse(409, "the chat has no such answer: load the history again")
+      const replies = repliesIn(turn, exchange, message)
+      yield* reply(turn, replies)
+      const stream = new UiStream(exchanges, showErrors, partsIn(exchange, message))
+      const chunks = follow(turn, () => exchange, stream, replies)
+      return exchange === exchanges.last ? answer(turn, chunks) : respond(chunks)
+    }),
+    resume: Effect.fnUntraced(function* (visit, id) {
+      const turn = yield* turnOf(visit, id)
+      const { cursor, last } = turn.exchanges
+      // Every tab asks for the result of a background call, and only a stream hands a call to the browser.
+      const isWanted = (part: Part) =>
+        part.kind === "note" ||
+        (part.kind === "call" && part.question?.state === "open" && part.question.kind === "browser")
+      const isSent = last?.end !== undefined && delivered.get(id) === cursor && ![...last.parts.values()].some(isWanted)
+      if (last === undefined || isSent) return HttpServerResponse.empty({ headers: { "cache-control": "no-store" } })
+      return answer(
+        turn,
+        follow(turn, () => last, new UiStream(turn.exchanges, visit.showErrors))
+      )
+    })
+  }
+}

@@ -2,7 +2,7 @@
  * Code mode: the model gets one tool, `run_code`, whose programs call the application's tools. The AI SDK never sees those calls, so we check their
  * input and ask for their approvals ourselves.
  */
-import type { StandardResult, StandardSchema, Tool } from "@toolscope/promise"
+import type { StandardResult, StandardSchema, Tool, ToolOptions } from "@toolscope/promise"
 import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions } from "ai"
 import { Arrival } from "./arrival.ts"
 import { contractOf, type Definition, issuesOf, toTool } from "./execute.ts"
@@ -61,11 +61,13 @@ export const runCodeOf = async (
   }
 }
 
-const innerTool = async (
+/** A tool whose calls the AI SDK never sees. */
+export const innerTool = async (
   name: string,
   definition: Callable,
   options: Options<any>,
-  { around, outer, reading }: Conversation
+  { around, outer, reading }: Conversation,
+  more: Pick<ToolOptions<string, StandardSchema>, "approver" | "toModelOutput" | "wholeInPrograms"> = {}
 ): Promise<Tool> => {
   const { contextSchema, inputSchema, needsApproval = false } = definition
   const outputSchema = hidesValue(definition) ? undefined : definition.outputSchema
@@ -98,6 +100,7 @@ const innerTool = async (
       checks: {
         parameters: parametersOf(inputSchema, input),
         approval,
+        ...more,
         ...(expires === Infinity ? {} : { approvalExpires: expires })
       }
     }

@@ -63,7 +63,7 @@ describe("the page", () => {
   it("is used by keyboard alone: choose an event, zoom, filter by outcome", async () => {
     const { page, trouble } = await open("trip.html", htmlOf(await trip()))
     const figure = page.locator("figure")
-    for (let i = 0; i < 10 && !(await figure.evaluate((node) => node.matches(":focus"))); i++)
+    for (let i = 0; i < 10 && !(await figure.evaluate((node: any) => node.matches(":focus"))); i++)
       await page.keyboard.press("Tab")
 
     await page.keyboard.press("ArrowDown")
@@ -171,7 +171,7 @@ describe("hostile text", () => {
     assert.strictEqual(await page.locator("img, iframe, svg script").count(), 0)
     assert.include(await page.locator("table").innerText(), "</script><script>hacked=true</script>")
     await page.setViewportSize({ width: 800, height: 800 })
-    assert.isTrue(await page.locator(".scroll").evaluate((table) => table.scrollWidth <= table.clientWidth))
+    assert.isTrue(await page.locator(".scroll").evaluate((table: any) => table.scrollWidth <= table.clientWidth))
     assert.deepStrictEqual(trouble, [])
   })
 

@@ -1,0 +1,12 @@
+/**
+ * The back end of a chat in one function, for the models and tools of the AI SDK. It serves `useChat` and clients of AG-UI.
+ *
+ * Unlike with `toolscope`, the conversation is stored on the server, and the `Chat` service of `@toolscope/agent` runs the
+ * model. An answer continues when its client leaves, and after a restart.
+ *
+ * @since 0.3.0
+ */
+export { createChats } from "./internal/chat/createChats.ts"
+export { currentChat } from "./internal/chat/context.ts"
+export type { ChatContext } from "./internal/chat/context.ts"
+export type { Chats, ChatsOptions, ChatSettings, ChatTools } from "./internal/chat/types.ts"

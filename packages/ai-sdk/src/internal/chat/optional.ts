@@ -1,0 +1,45 @@
+/**
+ * The parts that need a further package. Bundlers must leave these imports alone, because the package may be missing.
+ */
+import { Chat } from "@toolscope/agent"
+import type { Tool } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
+import * as Struct from "effect/Struct"
+import { isPostgres } from "./check.ts"
+import type { ChatsOptions } from "./types.ts"
+
+const loading = <A>(load: () => Promise<A>, advice: string): Effect.Effect<A, Error> =>
+  Effect.tryPromise({
+    try: load,
+    catch: (cause) => new Error(`createChats(): ${advice} (${String(cause)})`, { cause })
+  })
+
+export const hostOf = Effect.fnUntraced(function* (
+  options: ChatsOptions
+): Effect.fn.Return<Chat.Host, Error, Scope.Scope> {
+  const { cluster, log } = options
+  const timing = Struct.pick(options, ["drain"]) as object
+  const storage = Struct.pick(options, ["encryption", "maxBytes"])
+  if (!isPostgres(log)) return yield* Chat.local(SqliteLog.make(log, storage), timing)
+  const { ChatHost, Runner } = yield* loading(
+    () => import(/* webpackIgnore: true */ /* @vite-ignore */ "@toolscope/cluster"),
+    "for PostgreSQL, install @toolscope/cluster and @effect/sql-pg"
+  )
+  const runner = yield* Layer.build(Runner.postgres(log, { ...storage, ...timing, ...cluster } as never))
+  return yield* Effect.provideContext(ChatHost.make, runner)
+})
+
+/** Starts the servers. Their tools may change, so the result is read before each turn. */
+export const mcpToolsOf = Effect.fnUntraced(function* (
+  config: object | undefined
+): Effect.fn.Return<Effect.Effect<ReadonlyArray<Tool.Any>>, Error, Scope.Scope> {
+  if (config === undefined) return Effect.succeed([])
+  const { Config, McpTools } = yield* loading(
+    () => import(/* webpackIgnore: true */ /* @vite-ignore */ "@toolscope/mcp"),
+    "for the option mcp, install @toolscope/mcp"
+  )
+  return (yield* McpTools.open(yield* Config.decode(config))).tools
+})

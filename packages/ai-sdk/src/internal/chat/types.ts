@@ -1,0 +1,115 @@
+/**
+ * The options of `createChats`, and what it returns.
+ */
+/// <reference lib="esnext.disposable" preserve="true" />
+import type { AiSdkModel, Chat, ChatRoutes } from "@toolscope/agent"
+import type { SqliteLog } from "@toolscope/durable"
+import type { Contract, Duration, InboxEntry, Json, Tool as PromiseTool } from "@toolscope/promise"
+import type { Tool } from "ai"
+import type { Code, MadeOfTools, Preset, Settings } from "../types.ts"
+import type { ChatContext } from "./context.ts"
+
+/**
+ * Tools by name: those of the AI SDK, and those of `@toolscope/promise`.
+ *
+ * @since 0.3.0
+ */
+export type ChatTools = { readonly [name: string]: Tool | Pick<Tool, "inputSchema"> | PromiseTool }
+
+/**
+ * How the calls of one tool run. A tool of `@toolscope/promise` takes only `background` here, because it has the others itself.
+ *
+ * @since 0.3.0
+ */
+export interface ChatSettings extends Omit<Settings, "streams"> {
+  /** Reserves the approvals of this tool for a reviewer: see {@link Chats.answer}. The chat continues meanwhile. */
+  readonly approver?: "reviewer"
+  /** The model reads "still running" at once, and gets the result later. Default `false`. */
+  readonly background?: boolean
+}
+
+type Service = Chat.Options<readonly []>
+
+interface Address {
+  readonly host: string
+  readonly port: number
+}
+
+/**
+ * Options that are not explained here are those of `Chat.layer` and `ChatRoutes`.
+ *
+ * @since 0.3.0
+ */
+export interface ChatsOptions<TOOLS extends ChatTools = ChatTools>
+  extends
+    Omit<Service, "background" | "code" | "host" | "inbox" | "instructions" | "model" | "strict" | "tools">,
+    Omit<ChatRoutes.Options, "user">,
+    SqliteLog.Options {
+  /** A model of the AI SDK, such as `anthropic("claude-sonnet-4-5")`. */
+  readonly model: AiSdkModel.Model
+  /** The settings of each request, as in `streamText`, and the agent's `timeout`, `retries` and price for the model. */
+  readonly modelSettings?: Omit<AiSdkModel.Options, "tools"> & Service["model"]
+  /**
+   * A tool without `execute` runs in the browser. `execute` and `needsApproval` get a {@link ChatContext} as `context`, no
+   * `messages`, and a `toolCallId` that is unique among all chats. If a tool has `toModelOutput`, clients get its
+   * result as text too, so it hides fields from both.
+   *
+   * Inside a plan or a program, an asynchronous `needsApproval` counts as `true`.
+   */
+  readonly tools?: TOOLS
+  /** Says what each tool of the AI SDK does to the world. Default: it changes the world for good, and is never repeated. */
+  readonly contracts?: { readonly [K in keyof TOOLS]?: Preset | Contract | MadeOfTools }
+  readonly settings?: { readonly [K in keyof TOOLS]?: ChatSettings }
+  /** Says which tools the model gets in this chat, including those of MCP servers. Does not apply to `background` tools. Default: all. */
+  readonly offer?: (tool: string, chat: ChatContext) => boolean
+  /** The system message. A function is called before each turn. */
+  readonly instructions?: string | ((chat: ChatContext) => string | PromiseLike<string>)
+  /**
+   * Authenticates a request, and must not read its body. Returning nothing gives 401. `id` owns the chats that it begins.
+   * `context` is stored with each message, so put no credentials there.
+   */
+  readonly user: (request: Request) => User | PromiseLike<User>
+  /** An SQLite file, or the URL `postgres://…` for several machines. That needs `@toolscope/cluster`, and the option `cluster`. */
+  readonly log: string
+  /** Where the other machines reach this one, and where it listens if that differs. */
+  readonly cluster?: { readonly address: Address; readonly listen?: Address; readonly lease?: Duration }
+  /** How long running calls get to finish in {@link Chats.close}. Default 2 seconds, and 15 on a cluster. */
+  readonly drain?: Duration
+  /** Turns on code mode: pass `codeTool` of `@toolscope/code/promise`. */
+  readonly code?: Code
+  /** MCP servers, as `{ mcpServers: { … } }`. All users share them. Needs `@toolscope/mcp`. */
+  readonly mcp?: object
+  /** Lets the model use the tools that an AG-UI client declares. Default `true`. */
+  readonly clientTools?: boolean
+  /** Whether the model writes parameters in strict mode. Default `false`, as in the AI SDK. */
+  readonly strict?: boolean
+  /** How the service works on changes in doubt and failed undos, before `onPerson` gets them. */
+  readonly inbox?: {
+    readonly probeFor?: Duration
+    readonly undoFor?: Duration
+    readonly onPerson?: (entry: InboxEntry) => unknown
+  }
+}
+
+type User = { readonly id: string; readonly context?: { readonly [field: string]: Json } } | null | undefined
+
+/**
+ * The chats of an application. Except for `fetch`, the methods act for the application, and reach every chat.
+ *
+ * @since 0.3.0
+ */
+export interface Chats extends AsyncDisposable {
+  /** Serves `useChat` below `path` (default `/api/chat`), and AG-UI below `PATH/ag-ui`. */
+  readonly fetch: (request: Request) => Promise<Response>
+  /** Answers a question of the inbox, as a reviewer. Pass `true` to approve. Rejects if the question is unknown or closed. */
+  readonly answer: (chat: string, question: string, answer: Json, options?: { readonly by?: string }) => Promise<void>
+  readonly deny: (
+    chat: string,
+    question: string,
+    options?: { readonly by?: string; readonly reason?: string }
+  ) => Promise<void>
+  /** Stops a chat and deletes it. Its id cannot be used again. */
+  readonly delete: (chat: string) => Promise<void>
+  /** Hands the running chats over to the next start, or to another process. Later requests get 503. */
+  readonly close: () => Promise<void>
+}

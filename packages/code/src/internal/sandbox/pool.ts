@@ -67,6 +67,18 @@ const findEntry = (): URL => {
   }
 }
 
+/** Turbopack replaces `new Worker` by a function that cannot start ours. */
+const startWorker = (workerData: object): Worker => {
+  const entry = findEntry()
+  try {
+    // flags such as `--input-type` or a loader are meant for the host's own code
+    return new Worker(entry, { workerData, execArgv: [], env: {} })
+  } catch (cause) {
+    const advice = "In a bundle, mark the @toolscope packages as external (Next.js: serverExternalPackages)"
+    throw new Error(`its worker cannot start (${String(cause)}). ${advice}`, { cause })
+  }
+}
+
 let workers = 0
 let shared: Lane | undefined
 
@@ -82,8 +94,7 @@ class Lane {
   private timer: NodeJS.Timeout | undefined
 
   constructor(limits: Limits) {
-    // flags such as `--input-type` or a loader are meant for the host's own code
-    this.worker = new Worker(findEntry(), { workerData: { beats: this.beats, limits }, execArgv: [], env: {} })
+    this.worker = startWorker({ beats: this.beats, limits })
     workers++
     this.worker.on("message", (reply: Reply) => this.receive(reply))
     this.worker.on("error", (error) => this.end(unavailable(error)))

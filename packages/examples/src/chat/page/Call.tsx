@@ -1,0 +1,62 @@
+/**
+ * One call of a tool: its state, its parameters and result as lists, and the buttons of its approval.
+ */
+import { type ChatAddToolApproveResponseFunction, type DynamicToolUIPart, getToolName, type ToolUIPart } from "ai"
+
+const Value = ({ value }: { readonly value: unknown }) => {
+  if (typeof value !== "object" || value === null) return String(value)
+  if (Array.isArray(value)) return value.map((item, i) => <Value key={i} value={item} />)
+  return (
+    <dl>
+      {Object.entries(value).map(([name, field]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>
+            <Value value={field} />
+          </dd>
+        </div>
+      ))}
+    </dl>
+  )
+}
+
+const labels = {
+  "input-streaming": "being written",
+  "input-available": "running",
+  "approval-requested": "waiting for you",
+  "approval-responded": "answered",
+  "output-available": "done",
+  "output-denied": "denied",
+  "output-error": "failed"
+}
+
+interface Props {
+  readonly part: ToolUIPart | DynamicToolUIPart
+  readonly reply: ChatAddToolApproveResponseFunction
+}
+
+export const Call = ({ part, reply }: Props) => (
+  <section className={`call ${part.state}`}>
+    <header>
+      <b>{getToolName(part)}</b>
+      {/* the SDK has no state for a call that was cancelled or undone, or whose outcome is unknown */}
+      <span>
+        {(part.state === "output-error" && String(part.toolMetadata?.["outcome"]).toLowerCase()) || labels[part.state]}
+      </span>
+    </header>
+    {part.input !== undefined && <Value value={part.input} />}
+    {part.state === "output-available" && (
+      <div className="result">
+        <Value value={part.output} />
+      </div>
+    )}
+    {part.state === "output-error" && <div className="result">{part.errorText}</div>}
+    {part.state === "approval-requested" && (
+      <footer>
+        <p>{part.approval.requestReason}</p>
+        <button onClick={() => void reply({ id: part.approval.id, approved: true })}>Approve</button>
+        <button onClick={() => void reply({ id: part.approval.id, approved: false })}>Deny</button>
+      </footer>
+    )}
+  </section>
+)

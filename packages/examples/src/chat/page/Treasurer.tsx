@@ -1,0 +1,99 @@
+/**
+ * A chat page that uses nothing but `useChat`. The part of the address after `#` names the chat.
+ */
+"use client"
+import { useChat } from "@ai-sdk/react"
+import { isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses, type UIMessage } from "ai"
+import { useEffect, useState } from "react"
+import { Call } from "./Call"
+
+const routeOf = (id: string, route: string) => `/api/chat/${encodeURIComponent(id)}/${route}`
+
+interface Stored {
+  readonly id: string
+  readonly messages: Array<UIMessage>
+}
+
+export const Treasurer = () => {
+  const [stored, setStored] = useState<Stored | Error>()
+  useEffect(() => {
+    const load = async () => {
+      const id = location.hash.slice(1) || "club"
+      const response = await fetch(routeOf(id, "messages"))
+      if (!response.ok) throw new Error(await response.text())
+      setStored({ id, messages: (await response.json()) as Array<UIMessage> })
+    }
+    const show = () => void load().catch(setStored)
+    show()
+    addEventListener("hashchange", show)
+    return () => removeEventListener("hashchange", show)
+  }, [])
+  return (
+    <>
+      <h1>The club's treasurer</h1>
+      {stored instanceof Error ? <p role="alert">{stored.message}</p> : stored && <Chat key={stored.id} {...stored} />}
+    </>
+  )
+}
+
+const Chat = ({ id, messages: history }: Stored) => {
+  const { addToolApprovalResponse, error, messages, regenerate, resumeStream, sendMessage, status } = useChat({
+    id,
+    messages: history,
+    resume: true,
+    sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses
+  })
+  const [text, setText] = useState("")
+  const isBusy = status === "submitted" || status === "streaming"
+  // a request that does not reach the server fails with a TypeError
+  const isOffline = error instanceof TypeError || error?.message === "The server is restarting."
+  useEffect(() => {
+    if (!isOffline) return
+    const timer = setInterval(() => void resumeStream(), 1000)
+    return () => clearInterval(timer)
+  }, [isOffline, resumeStream])
+
+  return (
+    <>
+      <main aria-live="polite">
+        {messages.flatMap(({ id, parts, role }) =>
+          parts.map((part, i) => {
+            const key = `${id}/${i}`
+            if (isToolUIPart(part)) return <Call key={key} part={part} reply={addToolApprovalResponse} />
+            return part.type === "text" ? (
+              <p key={key} className={role}>
+                {part.text}
+              </p>
+            ) : null
+          })
+        )}
+      </main>
+      <p role="status">{isOffline ? "Reconnecting…" : (error?.message ?? (isBusy ? "Working…" : ""))}</p>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault()
+          if (text.trim() === "") return
+          void sendMessage({ text })
+          setText("")
+        }}
+      >
+        <input
+          aria-label="Message"
+          placeholder="Pay the hall"
+          value={text}
+          onChange={({ target }) => setText(target.value)}
+        />
+        <button>Send</button>
+        {isBusy ? (
+          <button type="button" onClick={() => void fetch(routeOf(id, "stop"), { method: "POST" })}>
+            Stop
+          </button>
+        ) : (
+          <button type="button" disabled={messages.length === 0} onClick={() => void regenerate()}>
+            Regenerate
+          </button>
+        )}
+      </form>
+    </>
+  )
+}

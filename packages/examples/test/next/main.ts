@@ -1,0 +1,123 @@
+/**
+ * `npm run next:chat`: installs the tarballs into a Next.js app, builds it, and uses it in Chromium. The route and the
+ * configuration are those of docs/start/chat-app.md, word for word.
+ */
+import assert from "node:assert/strict"
+import { execFileSync } from "node:child_process"
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { dirname, join } from "node:path"
+import { launch } from "../../../trace/test/live/chromium.ts"
+import { journey, serve, type Server } from "../live/chatJourney.ts"
+import { root } from "../programs.ts"
+
+const app = mkdtempSync(join(tmpdir(), "toolscope-next-"))
+const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", NO_COLOR: "1" }
+const run = (cwd: string, command: string, ...args: ReadonlyArray<string>) =>
+  execFileSync(command, args, { cwd, env, stdio: ["ignore", "inherit", "inherit"] })
+const read = (path: string) => readFileSync(join(root, path), "utf8")
+
+const ofManual = [...read("docs/start/chat-app.md").matchAll(/^```tsx\n\/\/ (\S+)\n([\s\S]*?)^```/gm)].map(
+  ([, path, code]) => [path!, code!] as const
+)
+
+const own = {
+  "lib/club.ts": `import { toolsOf } from "./tools"
+export { model } from "./model"
+export const tools = toolsOf("ledger.txt")
+export const sessionOf = async (_: Request): Promise<{ userId: string } | undefined> => ({ userId: "ada" })`,
+  "lib/tools.ts": read("packages/examples/src/chat/club.ts"),
+  "lib/model.ts": read("packages/examples/src/chat/model.ts"),
+  "app/layout.tsx": `import "./style.css"
+export default function Layout({ children }: { children: React.ReactNode }) {
+  return <html lang="en"><body>{children}</body></html>
+}`,
+  "app/page.tsx": `export { Treasurer as default } from "./Treasurer"`,
+  "app/manual/page.tsx": `import { Chat } from "../chat"
+export default function Page() {
+  return <Chat id="manual" history={[]} />
+}`,
+  "app/api/code/[[...path]]/route.ts": read("packages/examples/test/next/codeRoute.ts"),
+  "tsconfig.json": JSON.stringify({ compilerOptions: { strict: true, target: "ES2022", paths: { "@/*": ["./*"] } } })
+}
+
+const install = () => {
+  run(root, process.execPath, "scripts/pack.mjs", join(app, "tarballs"))
+  const { version } = JSON.parse(read("package.json")) as { readonly version: string }
+  const examples = JSON.parse(read("packages/examples/package.json")) as Record<string, Record<string, string>>
+  const pinned = { ...examples["dependencies"], ...examples["devDependencies"] }
+  const others = ["@ai-sdk/react", "@types/react", "ai", "react", "react-dom", "zod"].map(
+    (name) => `${name}@${pinned[name]}`
+  )
+  const ours = ["adapter", "agent", "ai-sdk", "code", "core", "durable", "mcp", "promise", "support"].map(
+    (name) => `./tarballs/toolscope-${name}-${version}.tgz`
+  )
+  writeFileSync(join(app, "package.json"), JSON.stringify({ private: true, type: "module" }))
+  run(
+    app,
+    "npm",
+    "install",
+    "--no-audit",
+    "--no-fund",
+    "next@16.5.3",
+    "typescript@5.9.3",
+    "@types/node@24.19.2",
+    ...others,
+    ...ours
+  )
+}
+
+const next = join(app, "node_modules/next/dist/bin/next")
+
+const build = () => {
+  for (const name of ["Call.tsx", "Treasurer.tsx", "style.css"])
+    cpSync(join(root, "packages/examples/src/chat/page", name), join(app, "app", name))
+  for (const [path, code] of [...ofManual, ...Object.entries(own)]) {
+    mkdirSync(dirname(join(app, path)), { recursive: true })
+    writeFileSync(join(app, path), code)
+  }
+  run(app, process.execPath, next, "build")
+}
+
+/** A program calls a tool of an MCP server, and a tool that needs an approval. */
+const useCodeMode = async ({ url }: Server) => {
+  const post = async (message: object) => {
+    const body = JSON.stringify({ id: "code", message })
+    const init = { method: "POST", headers: { "content-type": "application/json" }, body }
+    return (await fetch(new URL("/api/code", url), init)).text()
+  }
+  const asked = await post({ id: "1", role: "user", parts: [{ type: "text", text: "Run" }] })
+  const [answer, id] = ["messageId", "approvalId"].map((field) => new RegExp(`"${field}":"(.*?)"`).exec(asked)?.[1])
+  assert.ok(id, asked)
+  const parts = [{ type: "tool-double", state: "approval-responded", approval: { id, approved: true } }]
+  assert.match(await post({ id: answer, role: "assistant", parts }), /The program returned 42 and listed ledger.txt/)
+}
+
+const kills: Array<Server["kill"]> = []
+try {
+  assert.ok(ofManual[0]![1].trimEnd().split("\n").length <= 25, "the back end fits in 25 lines")
+  install()
+  build()
+  await using browser = await launch()
+  const page = await browser.newPage()
+  const files = join(root, "node_modules/@modelcontextprotocol/server-filesystem/dist/index.js")
+  const start = (port: string) =>
+    serve([next, "start", "--hostname", "127.0.0.1", "--port", port], kills, {
+      cwd: app,
+      env: { ...env, FILES_SERVER: files }
+    })
+  const server = await journey(page, start, join(app, "ledger.txt"))
+
+  await page.goto(new URL("/manual", server.url).href, { waitUntil: "networkidle" })
+  await page.getByRole("textbox").fill("Pay the hall")
+  await page.keyboard.press("Enter")
+  await page.getByRole("button", { name: "Approve" }).click()
+  await page.getByText("The hall is paid.").waitFor()
+
+  await useCodeMode(server)
+  console.log("The Next.js build survived a reload, two kills and a regeneration, paid once, and ran a program.")
+} finally {
+  await Promise.all(kills.map((kill) => kill()))
+  if (process.argv.includes("--keep")) console.log(`The app is in ${app}`)
+  else rmSync(app, { recursive: true, force: true })
+}

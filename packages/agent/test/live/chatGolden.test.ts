@@ -1,0 +1,91 @@
+/**
+ * A chat with everything that 0.3 adds to the service's records continues. To record a chat of a new version, name a file that
+ * does not exist yet.
+ */
+import { assert, it } from "@effect/vitest"
+import { Chat, ScriptedModel } from "@toolscope/agent"
+import { Contract, Inbox, Tool } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { dirname, join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { onTestFinished } from "vitest"
+import { said } from "../chats.ts"
+
+const golden = join(import.meta.dirname, "../golden/0.3.0/service.json")
+const columns = { ticks: "session, seq, time, body, owner", mail: "session, question, asked, body" }
+const owner = "ada"
+
+const serve = Effect.fnUntraced(function* (file: string, script: ScriptedModel.Script) {
+  const ledger: Array<unknown> = []
+  const tool = (name: string, rest?: object) =>
+    Tool.make(name, {
+      contract: Contract.irreversible,
+      handler: () => Effect.map(Chat.current, ({ context }) => ledger.push([name, context])),
+      ...rest
+    })
+  const [log, model] = [yield* SqliteLog.make(file), ScriptedModel.make(script)]
+  const tools = [tool("mail"), tool("refund", { approval: "always", approver: "reviewer" })]
+  const chat = yield* Effect.provide(Chat.make({ host: Chat.local(Effect.succeed(log)), tools }), model.layer)
+  const untilText = (text: string) =>
+    chat.events("c").pipe(
+      Stream.dropUntil((event) => event._tag === "Text" && event.delta === text),
+      Stream.takeUntil(({ _tag }) => _tag === "Ended"),
+      Stream.runDrain
+    )
+  return { chat, ledger, log, model, untilText }
+})
+
+const record = Effect.fnUntraced(function* (file: string) {
+  yield* Effect.gen(function* () {
+    const { chat, untilText } = yield* serve(file, [[{ call: "mail" }], "A", [{ call: "refund" }], "B"])
+    yield* chat.send("c", "Help", { owner, context: "gold" })
+    yield* untilText("A")
+    yield* chat.regenerate("c", { owner })
+    yield* untilText("B")
+    yield* Stream.runDrain(Stream.takeUntil(chat.events("c"), ({ _tag }) => _tag === "Asked"))
+  }).pipe(Effect.scoped)
+  using database = new DatabaseSync(file)
+  const rowsOf = ([table, names]: [string, string]) => [
+    table,
+    database.prepare(`SELECT ${names} FROM toolscope_${table}`).all()
+  ]
+  mkdirSync(dirname(golden), { recursive: true })
+  writeFileSync(golden, `${JSON.stringify(Object.fromEntries(Object.entries(columns).map(rowsOf)), null, 2)}\n`)
+})
+
+const restore = Effect.fnUntraced(function* (file: string) {
+  yield* Effect.scoped(SqliteLog.make(file))
+  using database = new DatabaseSync(file)
+  const stored = JSON.parse(readFileSync(golden, "utf8"))
+  const session = database.prepare(
+    "INSERT OR IGNORE INTO toolscope_sessions (id, owner, host, pid) VALUES (?, ?, '', 0)"
+  )
+  for (const row of stored.ticks) session.run(row.session, row.owner)
+  for (const [table, names] of Object.entries(columns)) {
+    const insert = database.prepare(
+      `INSERT INTO toolscope_${table} (${names}) VALUES (${names.replaceAll(/\w+/g, ":$&")})`
+    )
+    for (const row of stored[table]) insert.run(row)
+  }
+})
+
+it.live("a chat of 0.3 keeps its owner, its context, its reviewer's approval and its dropped answer", () =>
+  Effect.gen(function* () {
+    const folder = mkdtempSync(join(tmpdir(), "golden-"))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    if (!existsSync(golden)) yield* record(join(folder, "recorded.db"))
+    yield* restore(join(folder, "chats.db"))
+    const { chat, ledger, log, model, untilText } = yield* serve(join(folder, "chats.db"), [[{ call: "mail" }], "C"])
+    assert.deepInclude((yield* chat.list({ owner }))[0], { id: "c", title: "Help" })
+    const { id } = (yield* Inbox.list(log)).items[0]!.question!
+    assert.strictEqual((yield* Effect.flip(chat.answer("c", id, true, { owner }))).reason._tag, "ForReviewer")
+    yield* chat.answer("c", id, true)
+    yield* untilText("C")
+    assert.deepStrictEqual(ledger, [["refund", "gold"]])
+    assert.deepStrictEqual(said(model.prompts()[0]!).slice(1, 4), ["Help", "(results)", "B"])
+  })
+)

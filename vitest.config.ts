@@ -1,2 +1,2 @@
-// A bare `npx vitest` would find this file and no project: it must fail loudly instead of running nothing.
-throw new Error("Run the tests with `npm test`, or `npx vitest --config vitest.workspace.ts`.")
+// Lets a bare `npx vitest`, and editors, find the projects.
+export { default } from "./vitest.workspace.ts"

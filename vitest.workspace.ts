@@ -1,5 +1,3 @@
-// An ordinary Vitest config under another name, passed with --config (see vitest.config.ts).
-//
 // The folder of a test says what the test needs. Each package has a project for each kind:
 // - `test/` (project `core`): runs in this process, in virtual time. Workers are reused. `npm test` runs these.
 // - `test/live/` (`core:live`): starts processes or servers, or needs the real clock.

@@ -51,7 +51,7 @@ const rootManifest = () => {
     )
   return {
     ...root.manifest,
-    files: [...published.flatMap(filesOf), "!**/.tsbuildinfo"],
+    files: ["docs", ...published.flatMap(filesOf), "!**/.tsbuildinfo"],
     dependencies: sorted([...links, ...others]),
     peerDependencies: sorted(peers),
     peerDependenciesMeta: sorted(

@@ -7,11 +7,9 @@ import { dirname, join, relative, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 
 const root = fileURLToPath(new URL("../../../", import.meta.url))
-/** A README on npm cannot use relative links, so it reaches the manual through the repository's address. */
-const repository = "https://github.com/toolscope/toolscope/blob/main/"
 const pages = [
   join(root, "README.md"),
-  ...globSync(["packages/*/README.md", "packages/*/test/*.md"], { cwd: root }).map((path) => join(root, path)),
+  ...globSync(["packages/*/README.md", "packages/*/{rules,test}/*.md"], { cwd: root }).map((path) => join(root, path)),
   ...readdirSync(join(root, "docs"), { withFileTypes: true, recursive: true })
     .filter(({ name }) => name.endsWith(".md"))
     .map(({ name, parentPath }) => join(parentPath, name))
@@ -37,9 +35,8 @@ describe("the links in the documentation", () => {
       [...proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link]) => ({ page, link: link! }))
     )
     const broken = links.filter(({ link, page }) => {
-      const local = link.replace(repository, root)
-      if (/^(?:https?|mailto):/.test(local)) return false
-      const [path = "", anchor] = local.split("#")
+      if (/^(?:https?|mailto):/.test(link)) return false
+      const [path = "", anchor] = link.split("#")
       const target = path === "" ? page : resolve(dirname(page), path)
       return !existsSync(target) || (anchor !== undefined && !hasAnchor(target, anchor))
     })

@@ -39,9 +39,10 @@ const blocks = (file: string, text: string): ReadonlyArray<Program> =>
 /** Removes the stars of comments, but keeps the line numbers. */
 const withoutStars = (text: string): string => text.replaceAll(/^ *(\/\*\*|\*\/|\* ?)/gm, "")
 
-const inPages: ReadonlyArray<Program> = [join(root, "README.md"), ...walk(join(root, "docs"), ".md")].flatMap((file) =>
-  blocks(file, readFileSync(file, "utf8"))
-)
+const inPages: ReadonlyArray<Program> = [
+  join(root, "README.md"),
+  ...["docs", "packages/lint/rules"].flatMap((folder) => walk(join(root, folder), ".md"))
+].flatMap((file) => blocks(file, readFileSync(file, "utf8")))
 const inComments: ReadonlyArray<Program> = readdirSync(join(root, "packages"))
   .filter((name) => !["examples", "bench"].includes(name))
   .flatMap((name) => walk(join(root, "packages", name, "src"), ".ts"))

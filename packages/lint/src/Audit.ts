@@ -20,7 +20,7 @@ export { sarif } from "./internal/sarif.ts"
  * @since 0.1.0
  */
 export interface Finding {
-  /** For example `no-race-timeout`. Each rule has a page in `docs/audit`. */
+  /** For example `no-race-timeout`. Each rule has a page in the folder `rules` of this package. */
   readonly rule: string
   /** `error`: something does not happen, or happens twice. `warning`: unneeded work continues. `note`: worth a look. */
   readonly severity: Severity

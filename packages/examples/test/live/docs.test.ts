@@ -39,7 +39,7 @@ describe("the programs in the documentation", () => {
 it("the commands in the README are those that continuous integration runs", () => {
   const readme = readFileSync(join(root, "README.md"), "utf8")
   const landing = readFileSync(join(root, ".ci/run"), "utf8")
-  const commands = [...readme.matchAll(/^\$ ([^#\n]*)/gm)].map(([, command]) => command!.trim())
+  const commands = [...readme.matchAll(/^\$ ([^#\n]*)/gm)].flatMap(([, line]) => line!.trim().split(" && "))
   assert.isAbove(commands.length, 3)
   // `test:all` runs everything that `npm test` runs.
   const steps = commands.map((command) => (command === "npm test" ? "npm run test:all" : command))

@@ -29,4 +29,7 @@ export interface Rule {
   readonly find: (source: Source) => ReadonlyArray<Problem>
 }
 
-export const pageOf = (rule: string): string => `https://github.com/toolscope/toolscope/blob/main/docs/audit/${rule}.md`
+/** The address of a file in this package. A CommonJS bundle does not know where it came from. */
+export const shipped = (path: string): string => URL.parse(`../../${path}`, import.meta.url)?.href ?? path
+
+export const pageOf = (rule: string): string => shipped(`rules/${rule}.md`)

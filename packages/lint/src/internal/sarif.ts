@@ -4,7 +4,7 @@
 import { isAbsolute } from "node:path"
 import { pathToFileURL } from "node:url"
 import type { Result } from "../Audit.ts"
-import { pageOf } from "./rule.ts"
+import { pageOf, shipped } from "./rule.ts"
 import { rules } from "./rules/all.ts"
 
 /** Escapes each segment, because `#`, `?` and `:` mean something in a URI. UTF-8 replaces lone surrogates, which have no escape. */
@@ -26,7 +26,7 @@ export const sarif = ({ findings, summary }: Result): object => ({
       tool: {
         driver: {
           name: "toolscope audit",
-          informationUri: "https://github.com/toolscope/toolscope/blob/main/docs/audit.md",
+          informationUri: shipped("README.md"),
           rules: rules.map(({ about, name, severity }) => ({
             id: name,
             shortDescription: { text: about },

@@ -21,7 +21,7 @@ export interface Package {
 }
 
 export interface Readme {
-  /** Versions, by the names after `npm install`. */
+  /** Versions, by the names after `npm install`. Its tarballs stand for this package, and those of ours that it imports. */
   readonly installs: ReadonlyMap<string, string>
   /** The files that the README says to save, by name. */
   readonly files: ReadonlyMap<string, string>
@@ -30,19 +30,33 @@ export interface Readme {
   readonly output: string
 }
 
-const readReadme = (path: string): Readme => {
+/** The packages that a module or a declaration file imports. */
+export const importsOf = (code: string): ReadonlyArray<string> =>
+  [...code.matchAll(/^(?:import|export)\b[^"';]*\bfrom "([^"]+)"|^import "([^"]+)"|\bimport\("([^"]+)"\)/gm)]
+    .map(([, from, bare, dynamic]) => from ?? bare ?? dynamic!)
+    .filter((path) => !/^(\.|#|node:)/.test(path))
+    .map((path) => path.split("/", path.startsWith("@") ? 2 : 1).join("/"))
+
+const readReadme = (path: string, own: string): Readme => {
   const text = existsSync(path) ? readFileSync(path, "utf8") : ""
   const [, installs = ""] = /^npm install (.*)$/m.exec(text) ?? []
   const [, command = "", output = ""] = /^```console\n\$ (.*)\n([\s\S]*?)^```$/m.exec(text) ?? []
-  const files = text.matchAll(/`([\w-]+\.\w+)`:\n\n```(?:ts|json)\n([\s\S]*?)^```$/gm)
+  const files = [...text.matchAll(/`([\w-]+\.\w+)`:\n\n```(?:ts|json)\n([\s\S]*?)^```$/gm)]
+  const ours = [
+    own,
+    ...files.flatMap(([, , code]) => importsOf(code!)).filter((name) => name.startsWith("@toolscope/"))
+  ]
   return {
     installs: new Map(
-      installs.split(" ").flatMap((word) => {
-        const [, name, version = "latest"] = /^([^-].*?)(?:@([^/]+))?$/.exec(word) ?? []
-        return name === undefined ? [] : [[name, version] as const]
-      })
+      installs
+        .split(" ")
+        .flatMap((word) => (word.endsWith("/*.tgz") ? ours : word))
+        .flatMap((word) => {
+          const [, name, version = "latest"] = /^([^-].*?)(?:@([^/]+))?$/.exec(word) ?? []
+          return name === undefined ? [] : [[name, version] as const]
+        })
     ),
-    files: new Map([...files].map(([, name, code]) => [name!, code!])),
+    files: new Map(files.map(([, name, code]) => [name!, code!])),
     command,
     output
   }
@@ -54,7 +68,7 @@ export const packages: ReadonlyArray<Package> = readdirSync(join(root, "packages
     const manifest = JSON.parse(readFileSync(join(path, "package.json"), "utf8")) as Package["manifest"] & {
       name: string
     }
-    return { name: manifest.name, folder, manifest, readme: readReadme(join(path, "README.md")) }
+    return { name: manifest.name, folder, manifest, readme: readReadme(join(path, "README.md"), manifest.name) }
   })
   .filter(({ manifest }) => manifest.private !== true)
 
@@ -66,10 +80,3 @@ export const entriesOf = ({ manifest, name }: Package, files: ReadonlyArray<stri
     const modules = files.flatMap((file) => /^dist\/(\w+)\.js$/.exec(file)?.[1] ?? [])
     return modules.filter((module) => module !== "index").map((module) => `${name}/${module}`)
   })
-
-/** The packages that a module or a declaration file imports. */
-export const importsOf = (code: string): ReadonlyArray<string> =>
-  [...code.matchAll(/^(?:import|export)\b[^"';]*\bfrom "([^"]+)"|^import "([^"]+)"|\bimport\("([^"]+)"\)/gm)]
-    .map(([, from, bare, dynamic]) => from ?? bare ?? dynamic!)
-    .filter((path) => !/^(\.|#|node:)/.test(path))
-    .map((path) => path.split("/", path.startsWith("@") ? 2 : 1).join("/"))

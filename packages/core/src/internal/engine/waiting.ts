@@ -13,6 +13,7 @@ import * as Effect from "effect/Effect"
 import * as Decision from "../../Decision.ts"
 import type { StopReason } from "../../Report.ts"
 import { type Account, describeShortage } from "../admission/account.ts"
+import { defined } from "../data/json.ts"
 import type { CallFacts, Due } from "../run/facts.ts"
 import { type Attempt, Timeouts } from "./attempt.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
@@ -146,7 +147,10 @@ const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
     const { silentAt, totalAt } = timeouts
     if (Math.min(silentAt, totalAt) > due) return watch(live, attempt, timeouts)
     attempt.timeouts = undefined
-    live.push({ type: "timeout", node: attempt.spec.index, ...(totalAt < silentAt ? { isTotal: true } : {}) })
+    const { index: node, terms } = attempt.spec
+    const limit =
+      totalAt < silentAt ? { isTotal: true as const, millis: terms.totalTimeout } : { millis: terms.timeout }
+    live.push({ type: "timeout", node, ...defined(limit) })
   })
 }
 

@@ -113,8 +113,11 @@ export type Event =
   | { readonly type: "asks" | "answered"; readonly node: number }
   /** A handler has begun a child run, and gives up its place on its resource. */
   | { readonly type: "yields"; readonly node: number }
-  /** `isTotal`: the `totalTimeout` of the attempt has elapsed, and not its `timeout`. */
-  | { readonly type: "timeout"; readonly node: number; readonly isTotal?: true }
+  /**
+   * `isTotal`: the `totalTimeout` of the attempt has elapsed, and not its `timeout`. `millis` is that limit, unless it is
+   * the run's, because a reader of the log lacks the tool. Releases before 0.3 did not store it.
+   */
+  | { readonly type: "timeout"; readonly node: number; readonly isTotal?: true; readonly millis?: number }
   | { readonly type: "retryDue" | "grace" | "stagger" | "deadline"; readonly node: number }
   | { readonly type: "stop"; readonly node: 0; readonly reason: StopReason }
   /**

@@ -65,8 +65,8 @@ class History {
   repeats: number | undefined
   /** For recovery: the last handler never began, or the call is being undone and must not run again. */
   orphan: "notBegun" | "undoing" | undefined
-  /** Whether the `totalTimeout` of its last timed-out attempt elapsed, and not the `timeout`. */
-  hasReachedTotal = false
+  /** The limit that its last timed-out attempt reached, in milliseconds. */
+  elapsed: number | undefined
   tables = noTables
 
   get unended(): ReadonlySet<number> {

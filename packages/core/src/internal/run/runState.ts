@@ -255,7 +255,7 @@ export class Run {
 
   /** The limit that the last timed-out attempt of a call reached. */
   private readonly elapsedOf = (spec: CallSpec): number =>
-    this.calls.get(spec.index)!.history.hasReachedTotal ? spec.terms.totalTimeout! : this.timeoutOf(spec)
+    this.calls.get(spec.index)!.history.elapsed ?? this.timeoutOf(spec)
 
   private readonly agrees = (quorum: number, a: number, b: number): boolean | undefined =>
     this.agreements.judge(quorum, a, b, () => agree(this, quorum, a, b))
@@ -377,7 +377,7 @@ export class Run {
         this.stopped ??= event.reason
         break
       case "timeout":
-        this.recordTimeout(event.node, event.isTotal === true)
+        this.recordTimeout(event)
         break
       case "retryDue":
       case "grace":
@@ -387,10 +387,11 @@ export class Run {
     }
   }
 
-  private recordTimeout(node: number, isTotal: boolean): void {
+  private recordTimeout({ isTotal, millis, node }: Extract<Event, { readonly type: "timeout" }>): void {
     const call = this.calls.get(node)!
-    if (call.history.hasReachedTotal === isTotal) return
-    call.writable.hasReachedTotal = isTotal
+    const elapsed = millis ?? (isTotal === true ? call.spec.terms.totalTimeout : undefined)
+    if (call.history.elapsed === elapsed) return
+    call.writable.elapsed = elapsed
     // an earlier attempt may have reached the other limit
     this.reasons.delete(node)
   }

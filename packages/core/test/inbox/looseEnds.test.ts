@@ -263,3 +263,20 @@ describe("an entry", () => {
       )
     )
 })
+
+it.effect("an entry shows the codes of an error that has no message, without its secrets", () =>
+  Effect.gen(function* () {
+    const fields = { status: Schema.Number, code: Schema.RedactedFromValue(Schema.String) }
+    class Down extends Schema.TaggedError<Down>()("Down", fields) {}
+    const values = { status: 502, code: Redacted.make("hunter2") }
+    for (const [failure, error, expected] of [
+      [Down, new Down(values), "Down (status 502, code <redacted>)"],
+      [Schema.Struct(fields), values, "Error (status 502, code <redacted>)"]
+    ] as const) {
+      const handler = () => Effect.fail(error as never)
+      const log = Log.memory()
+      yield* play(log, Fanout.call(Tool.make("pay", { contract: Contract.irreversible, failure, handler }), {}))
+      assert.strictEqual((yield* open(log))[0]!.error, expected)
+    }
+  })
+)

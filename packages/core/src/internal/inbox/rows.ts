@@ -8,7 +8,7 @@ import type { InboxClosing, InboxEntry, Question } from "../../Format.ts"
 import type { Log, LogError, Mail } from "../../Log.ts"
 import * as Contract from "../../Contract.ts"
 import { isCallError } from "../../CallError.ts"
-import { defined, describeError, sanitize } from "../data/json.ts"
+import { defined, describeError, sanitize, text } from "../data/json.ts"
 import type { Tick } from "../log/encode.ts"
 import { never, type Row } from "../log/inboxIndex.ts"
 import { readRecords, type Records } from "../log/records.ts"
@@ -63,6 +63,16 @@ const aboutCall = (session: string, stored: StoredCall) => {
 
 // ---- loose ends
 
+/** An error without a message may say no more than "Error". Its other fields may hold credentials. */
+const withCodes = (error: unknown): string => {
+  const codes = ["status", "statusCode", "code"].flatMap((name) => {
+    const value: unknown = Object(error)[name]
+    return typeof value === "number" || typeof value === "string" ? [`${name} ${value}`] : []
+  })
+  const isBare = text(error, "message") === undefined && codes.length > 0
+  return describeError(error) + (isBare ? ` (${codes.join(", ")})` : "")
+}
+
 const errorOf = (looseEnd: LooseEnd): string => {
   const { call, effect, kind } = looseEnd
   if (kind === "undo" && effect.isUndoing === true) return effect.error ?? "its undo began, and did not end"
@@ -70,10 +80,10 @@ const errorOf = (looseEnd: LooseEnd): string => {
   const stop = chainOf(looseEnd).find(({ call }) => call.stop !== undefined)?.call.stop
   if (effect.error !== undefined) return effect.error
   if (kind === "undo") return "the call was left behind, and its undo has to wait for its end"
-  // the log has no limits of tools, so a replay would name the limit of the run
+  // older logs have no limits of tools, so a replay would name the limit of the run
   if (stop?.timeout !== undefined && (call.stop === stop || error === undefined)) return "no answer before the timeout"
   if (error === undefined) return stop === undefined ? "its process ended" : `stopped: ${stop.reason.reason}`
-  return isCallError(error) ? error.message : typeof error === "string" ? error : describeError(error)
+  return isCallError(error) ? error.message : typeof error === "string" ? error : withCodes(error)
 }
 
 /** Why the runtime can never work on this loose end, as far as the ticks show it. */

@@ -79,6 +79,45 @@ describe("a repeat of a change in doubt", () => {
     })
   )
 
+  it.effect("gives each of two equal calls in a turn the key of another call in doubt", () =>
+    Effect.gen(function* () {
+      const { keys, Pay } = bank(keyed, {}, 2)
+      const twice = [...pay, ...pay]
+      yield* run([twice, twice], { tools: [Pay] })
+      assert.deepStrictEqual(keys.slice(2), keys.slice(0, 2))
+    })
+  )
+
+  const lenient = Schema.Struct({
+    to: Schema.Trim,
+    memo: Schema.optional(Schema.String),
+    currency: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("EUR")))
+  })
+  const spellings = [{ memo: null }, { currency: "EUR" }, { to: "ada " }, { currency: "USD" }]
+
+  for (const [name, contract] of Object.entries({ irreversible: Contract.irreversible, keyed }))
+    it.effect(`is refused if other JSON gives the handler the same parameters: ${name}`, () =>
+      Effect.gen(function* () {
+        const { keys, Pay } = bank(contract, { parameters: lenient })
+        const again = spellings.map((more) => [{ call: "pay", params: { ...ada, ...more } }])
+        const { results } = yield* run([pay, ...again], { tools: [Pay] })
+        const outcomes = results.map((result) => result.outcome ?? result)
+        assert.deepStrictEqual(outcomes, ["Unknown", "Refused", "Refused", "Refused", "paid"])
+        assert.strictEqual(new Set(keys).size, 2)
+      })
+    )
+
+  it.effect("is refused as a whole if other JSON gives its caller the same parameters", () =>
+    Effect.gen(function* () {
+      const [{ Pay }, mail] = [bank(Contract.irreversible), bank(Contract.irreversible, {}, 0, "mail")]
+      const handler = () => Effect.orDie(Effect.andThen(Fanout.call(mail.Pay, ada), Fanout.call(Pay, ada)))
+      const Order = Tool.composite("order", { tools: [mail.Pay, Pay], parameters: lenient, handler })
+      const turns = [ada, { ...ada, currency: "EUR" }].map((params) => [{ call: "order", params }])
+      const { results } = yield* run(turns, { tools: [Order] })
+      assert.deepStrictEqual([results[1].outcome, mail.keys.length], ["Refused", 1])
+    })
+  )
+
   it.effect("reuses the key of every commit", () =>
     Effect.gen(function* () {
       const keys: Array<string> = []

@@ -47,12 +47,14 @@ export const repeatsOf = (
   const { memory, settings } = watch.root
   const above = repeatsAround(caller)
   if (above.length === 0 && memory.inDoubt.length === 0) return undefined
-  const situation = { memory, above, now: engine.instant().time, asks: settings.asks?.() === true }
+  const lent = new Set<string>()
+  const situation = { memory, above, lent, now: engine.instant().time, asks: settings.asks?.() === true }
   const repeats: Record<number, Repeat> = {}
   let isAllowed = false
   for (const spec of plan.calls().filter((one) => isWrite(one) && one.contract !== settings.ignores)) {
     const repeat = decide(situation, spec, keyOf(identity, spec, 0))
     if (repeat === undefined) continue
+    if (repeat.keys !== undefined) lent.add(repeat.keys[0]!)
     // a message allows one repeat, even if a plan has two
     const isSecond =
       isAllowed && Object.values(repeats).some((one) => one.isAllowed && one.doubts[0]!.key === repeat.doubts[0]?.key)

@@ -85,6 +85,16 @@ export class Memory {
     return [...(this.equal.get(signatureOf(tool, params)) ?? [])].map((id) => this.writes.get(id)!)
   }
 
+  /** The writes of this tool that have a change in doubt, of their own or in their child runs. */
+  troubled(tool: string): ReadonlyArray<Write> {
+    const { inDoubt } = this
+    const own = inDoubt.filter((write) => write.tool === tool)
+    const inner = inDoubt.filter(({ place }) => place.includes("@"))
+    if (inner.length === 0) return own
+    const isAround = (write: Write) => write.tool === tool && inner.some(({ place }) => place.startsWith(write.inside))
+    return [...new Set([...own, ...[...this.writes.values()].filter(isAround)])]
+  }
+
   /** The writes in the child runs of these calls, at any depth. */
   inside(prefixes: ReadonlyArray<string>): ReadonlyArray<Write> {
     return [...this.writes.values()].filter(({ place }) => prefixes.some((prefix) => place.startsWith(prefix)))

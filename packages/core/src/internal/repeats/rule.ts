@@ -17,6 +17,7 @@ import * as Contract from "../../Contract.ts"
 import type { CallSpec } from "../plan/node.ts"
 import type { Doubt, Repeat } from "../plan/repeat.ts"
 import type { Memory } from "./memory.ts"
+import { twinsAmong } from "./twins.ts"
 import { paramsOf, type Write } from "./writes.ts"
 
 /** Services commonly remember an idempotency key for this long. */
@@ -29,11 +30,13 @@ export interface Situation {
   readonly above: ReadonlyArray<Repeat>
   /** Whether to ask a person in place of a refusal. */
   readonly asks: boolean
+  /** The earlier keys that other calls of this run have got. Two equal calls may repeat two changes. */
+  readonly lent: ReadonlySet<string>
 }
 
 /** `key` is the key that the call would get by itself. */
 export const decide = (situation: Situation, spec: CallSpec, key: string): Repeat | undefined => {
-  const { above, memory } = situation
+  const { above, lent, memory } = situation
   const { contract, tool } = spec
   if (contract.effect === "none" || contract.repeat === "natural") return undefined
   const equal = memory.equalTo(tool.name, paramsOf(spec))
@@ -44,15 +47,17 @@ export const decide = (situation: Situation, spec: CallSpec, key: string): Repea
   const isRepeated = (write: Write) => isInside(write, repeated)
   // a caller that runs again must not make its other keyed changes a second time
   const done = above.some(isPermitted) ? [] : earlier.filter((write) => isRepeated(write) && memory.remains(write))
-  const source = [...own, ...done].find(
+  const sources = [...own, ...done].filter(
     (write) => keyIsGood(situation, write) && Equal.equals(write.contract, Contract.toData(contract))
   )
+  const source = sources.find((write) => !lent.has(write.key)) ?? sources[0]
   if (source !== undefined) {
     const keys = { 0: source.key, ...Object.fromEntries(source.changes.map(({ key, ordinal }) => [ordinal, key])) }
     const doubts = own.filter(({ key }) => key === source.key).flatMap((write) => memory.doubtsOf(write))
     return { then: "run", keys, since: source.repeat?.since ?? source.at, doubts, heard: memory.heard }
   }
-  const outer = earlier.filter(({ inside }) => memory.inDoubt.some((write) => isInside(write, [inside])))
+  const twins = twinsAmong(memory.troubled(tool.name), spec).filter((write) => write.key !== key)
+  const outer = [...earlier, ...twins].filter(({ inside }) => memory.inDoubt.some((write) => isInside(write, [inside])))
   const of = outer.map(({ inside }) => inside)
   const inner = of.length === 0 ? [] : memory.inside(of)
   const repeatsMore = [...outer, ...inner].some(
@@ -62,11 +67,12 @@ export const decide = (situation: Situation, spec: CallSpec, key: string): Repea
       write.contract.repeat !== "natural" &&
       !keyIsGood(situation, write)
   )
-  if (own.length === 0 && of.length > 0 && !repeatsMore) return { then: "run", of, doubts: [], heard: memory.heard }
+  const isClear = [...own, ...twins].every((write) => memory.doubtsOf(write).length === 0)
+  if (isClear && of.length > 0 && !repeatsMore) return { then: "run", of, doubts: [], heard: memory.heard }
   // a caller that runs again may give its call other parameters, such as the time
   const alike = equal.some(isRepeated) ? [] : memory.inDoubt.filter((one) => one.tool === tool.name && isRepeated(one))
   const permitted = above.filter(isPermitted).flatMap(({ of = [] }) => of)
-  const doubts = [...new Set([...own, ...inner, ...alike])]
+  const doubts = [...new Set([...own, ...twins, ...inner, ...alike])]
     .filter((write) => !isInside(write, permitted))
     .flatMap((write) => memory.doubtsOf(write).map((doubt) => withProbe(doubt, write, own.includes(write))))
   return doubts.length === 0 ? undefined : hold(situation, doubts, of)

@@ -46,13 +46,38 @@ describe("a session that 0e67a7d4 suspended", () => {
   )
 })
 
+describe("a session that 0.3.0 suspended", () => {
+  // three calls timed out. The model repeated them, with the amount as text
+  it.effect("keeps its decisions about repeats, and still holds back the change in doubt", () =>
+    Effect.gen(function* () {
+      const ran: Array<string> = []
+      const parameters = Schema.Struct({ amount: Schema.Int })
+      const toolOf = (name: string, contract: Contract.Contract) =>
+        Tool.make(name, { parameters, contract, handler: () => Effect.sync(() => void ran.push(name)) })
+      const probe = () => Effect.sync(() => ran.push("probe") > 0)
+      const tools = [
+        toolOf("pay", Contract.make({ effect: "additive", probe })),
+        toolOf("refund", Contract.make({ effect: "additive", repeat: "keyed" })),
+        toolOf("wire", Contract.irreversible)
+      ]
+      const again = [{ id: "wire3", call: "wire", params: { amount: 5 } }]
+      const end = yield* continueGolden("0.3.0/repeats", tools, [again, "Done."])
+      const { pay2, refund2, wire2 } = resultsOf(end, 2)
+      assert.include(resultsOf(end, 1)["pay1"]?.result.message, "no answer within 20 ms")
+      assert.deepStrictEqual([pay2?.result, refund2?.result, end._tag, ran], ["done", "done", "Answered", []])
+      for (const refused of [wire2, resultsOf(end, 4)["wire3"]])
+        assert.match(refused?.result.message, /^Not run: an equal call may already have happened .*wire1#0/)
+    })
+  )
+})
+
 describe("a new answer of the model", () => {
   it.effect("is stored with the version of the rules", () =>
     Effect.gen(function* () {
       const log = Log.memory()
       const run = Session.run(Agent.run({ prompt: "go", tools: [] }), { id: "new", log })
       yield* Effect.provide(run, ScriptedModel.layer(["Done."]))
-      assert.include(JSON.stringify(yield* log.read("new")), '"rules":2')
+      assert.include(JSON.stringify(yield* log.read("new")), '"rules":3')
     })
   )
 })

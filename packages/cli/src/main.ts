@@ -104,6 +104,8 @@ const dispatch = async (
       return (await import("./commands/sessions.ts")).sessions(invocation.flags, output)
     case "inbox":
       return (await import("./commands/inbox.ts")).inbox(invocation.flags, output)
+    case "ui":
+      return (await import("./commands/ui.ts")).ui(invocation.flags, output)
     case "serve":
       return (await import("./commands/serve.ts")).serve(invocation.flags, output, foreign)
     case "tools":

@@ -21,6 +21,12 @@ export interface Item {
   readonly words: ReadonlyArray<string>
   /** Present if this is a call. */
   readonly call?: { readonly tool: string; readonly contract: ContractData }
+  /**
+   * The parameters of a call of a tool, with secrets masked.
+   *
+   * @since 0.3.0
+   */
+  readonly params?: Json
 }
 
 type Fields = Readonly<Record<string, unknown>>
@@ -67,7 +73,8 @@ export const read = (
       const isInline = !("params" in json)
       const contract = contracts[isInline ? path : json["call"]] ?? contracts[json["call"]]
       const tool = isInline ? "" : json["call"]
-      items.push({ path, depth, nodes, words, call: { tool, contract: contract ?? unknown } })
+      const params = isInline ? {} : { params: json["params"] as Json }
+      items.push({ path, depth, nodes, words, call: { tool, contract: contract ?? unknown }, ...params })
       continue
     }
     items.push({ path, depth, nodes, words })

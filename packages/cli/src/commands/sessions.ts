@@ -4,6 +4,7 @@
 import { type Log, type Question, Session } from "@toolscope/core"
 import { keeperOf, openLooseEnds } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
+import { isOpen, linesOf, type Status } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import * as References from "effect/References"
 import { existsSync } from "node:fs"
@@ -18,6 +19,7 @@ import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../i
 import { copy, post } from "../internal/sessions/openSession.ts"
 import { print, type Printed } from "../internal/sessions/printed.ts"
 import { findSessions, type Listed, nextPageLine } from "../internal/sessions/sessionList.ts"
+import { Stories, type Told } from "../internal/sessions/stories.ts"
 import { isOver, isTaken, type Summary, summaryOf } from "../internal/sessions/summary.ts"
 import { userName } from "../internal/sessions/user.ts"
 import type { Output } from "../internal/terminal/output.ts"
@@ -47,8 +49,11 @@ const run = (flags: SessionsFlags) =>
         : orRefuse(target, summaryOf(log, session))
     }
     switch (flags.action) {
-      case "show":
-        return show(flags, yield* find(flags.id), yield* orRefuse(target, log.mail(flags.id)))
+      case "show": {
+        const session = yield* find(flags.id)
+        const told = yield* orRefuse(target, new Stories(log).tell(session))
+        return show(flags, session, told, yield* orRefuse(target, log.mail(flags.id)))
+      }
       case "answer":
         return yield* answer(flags, target, log, yield* find(flags.id))
       case "export":
@@ -91,15 +96,27 @@ const printList = (flags: ListFlags, { found, next }: Listed): Printed => {
   }
 }
 
-const show = (flags: SessionsFlags, session: Summary, mail: ReadonlyArray<Log.Mail>): Printed => {
+const colors = { ok: "green", bad: "red", doubt: "yellow", mark: "yellow", stop: "dim" } as const
+
+const show = (
+  flags: SessionsFlags,
+  session: Summary,
+  { entries, story }: Told,
+  mail: ReadonlyArray<Log.Mail>
+): Printed => {
   const { id, runs, startedAt, state, updatedAt } = session
   const isAnswered = ({ id }: Question.Question) => mail.some(({ question }) => question === id)
   const open = runs.flatMap(({ report }) => report.questions.filter(({ state }) => state === "open"))
   const unanswered = open.filter((question) => !isAnswered(question))
+  const paint = paintFor(process.stdout)
+  const looseEnds = entries.filter((entry) => isOpen(entry) && entry.question === undefined)
   const lines = [
     `session ${oneLine(id)}: ${state}, from ${dateOf(startedAt)} to ${dateOf(updatedAt)} UTC`,
+    ...looseEnds.map((entry) => paint("yellow", `loose end ${entryLine(entry)}`)),
     "",
-    ...runs.map(({ report }) => reportText(report, paintFor(process.stdout), process.stdout.columns)),
+    ...(story.isAgent
+      ? [...linesOf(story.steps, ({ tone, words }: Status) => paint(colors[tone], words)), ""]
+      : runs.map(({ report }) => reportText(report, paint, process.stdout.columns))),
     ...nextSteps(flags, session, unanswered)
   ]
   return {

@@ -3,6 +3,7 @@
  */
 import { type Journal, Session } from "@toolscope/core"
 import { Chrome, Html, Svg, Trace } from "@toolscope/trace"
+import { pageOf } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -14,10 +15,15 @@ import { takeSession } from "../internal/journal/journalSession.ts"
 import { traceOf } from "../internal/journal/traceFile.ts"
 import { describe, fault, Refusal } from "../internal/refusal.ts"
 import { isDatabase, nameOf, readLog, orRefuse } from "../internal/sessions/logs.ts"
+import { Stories } from "../internal/sessions/stories.ts"
 import type { Output } from "../internal/terminal/output.ts"
 import { oneLine, printable } from "../internal/terminal/text.ts"
 
 const renderers = { svg: Svg.render, html: Html.render, chrome: Chrome.render }
+
+/** `page` is the story of an agent's session, which only a log can tell. */
+type Found = Trace.Trace & { readonly page?: string }
+
 const formats = ["svg", "html", "chrome"] as const
 
 export const trace = async (flags: TraceFlags, output: Output): Promise<number> => {
@@ -29,7 +35,7 @@ export const trace = async (flags: TraceFlags, output: Output): Promise<number> 
   for (const format of formats) {
     const path = flags[format]
     if (path === undefined) continue
-    const text = renderers[format](found.success)
+    const text = (format === "html" ? found.success.page : undefined) ?? renderers[format](found.success)
     if (path === "-") {
       await output.write(text)
       continue
@@ -44,7 +50,7 @@ export const trace = async (flags: TraceFlags, output: Output): Promise<number> 
   return exitCodes.succeeded
 }
 
-const find = (flags: TraceFlags, output: Output): Effect.Effect<Trace.Trace, Refusal, Scope.Scope> =>
+const find = (flags: TraceFlags, output: Output): Effect.Effect<Found, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const { log, session } = flags
     const name = nameOf(log)
@@ -79,14 +85,17 @@ const refuse = (message: string) => Effect.fail(new Refusal({ faults: [fault(mes
 const storedIn = (
   target: string,
   session: string | undefined
-): Effect.Effect<ReadonlyArray<Trace.Trace>, Refusal, Scope.Scope> =>
+): Effect.Effect<ReadonlyArray<Found>, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const log = yield* readLog(target)
     const sessions = yield* orRefuse(target, log.sessions)
     const id = session ?? sessions.toSorted((a, b) => a.updatedAt - b.updatedAt).at(-1)?.id
-    if (!sessions.some((one) => one.id === id)) return []
+    const stored = sessions.find((one) => one.id === id)
+    if (stored === undefined) return []
+    const { status, story } = yield* orRefuse(target, new Stories(log).tell(stored))
+    const page = story.isAgent ? { page: pageOf(story, status) } : {}
     const events: ReadonlyArray<Journal.Event> = yield* orRefuse(target, Session.journal(log, id!))
-    return events.length === 0 ? [] : [traceOf(id!, events)]
+    return events.length === 0 ? [] : [{ ...traceOf(id!, events), ...page }]
   })
 
 /** An SQLite file begins with its name. */

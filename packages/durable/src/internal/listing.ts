@@ -35,17 +35,24 @@ export interface Page {
   readonly since?: number | undefined
   /** Only sessions that changed last before this time. */
   readonly before?: number | undefined
+  /**
+   * Only the session with this id.
+   *
+   * @since 0.3.0
+   */
+  readonly id?: string | undefined
 }
 
 export const listSessions = (
   sql: SqlClient.SqlClient,
-  { after, before, limit, since }: Page
+  { after, before, id, limit, since }: Page
 ): Effect.Effect<ReadonlyArray<StoredSession>, SqlError> => {
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1))
     return Effect.die(new RangeError(`page: limit must be a whole number of at least 1, got ${limit}`))
   const time = (millis: number) => sql`CAST(${Math.ceil(millis)} AS bigint)`
   const conditions = [
     sql`updated IS NOT NULL`,
+    ...(id === undefined ? [] : [sql`id = ${id}`]),
     ...(since === undefined ? [] : [sql`updated >= ${time(since)}`]),
     ...(before === undefined ? [] : [sql`updated < ${time(before)}`]),
     ...(after === undefined

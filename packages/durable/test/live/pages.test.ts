@@ -19,6 +19,7 @@ const pagesAreRight = (log: SqlLog.PagedLog) =>
     const all = yield* log.sessions
     assert.lengthOf(all, 9)
     assert.deepStrictEqual(yield* log.page({ since: start + 0.5, before: start + 2 }), all.slice(3, 6))
+    assert.deepStrictEqual(yield* log.page({ id: all[4]!.id }), [all[4]!])
     for (let from = 0, after: SqlLog.StoredSession | undefined; from < 9; from += 2) {
       const page: ReadonlyArray<SqlLog.StoredSession> = yield* log.page({ limit: 2, after })
       assert.deepStrictEqual(page, all.slice(from, from + 2))

@@ -45,7 +45,8 @@ export const stopsOf = (fanout: Fanout): ReadonlyArray<{ readonly from: number; 
 export const headerOf = (fanout: Fanout): Header => {
   const { endedAt, reason, root, run, startedAt, status, stoppedAt } = fanout
   const lanes = lanesOf(fanout)
-  const [glyph, words] = statuses[status]
+  const looseEnd = status === "succeeded" ? looseEndOf(lanes) : undefined
+  const [glyph, words] = looseEnd ?? statuses[status]
   const decidedAt = root?.decidedAt ?? endedAt
   const because = reason === undefined || status === "suspended" ? "" : `: ${plain(reason._tag)}`
   const hasDrain = stoppedAt !== undefined && status !== "unfinished"
@@ -61,6 +62,12 @@ export const headerOf = (fanout: Fanout): Header => {
     counts: countsOf(lanes),
     verdict: verdictOf(fanout, lanes)
   }
+}
+
+/** A plan may succeed although one of its changes is not settled, and its heading must not hide that. */
+const looseEndOf = (lanes: ReadonlyArray<Lane>): readonly [Glyph, string] | undefined => {
+  if ([...statesIn(lanes).values()].includes("compensationFailed")) return ["bad", "Left a change not undone after"]
+  return callsToCheck(lanes) > 0 ? ["doubt", "Left a change in doubt after"] : undefined
 }
 
 const drainOf = (fanout: Fanout, lanes: ReadonlyArray<Lane>): string => {

@@ -114,8 +114,12 @@ const drawLabels = (canvas: Canvas, rows: ReadonlyArray<Row>, heights: ReadonlyA
   canvas.raw(`<path d="M${margin} ${y}H${width - margin}" class="s-line" stroke-width="1"/>`)
 }
 
+/** The ids that providers give to a model's calls say nothing to a reader. */
+const providerId = /^(call|toolu|tooluse|fc|chatcmpl-tool)[_-]\w*\d\w*$/
+
 const drawLabel = (canvas: Canvas, lane: Lane, x: number, base: number, room: number): void => {
-  const name = lane.path === "/" ? lane.tool : lastOf(lane.path)
+  const isUnnamed = lane.path === "/" || (lane.tool !== "" && providerId.test(lastOf(lane.path)))
+  const name = isUnnamed ? lane.tool : lastOf(lane.path)
   const more = [...(lane.tool === name ? [] : [lane.tool]), ...lane.words].filter((word) => word !== "")
   drawName(canvas, name, more.join(", "), x, base, room)
   const first = lane.spans.find(({ kind }) => kind === "attempt")

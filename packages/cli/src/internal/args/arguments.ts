@@ -19,6 +19,7 @@ import { serveCommand, type ServeFlags } from "./serveArguments.ts"
 import { inboxCommand, type InboxFlags } from "./inboxArguments.ts"
 import { type SessionsFlags, sessionsCommand } from "./sessionsArguments.ts"
 import { type TraceFlags, traceCommand } from "./traceArguments.ts"
+import { uiCommand, type UiFlags } from "./uiArguments.ts"
 
 export interface Sources {
   readonly tools: ReadonlyArray<string>
@@ -79,6 +80,7 @@ export type Invocation =
   | { readonly command: "resume"; readonly flags: ResumeFlags }
   | { readonly command: "tools"; readonly flags: ToolsFlags }
   | { readonly command: "inbox"; readonly flags: InboxFlags }
+  | { readonly command: "ui"; readonly flags: UiFlags }
   | { readonly command: "sessions"; readonly flags: SessionsFlags }
   | { readonly command: "serve"; readonly flags: ServeFlags }
   | { readonly command: "mcp"; readonly flags: McpFlags }
@@ -335,6 +337,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
     Command.withSubcommands([
       run,
       inboxCommand((flags) => find({ command: "inbox", flags })),
+      uiCommand((flags) => find({ command: "ui", flags })),
       sessionsCommand((flags) => find({ command: "sessions", flags })),
       serveCommand(sources, (flags) => find({ command: "serve", flags })),
       tools,

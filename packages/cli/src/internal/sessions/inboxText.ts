@@ -13,7 +13,7 @@ const units = [
   ["min", 60_000]
 ] as const
 
-const spanOf = (millis: number): string => {
+export const spanOf = (millis: number): string => {
   const [unit, size] = units.find(([, size]) => millis >= 2 * size) ?? ["s", 1_000]
   return `${Math.max(0, Math.floor(millis / size))} ${unit}`
 }

@@ -30,9 +30,10 @@ export interface Listed {
 /** Each page makes the database look at every session, so pages for a filter are not small. */
 const filteredPage = 1_000
 
-const cursorOf = ({ id, updatedAt }: Summary): string => `t${updatedAt}.${Buffer.from(id).toString("base64url")}`
+export const cursorOf = ({ id, updatedAt }: SqlLog.StoredSession): string =>
+  `t${updatedAt}.${Buffer.from(id).toString("base64url")}`
 
-const placeOf = (cursor: string | undefined): Effect.Effect<SqlLog.Page["after"], Refusal> => {
+export const placeOf = (cursor: string | undefined): Effect.Effect<SqlLog.Page["after"], Refusal> => {
   if (cursor === undefined) return Effect.succeed(undefined)
   const [, time, id] = /^t(\d{1,15})\.([\w-]*)$/.exec(cursor) ?? []
   return id === undefined

@@ -24,15 +24,16 @@ export const summaryOf = (log: Log.Log, session: SqlLog.StoredSession): Effect.E
     runs
   }))
 
-const stateOf = (
+export const stateOf = (
   session: SqlLog.StoredSession,
   runs: ReadonlyArray<Session.StoredRun>,
-  status: Session.Status
+  status: Session.Status,
+  hasProcess: boolean = isAlive(session)
 ): Summary["state"] => {
   const states = new Set(runs.map(({ state }) => state))
   if (states.has("suspended") && !states.has("unfinished")) return "suspended"
   // between two fan-outs, all runs of a program have ended, but the program has not
-  if (states.has("unfinished") || status === "open") return isAlive(session) ? "running" : "unfinished"
+  if (states.has("unfinished") || status === "open") return hasProcess ? "running" : "unfinished"
   if (status === "died") return "unfinished"
   // the command's program succeeds even if its run fails, so use the report's status
   return status === "succeeded" ? (runs.at(-1)?.report.status ?? status) : status

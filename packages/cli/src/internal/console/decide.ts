@@ -1,0 +1,57 @@
+/**
+ * Stores the decision of a person. The log accepts one per entry, and whoever comes second is told the first.
+ */
+import { Inbox, type Log, Question, Session } from "@toolscope/core"
+import { decisionOf } from "@toolscope/trace/internal/shared/story"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import { filled, formOf } from "./form.ts"
+import { orProblem, Problem, type Visit } from "./parts.ts"
+
+const Decision = Schema.Struct({
+  entry: Schema.String,
+  action: Schema.Literals(["answer", "deny", "happened", "notHappened", "kept", "retry"]),
+  form: Schema.Record(Schema.String, Schema.String)
+})
+type Decision = typeof Decision.Type
+const readDecision = Schema.decodeUnknownEffect(Schema.fromJsonString(Decision))
+
+const wrong = (message: string): Problem => new Problem({ status: 400, message })
+
+const answerOf = (question: Question.Question, form: Decision["form"]): Effect.Effect<Schema.Json, Problem> => {
+  const { kind, params } = question
+  const read = filled(formOf(question), params, form)
+  if (Result.isFailure(read)) return wrong(read.failure)
+  const value = read.success
+  const answer = kind === "question" ? (value ?? {}) : value === params || { approved: true, params: value ?? null }
+  const issues = Question.checkAnswer(question, answer, { bySchema: true })?.issues ?? []
+  const lines = issues.map(({ message, pointer }) => `${pointer.replace(/^(\/params)?\/?/, "") || "Value"}: ${message}`)
+  return lines.length === 0 ? Effect.succeed(answer) : wrong(lines.join("; "))
+}
+
+const store = Effect.fnUntraced(function* (log: Log.Log, entry: Inbox.Entry, { action, form }: Decision, by: string) {
+  const { id, question, session } = entry
+  const note = form["note"]?.trim() ?? ""
+  if (action === "retry") yield* Inbox.retry(log, id, { by, session })
+  else if (action !== "answer" && action !== "deny")
+    yield* Inbox.close(log, id, action, { by, session, note: note === "" ? undefined : note })
+  else if (question === undefined) yield* wrong("This entry is a loose end: close it, or have it tried again.")
+  else if (action === "deny") yield* Session.deny(log, session, question.id, { by, reason: note })
+  else yield* Session.answer(log, session, question.id, yield* answerOf(question, form), { by })
+})
+
+/** Returns the sentence that confirms the decision. */
+export const decide = ({ by, stories: { log } }: Visit, body: string): Effect.Effect<string, Problem> =>
+  Effect.gen(function* () {
+    const decision = yield* Effect.mapError(readDecision(body), ({ message }) => wrong(message))
+    const { id, session } = yield* Inbox.get(log, decision.entry)
+    // the index may be a moment behind the session
+    const open = Effect.filterOrFail(
+      Inbox.get(log, id, { session }),
+      ({ closed }) => closed === undefined,
+      (first) => new Problem({ status: 409, message: `Too late, so nothing was changed. ${decisionOf(first)}.` })
+    )
+    yield* Effect.tapError(store(log, yield* open, decision, by), () => open)
+    return decision.action === "retry" ? "The runtime will try again." : "Your decision is stored."
+  }).pipe(orProblem)

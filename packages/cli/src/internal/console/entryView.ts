@@ -1,0 +1,128 @@
+/**
+ * One entry of the inbox: what is to be decided, the forms that decide it, and the conversation around it.
+ */
+import { Inbox, type InboxError, type Log } from "@toolscope/core"
+import {
+  callsIn,
+  type Content,
+  dateOf,
+  decisionOf,
+  type Markup,
+  markup,
+  pill,
+  rowsOf,
+  statusOfEntry,
+  stepsOf,
+  valueOf
+} from "@toolscope/trace/internal/shared/story"
+import * as Effect from "effect/Effect"
+import { chatOf, type Told } from "../sessions/stories.ts"
+import { formOf, inputsOf } from "./form.ts"
+import { ago, linkTo, type Visit } from "./parts.ts"
+import { linksIn } from "./sessionViews.ts"
+
+/** The further lines of an approval's prompt warn of equal calls. */
+export const warningsOf = ({ kind, question }: Inbox.Entry): ReadonlyArray<string> =>
+  kind === "approval" ? question!.prompt.split("\n").slice(1) : []
+
+const leads = {
+  doubt: "Nobody knows whether this call made its change. Look it up at its service, and say what you found.",
+  undo: "This change should be gone, and may remain. Remove it at its service, or decide that it stays.",
+  error: "The tool answered with an error, and may have changed something before that."
+} as const
+
+const leadOf = ({ kind, question }: Inbox.Entry): string =>
+  kind === "question" ? question!.prompt : kind === "approval" ? question!.prompt.split("\n")[0]! : leads[kind]
+
+const button = (action: string, words: string, isMain = false): Markup =>
+  markup`<button value="${action}"${isMain && markup` class="main"`}>${words}</button>`
+
+/** The disabled first button keeps Enter in a field from deciding anything. */
+const form = ({ id }: Inbox.Entry, name: string, content: Content): Markup =>
+  markup`<form id="${name}-${id}" class="decide" data-entry="${id}"><button disabled hidden></button>${content}</form>`
+
+const note = (label: string): Markup => markup`<input name="note" placeholder="${label}" aria-label="${label}">`
+
+const formsOf = (entry: Inbox.Entry): Content => {
+  const { canRetry, kind, question } = entry
+  if (question === undefined) {
+    const verdicts =
+      kind === "undo"
+        ? [button("notHappened", "It is gone"), button("kept", "Keep it")]
+        : [button("happened", "It happened"), button("notHappened", "It did not happen")]
+    return form(entry, "close", [note("Note: how do you know?"), verdicts, canRetry && button("retry", "Try again")])
+  }
+  const inputs = inputsOf(formOf(question))
+  const edit = inputs.length > 0 && markup`<details><summary>Change the parameters</summary>${inputs}</details>`
+  const answer =
+    kind === "question"
+      ? [markup`<div>${inputs}</div>`, button("answer", "Answer", true)]
+      : [edit, markup`<button value="answer" class="main" data-changed="Approve with changes">Approve</button>`]
+  const deny = [note("Reason to deny (optional)"), button("deny", "Deny")]
+  return markup`<div class="forms">${form(entry, "answer", answer)}${form(entry, "deny", deny)}</div>`
+}
+
+const maxTries = 5
+
+const looseEndOf = ({ approvedBy, closed, error, key, nextTry, tries = [], why }: Inbox.Entry): Markup => {
+  const last = tries.slice(-maxTries).map(({ at, error = "no error" }) => markup`<div>${dateOf(at)}: ${error}</div>`)
+  const earlier = tries.length > maxTries && markup`<div>${tries.length - maxTries} earlier tries</div>`
+  const next = nextTry === undefined ? why && `has left it to you, because ${why}` : `tries again at ${dateOf(nextTry)}`
+  return markup`<h2>What is known</h2>${rowsOf([
+    ["Idempotency key", markup`<code>${key}</code> <button type="button" data-copy>Copy</button>`],
+    ["Error", error !== undefined && valueOf(error, 5_000)],
+    ["Approved by", approvedBy],
+    ["Tries", [earlier, last]],
+    ["The runtime", closed === undefined && next]
+  ])}`
+}
+
+/** How many steps before and after the entry's own turn are shown. */
+const around = 8
+
+const conversationOf = ({ id, session }: Inbox.Entry, { story }: Told): Markup => {
+  const isOwn = ({ entries }: { readonly entries: ReadonlyArray<Inbox.Entry> }) => entries.some((one) => one.id === id)
+  const found = story.steps.findIndex((step) => callsIn([step]).some(isOwn))
+  const at = found === -1 ? story.steps.length : found
+  const steps = story.steps.slice(Math.max(0, at - around), at + around)
+  const whole = linkTo({ session: story.session, call: callsIn(steps).find(isOwn)?.id })
+  const part = steps.length < story.steps.length ? "Part of the" : "The"
+  return markup`
+    <h2>${part} ${story.isAgent ? "conversation" : "session"}${story.session !== session && " that started this background call"}</h2>
+    ${stepsOf(steps, { links: linksIn({ session: story.session }) })}<a href="${whole}">Open the whole session</a>`
+}
+
+export const entryView = Effect.fnUntraced(function* (
+  { query, readOnly, stories }: Visit,
+  id: string
+): Effect.fn.Return<Markup, InboxError.InboxError | Log.LogError> {
+  const back = markup`<a class="back" href="${linkTo({ ...query, entry: undefined })}">← Inbox</a>`
+  const entry = yield* Effect.catchReason(
+    Inbox.get(stories.log, id),
+    "InboxError",
+    "UnknownEntry",
+    () => Effect.undefined
+  )
+  if (entry === undefined)
+    return markup`${back}<p class="empty">The inbox has no such entry. Its session may be deleted.</p>`
+  const { at, closed, params, question, session, tool } = entry
+  const told = (yield* stories.find(chatOf(session))) ?? (yield* stories.find(session))
+  const status = statusOfEntry(entry)
+  const effective = closed === undefined ? question?.effectiveParams : undefined
+  const expiry = closed === undefined && question?.expiresAt !== undefined && ` · expires ${dateOf(question.expiresAt)}`
+  const decision =
+    closed === undefined
+      ? !readOnly && formsOf(entry)
+      : markup`<p class="box ${status.tone}"><span class="text">${decisionOf(entry)}</span>${closed.at !== undefined && [" · ", ago(closed.at)]}</p>`
+  return markup`
+    ${back}
+    <h1><span class="text">${tool}</span> ${pill(status)}</h1>
+    <p class="meta"><a href="${linkTo({ session })}">${session}</a>${told?.owner !== undefined && ` of ${told.owner}`} · ${ago(at)}${expiry}</p>
+    ${(closed === undefined || question !== undefined) && markup`<p class="text">${leadOf(entry)}</p>`}
+    ${warningsOf(entry).map((warning) => markup`<p class="box alarm"><span class="text"><b>Warning.</b> ${warning}</span></p>`)}
+    <h2>Parameters</h2>${valueOf(params)}
+    ${effective !== undefined && markup`<h2>The tool will get</h2>${valueOf(effective)}`}
+    ${question === undefined && looseEndOf(entry)}
+    ${decision}
+    ${told !== undefined && conversationOf(entry, told)}`
+})

@@ -1,0 +1,137 @@
+/**
+ * Makes a form from a JSON Schema, and reads it back. A field that comes back as it was shown keeps its value, so masks,
+ * invisible characters and long numbers survive an edit of another field.
+ */
+import type { Json } from "@toolscope/core/Format"
+import { escape } from "@toolscope/support/text"
+import { type Markup, markup } from "@toolscope/trace/internal/shared/story"
+import { isObject } from "effect/Predicate"
+import * as Result from "effect/Result"
+import { type Choices, optionsOf } from "./parts.ts"
+
+type Fields = { readonly [key: string]: Json | undefined }
+
+export interface Field {
+  readonly path: ReadonlyArray<string>
+  /** `json` is for everything that has no simpler input, and `choice` holds JSON too. */
+  readonly kind: "text" | "number" | "choice" | "json"
+  readonly choices: Choices
+  readonly hint: string | undefined
+  readonly isRequired: boolean
+  readonly value: Json | undefined
+}
+
+const fieldsIn = (json: unknown): Fields => (isObject(json) ? (json as Fields) : {})
+const own = (json: unknown, key: string) => (Object.hasOwn(fieldsIn(json), key) ? fieldsIn(json)[key] : undefined)
+const listIn = (json: Json | undefined): ReadonlyArray<Json> => (Array.isArray(json) ? json : [])
+
+/** Follows references, and sees through a union with `null`. `hops` ends a circle. */
+const resolve = (schema: Json | undefined, root: Json, hops = 8): Fields => {
+  const { $ref, anyOf, ...rest } = fieldsIn(schema)
+  const [only, ...others] = listIn(anyOf).filter((one) => fieldsIn(one)["type"] !== "null")
+  const next = typeof $ref === "string" ? own(own(root, "$defs"), $ref.replace("#/$defs/", "")) : undefined
+  const inner = next ?? (others.length === 0 ? only : undefined)
+  return inner === undefined || hops === 0 ? fieldsIn(schema) : { ...resolve(inner, root, hops - 1), ...rest }
+}
+
+const wordsOf = (value: Json): string =>
+  typeof value === "boolean" ? (value ? "Yes" : "No") : typeof value === "string" ? value : JSON.stringify(value)
+
+const maxDepth = 3
+
+/** The inputs for a value of `schema`, whose references point into `root`. */
+export const fieldsOf = (
+  schema: Json | undefined,
+  root: Json,
+  value: Json | undefined,
+  path: ReadonlyArray<string> = [],
+  isRequired = true
+): ReadonlyArray<Field> => {
+  const { description, enum: listed, properties, required, type } = resolve(schema, root)
+  const names = Object.keys(fieldsIn(properties))
+  if (names.length > 0 && path.length < maxDepth && (isObject(value) || (value === undefined && isRequired)))
+    return names.flatMap((name) =>
+      fieldsOf(own(properties, name), root, own(value, name), [...path, name], listIn(required).includes(name))
+    )
+  const allowed = type === "boolean" ? [true, false] : listIn(listed)
+  const values = allowed.length === 0 || value === undefined ? allowed : [...allowed, value]
+  const choices = [...new Map(values.map((one) => [escape(JSON.stringify(one)), wordsOf(one)]))]
+  const plain = type === "string" ? "text" : type === "number" || type === "integer" ? "number" : "json"
+  const hint = typeof description === "string" ? description : undefined
+  return [{ path, kind: choices.length > 0 ? "choice" : plain, choices, hint, isRequired, value }]
+}
+
+const shownOf = ({ kind, value }: Field): string => {
+  if (value === undefined || (value === null && (kind === "text" || kind === "number"))) return ""
+  if (typeof value === "string" && (kind === "text" || kind === "number")) return escape(value)
+  return escape(JSON.stringify(value, null, kind === "json" ? 2 : 0))
+}
+
+const labelOf = ({ path }: Field): string => (path.length === 0 ? "Value" : path.join(" › "))
+
+export const inputsOf = (fields: ReadonlyArray<Field>): ReadonlyArray<Markup> =>
+  fields.map((field, i) => {
+    const { choices, hint, isRequired, kind, value } = field
+    const shown = shownOf(field)
+    const none: Choices = value === undefined || !isRequired ? [["", ""]] : []
+    const hints = [hint, kind === "json" && "as JSON", !isRequired && "optional"].filter(Boolean).join(", ")
+    const rows = Math.min(12, shown.split("\n").length + Math.floor(shown.length / 80))
+    // a browser drops the first line break of a textarea
+    const input =
+      kind === "choice"
+        ? markup`<select name="f${i}">${optionsOf([...none, ...choices], shown)}</select>`
+        : markup`<textarea name="f${i}" rows="${rows}" spellcheck="false">${"\n"}${shown}</textarea>`
+    return markup`<label><span>${labelOf(field)} <small>${hints}</small></span>${input}</label>`
+  })
+
+/** JavaScript would round an integer this long, so it travels as text, as in a mailbox. */
+const parse = (text: string): Json =>
+  JSON.parse(text, (_, value: unknown, context?: { readonly source?: string }) =>
+    typeof value === "number" && !Number.isSafeInteger(value) && /^-?\d+$/.test(context?.source ?? "")
+      ? context!.source
+      : value
+  ) as Json
+
+const read = (field: Field, text: string): Result.Result<Json | undefined, string> => {
+  const { isRequired, kind } = field
+  if (kind === "text") return Result.succeed(text === "" && !isRequired ? undefined : text)
+  if (text.trim() === "")
+    return isRequired ? Result.fail(`${labelOf(field)} needs a value.`) : Result.succeed(undefined)
+  if (kind === "number" && !/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d{1,2})?$/i.test(text.trim()))
+    return Result.fail(`${labelOf(field)} must be a number such as 12.5.`)
+  return Result.try({ try: () => parse(text), catch: () => `${labelOf(field)} is not valid JSON.` })
+}
+
+const withValue = (
+  json: Json | undefined,
+  [name, ...rest]: Field["path"],
+  value: Json | undefined
+): Json | undefined => {
+  if (name === undefined) return value
+  const changed = { ...fieldsIn(json), [name]: withValue(own(json, name), rest, value) }
+  return Object.fromEntries(Object.entries(changed).filter(([, one]) => one !== undefined)) as Json
+}
+
+/** Applies the filled form to `value`. Returns `value` itself if nothing was changed. */
+export const filled = (
+  fields: ReadonlyArray<Field>,
+  value: Json | undefined,
+  form: { readonly [name: string]: string | undefined }
+): Result.Result<Json | undefined, string> =>
+  Result.gen(function* () {
+    let result = value
+    for (const [i, field] of fields.entries()) {
+      const text = form[`f${i}`] ?? shownOf(field)
+      if (text === shownOf(field) && (field.value !== undefined || !field.isRequired)) continue
+      result = withValue(result, field.path, yield* read(field, text))
+    }
+    return result
+  })
+
+/** The form of a question, or of the parameters of an approval. An inline Effect has no parameters to edit. */
+export const formOf = (question: { readonly kind: string; readonly schema: Json; readonly params?: Json }) => {
+  const { kind, params, schema } = question
+  if (kind === "question") return fieldsOf(schema, schema, undefined)
+  const edit = listIn(own(schema, "anyOf")).flatMap((one) => own(own(one, "properties"), "params") ?? [])[0]
+  return edit === undefined ? [] : fieldsOf(edit, schema, params)
+}

@@ -1,0 +1,50 @@
+/**
+ * The pieces that all views share. A view is a function of its query, which the page keeps in the fragment of its address.
+ */
+import type { InboxError, Log, QuestionError } from "@toolscope/core"
+import { escape } from "@toolscope/support/text"
+import { type Content, dateOf, type Markup, markup } from "@toolscope/trace/internal/shared/story"
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import { spanOf } from "../sessions/inboxText.ts"
+import type { Stories } from "../sessions/stories.ts"
+
+export type Query = { readonly [name: string]: string | undefined }
+
+export interface Visit {
+  readonly stories: Stories
+  readonly by: string
+  readonly readOnly: boolean
+  readonly query: Query
+}
+
+/** The page shows `message` as text. */
+export class Problem extends Data.TaggedError("Problem")<{ readonly status: number; readonly message: string }> {}
+
+export const orProblem = <A>(
+  effect: Effect.Effect<A, Problem | InboxError.InboxError | Log.LogError | QuestionError.QuestionError>
+): Effect.Effect<A, Problem> =>
+  Effect.mapError(effect, (error) => {
+    const status = error._tag === "Problem" ? error.status : error._tag === "LogError" ? 503 : 400
+    return new Problem({ status, message: escape(error.message) })
+  })
+
+export const linkTo = (query: Query): string =>
+  `#${new URLSearchParams(Object.entries(query).filter((pair): pair is [string, string] => pair[1] !== undefined)).toString()}`
+
+export const ago = (time: number): Markup =>
+  markup`<time title="${dateOf(time)}">${Date.now() - time < 120_000 ? "just now" : `${spanOf(Date.now() - time)} ago`}</time>`
+
+export type Choices = ReadonlyArray<readonly [value: string, words: string]>
+
+export const optionsOf = (choices: Choices, chosen: string): Content =>
+  choices.map(
+    ([value, words]) => markup`<option value="${value}"${value === chosen && markup` selected`}>${words}</option>`
+  )
+
+/** A filter with choices. The first one, `any`, does not filter. */
+export const select = (query: Query, name: string, any: string, choices: Choices): Markup =>
+  markup`<select name="${name}" aria-label="${name}">${optionsOf([["", any], ...choices], query[name] ?? "")}</select>`
+
+export const search = (query: Query, name: string, label: string): Markup =>
+  markup`<input type="search" name="${name}" value="${query[name]}" placeholder="${label}" aria-label="${label}">`

@@ -1,0 +1,134 @@
+/**
+ * The list of sessions, and the story of one.
+ */
+import type { SqlLog } from "@toolscope/durable"
+import {
+  callsIn,
+  costText,
+  dateOf,
+  headOf,
+  isOpen,
+  type Markup,
+  markup,
+  pill,
+  plain,
+  statusOfEntry,
+  stepsOf,
+  type View
+} from "@toolscope/trace/internal/shared/story"
+import * as Effect from "effect/Effect"
+import { cursorOf, placeOf } from "../sessions/sessionList.ts"
+import { chatOf, states, type Told } from "../sessions/stories.ts"
+import { ago, linkTo, orProblem, Problem, type Query, search, select, type Visit } from "./parts.ts"
+
+export const linksIn = ({ all, session }: Query): NonNullable<View["links"]> => ({
+  call: ({ id }) => linkTo({ session, all, call: id }),
+  entry: ({ id }) => linkTo({ entry: id }),
+  all: all === undefined ? linkTo({ session, all: "1" }) : undefined
+})
+
+const maxOpen = 10
+
+export const sessionView = ({ query, stories }: Visit): Effect.Effect<Markup, Problem> =>
+  Effect.map(orProblem(stories.find(query["session"]!)), (told) => {
+    if (told === undefined) return markup`<main class="page"><p class="empty">The log has no such session.</p></main>`
+    const { background, entries, id, owner, startedAt, status, story } = told
+    const open = entries.filter(isOpen).slice(0, maxOpen)
+    const link = (session: string) => markup`<a href="${linkTo({ session })}">${session}</a> `
+    const chat = chatOf(id) !== id && ["a background call of ", link(chatOf(id))]
+    return markup`
+      <main id="session" class="page">
+        ${headOf(story, status, owner && `belongs to ${owner}`, `began ${dateOf(startedAt)}`, chat)}
+        <p class="open">${open.map(
+          (entry) =>
+            markup`<a href="${linkTo({ entry: entry.id })}">${entry.tool}: ${statusOfEntry(entry).words.toLowerCase()}</a>`
+        )}</p>
+        ${stepsOf(story.steps, { focus: query["call"], links: linksIn(query) })}
+        ${background.length > 0 && markup`<h2>Background calls</h2>${background.map(link)}`}
+      </main>`
+  })
+
+const outcomes = ["Succeeded", "Failed", "Cancelled", "Unknown", "Skipped", "Denied", "Suspended"]
+
+const filtersOf = (query: Query): Markup => markup`
+  <form id="session-filters" class="filters" role="search">
+    <input type="hidden" name="view" value="sessions">
+    ${search(query, "id", "Session id")}${search(query, "owner", "Owner")}${search(query, "tool", "Tool")}
+    ${select(
+      query,
+      "state",
+      "Any state",
+      Object.entries(states).map(([state, { words }]) => [state, words])
+    )}
+    ${select(
+      query,
+      "outcome",
+      "Any outcome",
+      outcomes.map((outcome) => [outcome, `A call is ${outcome.toLowerCase()}`])
+    )}
+    <div><label>Last active from <input type="date" name="from" value="${query["from"]}"></label> <label>to <input type="date" name="to" value="${query["to"]}"></label></div>
+  </form>`
+
+const passes = ({ outcome, state, tool }: Query, told: Told): boolean =>
+  (state ?? told.state) === told.state &&
+  ((tool ?? outcome) === undefined ||
+    callsIn(told.story.steps).some(
+      (call) => (tool ?? call.tool) === call.tool && (outcome ?? call.lane.outcome) === call.lane.outcome
+    ))
+
+const rowOf = ({ id, owner, status, story, updatedAt }: Told): Markup => {
+  const [first] = story.steps.flatMap((step) => (step.kind === "said" ? [step.text] : []))
+  const tools = [...new Set(callsIn(story.steps).map(({ tool }) => tool))].join(", ")
+  const facts = [owner ?? "", tools, costText(story.cost)].filter((fact) => fact !== "")
+  return markup`
+    <li><a class="row" href="${linkTo({ session: id })}">
+      <span class="line"><b>${plain(id, 100)}</b>${pill(status)}</span>
+      <span class="brief">${plain(first ?? "", 200)}</span>
+      <span class="meta">${ago(updatedAt)}${facts.map((fact) => ` · ${plain(fact, 120)}`)}</span>
+    </a></li>`
+}
+
+const pageSize = 25
+/** Most filters need a replay of each session, so one request looks at so many at most, and for so many milliseconds. */
+const [maxSessions, maxMillis] = [2_000, 2_000]
+
+const day = 86_400_000
+
+const dayOf = (text: string | undefined, offset: number): Effect.Effect<number | undefined, Problem> => {
+  if (text === undefined) return Effect.undefined
+  const time = Date.parse(text)
+  return Number.isNaN(time)
+    ? new Problem({ status: 400, message: `${text} is no date: write it as 2026-12-31.` })
+    : Effect.succeed(time + offset)
+}
+
+export const sessionsView = ({ query, stories }: Visit): Effect.Effect<Markup, Problem> =>
+  Effect.gen(function* () {
+    const { id, outcome, owner, state, tool } = query
+    const after = yield* Effect.mapError(
+      placeOf(query["after"]),
+      ({ message }) => new Problem({ status: 400, message })
+    )
+    const limit = (outcome ?? owner ?? state ?? tool) === undefined ? pageSize + 1 : maxSessions
+    const [since, before] = [yield* dayOf(query["from"], 0), yield* dayOf(query["to"], day)]
+    const sessions = yield* stories.log.page({ after, before, id, limit, since })
+    const [found, until] = [[] as Array<Told>, Date.now() + maxMillis]
+    let last: SqlLog.StoredSession | undefined
+    for (const session of sessions) {
+      if (found.length === pageSize || Date.now() > until) break
+      last = session
+      if (owner !== undefined && (yield* stories.control(session.id)).owner !== owner) continue
+      const told = yield* stories.tell(session)
+      if (passes(query, told)) found.push(told)
+    }
+    const next = last !== undefined && (last !== sessions.at(-1) || sessions.length === limit) ? last : undefined
+    const older =
+      next &&
+      markup`<a class="more" href="${linkTo({ ...query, after: cursorOf(next) })}">Sessions before ${dateOf(next.updatedAt)}</a>`
+    return markup`
+      <main id="sessions" class="page">
+        ${filtersOf(query)}
+        <ol class="rows" aria-label="Sessions, newest first">${found.map(rowOf)}</ol>
+        ${found.length === 0 && markup`<p class="empty">No session matches${next !== undefined && " so far"}.</p>`}${older}
+      </main>`
+  }).pipe(orProblem)

@@ -1,0 +1,142 @@
+/**
+ * Reads the stories of stored sessions. A page asks for the same ones every second, so we replay a session only if its
+ * ticks or mailboxes have changed.
+ */
+import { type Inbox, type Log, Session } from "@toolscope/core"
+import { mailboxOf } from "@toolscope/core/internal/shared/inbox"
+import { entryAt, type Facts, readFacts } from "@toolscope/core/internal/shared/story"
+import type { SqlLog } from "@toolscope/durable"
+import { make, type Status, statusOfOpen, type Story } from "@toolscope/trace/internal/shared/story"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { hostname } from "node:os"
+import { isAlive, stateOf, type Summary } from "./summary.ts"
+
+export interface Told extends SqlLog.StoredSession {
+  readonly story: Story
+  readonly state: Summary["state"]
+  /** Never green while an entry is open. */
+  readonly status: Status
+  /** Open and closed, including those of a chat's background calls. */
+  readonly entries: ReadonlyArray<Inbox.Entry>
+  /** The sessions of those background calls. */
+  readonly background: ReadonlyArray<string>
+  readonly owner: string | undefined
+}
+
+export const states: { readonly [S in Summary["state"]]: Status } = {
+  running: { tone: "mark", words: "Running" },
+  suspended: { tone: "mark", words: "Waiting" },
+  unfinished: { tone: "bad", words: "Unfinished" },
+  succeeded: { tone: "ok", words: "Succeeded" },
+  failed: { tone: "bad", words: "Failed" },
+  interrupted: { tone: "stop", words: "Interrupted" },
+  refused: { tone: "bad", words: "Refused" }
+}
+
+/** The chat that a background call belongs to, or the session itself. */
+export const chatOf = (session: string): string => session.replace(/#call-\d+$/, "")
+
+interface Replayed {
+  readonly ticks: number
+  readonly sign: string
+  readonly facts: Facts
+  readonly runs: ReadonlyArray<Session.StoredRun>
+  readonly status: Session.Status
+  last?: { readonly sign: string; readonly story: Story }
+}
+
+/** How many events we remember, over all sessions. */
+const maxEvents = 200_000
+
+export class Stories {
+  readonly log: SqlLog.PagedLog
+  /** The least recently used comes first. */
+  private readonly known = new Map<string, Replayed>()
+  private events = 0
+
+  constructor(log: SqlLog.PagedLog) {
+    this.log = log
+  }
+
+  private remember(id: string, replayed: Replayed): Replayed {
+    const forget = (id: string) => {
+      this.events -= this.known.get(id)?.facts.events.length ?? 0
+      this.known.delete(id)
+    }
+    forget(id)
+    for (const oldest of this.known.keys()) {
+      if (this.events <= maxEvents) break
+      forget(oldest)
+    }
+    this.known.set(id, replayed)
+    this.events += replayed.facts.events.length
+    return replayed
+  }
+
+  private replay(id: string): Effect.Effect<Replayed, Log.LogError> {
+    return Effect.gen({ self: this }, function* () {
+      const { log } = this
+      const known = this.known.get(id)
+      const mail = [yield* log.mail(id), yield* log.mail(mailboxOf(id))]
+      if (known !== undefined && known.ticks > 0 && log.read.without !== undefined) {
+        // the last tick tells a session from an earlier one of the same id
+        const rest = yield* log.read.without(id, { from: 0, to: known.ticks - 1 })
+        if (JSON.stringify([mail, rest]) === known.sign) return this.remember(id, known)
+      }
+      const { ticks, ...facts } = yield* readFacts(log, id)
+      const same = { ...log, read: () => Effect.succeed(ticks) }
+      const [runs, status] = [yield* Session.runs(same, id), yield* Session.status(same, id)]
+      return this.remember(id, {
+        ticks: ticks.length,
+        sign: JSON.stringify([mail, ticks.slice(-1)]),
+        facts,
+        runs,
+        status
+      })
+    })
+  }
+
+  /** The records of the chat service about this session. */
+  control(id: string): Effect.Effect<Pick<Told, "background" | "owner">, Log.LogError> {
+    const chat = chatOf(id)
+    // no chat has a longer id, and the log may refuse one
+    const mail = chat.length > 200 ? Effect.succeed([]) : this.log.mail(`${chat}#control`)
+    return Effect.map(mail, (records) => {
+      const reply = records.find(({ question }) => question === "owner")?.reply
+      const calls = records.flatMap(({ question }) => /^call (\d+)$/.exec(question)?.[1] ?? [])
+      return {
+        owner: reply !== undefined && "answer" in reply && typeof reply.answer === "string" ? reply.answer : undefined,
+        background: chat === id ? calls.map((number) => `${id}#call-${number}`) : []
+      }
+    })
+  }
+
+  tell(session: SqlLog.StoredSession): Effect.Effect<Told, Log.LogError> {
+    return Effect.gen({ self: this }, function* () {
+      const now = yield* Clock.currentTimeMillis
+      const entriesOf = ({ facts }: Replayed) =>
+        // an undo that is still within its time limit has an entry for later
+        facts.rows.flatMap((row) => (row.entry.kind === "undo" && row.entry.at > now ? [] : [entryAt(row, now)]))
+      const replayed = yield* this.replay(session.id)
+      const control = yield* this.control(session.id)
+      const others = yield* Effect.forEach(control.background, (id) => this.replay(id))
+      // an application may mount the console in the process that runs its sessions
+      const isOurs = session.pid === process.pid && session.host === hostname()
+      const state = stateOf(session, replayed.runs, replayed.status, isOurs || isAlive(session))
+      const own = entriesOf(replayed)
+      const sign = JSON.stringify([state, own])
+      if (replayed.last?.sign !== sign)
+        replayed.last = { sign, story: make(session.id, replayed.facts, own, state === "running") }
+      const entries = [...own, ...others.flatMap(entriesOf)]
+      const status = statusOfOpen(entries) ?? states[state]
+      return { ...session, ...control, story: replayed.last.story, state, status, entries }
+    })
+  }
+
+  find(id: string): Effect.Effect<Told | undefined, Log.LogError> {
+    return Effect.flatMap(this.log.page({ id }), ([session]) =>
+      session === undefined ? Effect.undefined : this.tell(session)
+    )
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * The **console** as a `fetch` handler: the page of `toolscope ui`, behind the login of your application.
+ *
+ * @since 0.3.0
+ */
+import type { SqlLog } from "@toolscope/durable"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import { handlerOf, openExisting } from "./internal/console/handler.ts"
+
+/**
+ * @since 0.3.0
+ */
+export interface Options {
+  /**
+   * A log of `@toolscope/durable`, an existing SQLite file, or a database `postgres://…`. The last two are opened at the
+   * first request, with the keys in `TOOLSCOPE_LOG_KEY`.
+   */
+  readonly log: SqlLog.PagedLog | string
+  /**
+   * Returns the name of the person who is logged in, which is stored as `by` with their decisions. Anything but a name
+   * refuses the request. A person who is let in sees every session of the log, and may decide every entry.
+   */
+  readonly user: (request: Request) => string | null | undefined | Promise<string | null | undefined>
+  /** Shows everything, and refuses every decision. Default: `false`. */
+  readonly readOnly?: boolean | undefined
+}
+
+/**
+ * @since 0.3.0
+ */
+export interface Console {
+  /** Answers `GET` and `POST` at whichever one path you mount it. Never rejects. */
+  readonly fetch: (request: Request) => Promise<Response>
+  /** Closes the log, if the console has opened it. */
+  readonly close: () => Promise<void>
+}
+
+/**
+ * Makes the console. Throws a `TypeError` if `log` or `user` is missing.
+ *
+ * @since 0.3.0
+ */
+export const makeConsole = ({ log, readOnly = false, user }: Options): Console => {
+  if (typeof user !== "function")
+    throw new TypeError("makeConsole: user must be a function that returns the name of the person who is logged in")
+  if (typeof log !== "string" && !("page" in Object(log)))
+    throw new TypeError("makeConsole: log must be a file, a postgres:// address, or a log of @toolscope/durable")
+  const scope = Scope.makeUnsafe()
+  const opened = typeof log === "string" ? Effect.runSync(onDemand(log, readOnly, scope)) : Effect.succeed(log)
+  return {
+    fetch: handlerOf({ log: opened, user, readOnly, stranger: "Log in to use the console." }),
+    close: () => Effect.runPromise(Scope.close(scope, Exit.void))
+  }
+}
+
+/** A failure is not remembered, and leaves nothing open, because the file or the database may appear later. */
+const onDemand = (target: string, readOnly: boolean, scope: Scope.Scope) =>
+  Effect.cachedWithTTL(
+    Effect.flatMap(Scope.fork(scope), (own) =>
+      Effect.onError(Scope.provide(openExisting(target, readOnly), own), () => Scope.close(own, Exit.void))
+    ),
+    (exit) => (Exit.isSuccess(exit) ? Infinity : 0)
+  )

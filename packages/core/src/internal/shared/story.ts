@@ -1,0 +1,66 @@
+/**
+ * The facts of a stored session that its journal lacks, for those who tell its story: messages, costs and inbox entries.
+ */
+import * as Effect from "effect/Effect"
+import type { Json } from "effect/Schema"
+import type { Amounts, RunEvent } from "../../Format.ts"
+import type { Log, LogError } from "../../Log.ts"
+import { isPause } from "../engine/places.ts"
+import type { History } from "../inbox/changes.ts"
+import { readSession } from "../inbox/rows.ts"
+import { decodeOpening, type Tick } from "../log/encode.ts"
+import type { Row } from "../log/inboxIndex.ts"
+import type { Message } from "../log/mailbox.ts"
+import { eventsOf } from "../log/signs.ts"
+import { journalIn } from "../program/readLog.ts"
+
+export { entryAt } from "../inbox/rows.ts"
+
+export interface Facts {
+  readonly events: ReadonlyArray<RunEvent>
+  /** `before` is the id of the outermost run that opened next, if one has. */
+  readonly messages: ReadonlyArray<Message & { readonly at: number; readonly before: string | undefined }>
+  /** The charges of each run by call, in the order in which the runs opened. */
+  readonly costs: ReadonlyArray<readonly [run: string, ReadonlyArray<readonly [call: string, Amounts]>]>
+  readonly rows: ReadonlyArray<Row>
+}
+
+const messagesIn = (ticks: ReadonlyArray<Tick>): Facts["messages"] => {
+  let before: string | undefined
+  const backwards = ticks.toReversed().flatMap(({ input, parts, time }) => {
+    const openings = parts.flatMap(({ opened }) => (opened === undefined ? [] : [decodeOpening(opened).opening]))
+    before = openings.find((opening) => opening.top === opening.place && !isPause(opening))?.id ?? before
+    const messages = input?.kind === "messages" ? (input.value as unknown as ReadonlyArray<Message>) : []
+    return messages.toReversed().map((message) => ({ ...message, at: time, before }))
+  })
+  return backwards.reverse()
+}
+
+const costsIn = (history: History): Facts["costs"] =>
+  Array.from(history.parts, ([place, parts]) => [
+    decodeOpening(parts[0]!.opened!).opening.id,
+    parts
+      .flatMap(eventsOf)
+      .flatMap((event) =>
+        (event.type === "ended" || event.type === "leftBehind") && event.charged !== undefined
+          ? [[history.at(place).run.compiled.callAt(event.node)!.id, event.charged] as const]
+          : []
+      )
+  ])
+
+/** Returns the ticks too, because everything is derived from this one reading of them. */
+export const readFacts = Effect.fnUntraced(function* (
+  log: Log,
+  session: string
+): Effect.fn.Return<Facts & { readonly ticks: ReadonlyArray<Json> }, LogError> {
+  let ticks: ReadonlyArray<Json> = []
+  const read = (id: string) => Effect.map(log.read(id), (all) => (ticks = all))
+  const { history, items } = yield* readSession({ ...log, read }, session)
+  return {
+    ticks,
+    events: journalIn(session, ticks) as ReadonlyArray<RunEvent>,
+    messages: messagesIn(ticks as unknown as ReadonlyArray<Tick>),
+    costs: costsIn(history),
+    rows: items.map(({ looseEnd: _, ...row }) => row)
+  }
+})

@@ -1,0 +1,177 @@
+/**
+ * Makes the story of a stored session. A model's stored answer repeats the parameters of its calls without masks, so we
+ * take only its text and usage, and read parameters from the plans.
+ */
+import type { Amounts, CallReport, InboxEntry, Json, RunEvent } from "@toolscope/core/Format"
+import type { Facts } from "@toolscope/core/internal/shared/story"
+import { createHash } from "node:crypto"
+import { read } from "../../Outline.ts"
+import { make as tracesOf } from "../../Trace.ts"
+import { lanesOf } from "../header.ts"
+import { grouped } from "../text.ts"
+import type { Lane } from "../types.ts"
+import { decisionOf, statusOfCall } from "./status.ts"
+import type { Call, Said, Step, Story } from "./types.ts"
+
+type Of<T extends RunEvent["type"]> = Extract<RunEvent, { readonly type: T }>
+
+interface Run {
+  readonly id: string
+  /** The id in the log, which several runs may share. */
+  readonly name: string
+  readonly opened: Of<"fanout.opened">
+  readonly charges: ReadonlyMap<string, ReadonlyArray<readonly [string, Amounts]>>
+  readonly replies: Array<Of<"question.answered">>
+  reports: ReadonlyArray<CallReport>
+}
+
+const fieldsOf = (json: unknown): { readonly [key: string]: Json | undefined } => Object(json) as never
+
+const placeOf = (run: string, call: string): string => JSON.stringify([run, call])
+
+export const sum = (all: ReadonlyArray<Amounts>): Amounts => {
+  const total = new Map<string, number>()
+  for (const [name, n] of all.flatMap((one) => Object.entries(one))) total.set(name, (total.get(name) ?? 0) + n)
+  return Object.fromEntries(total)
+}
+
+/** `45 tokens, 0.002 usd`. */
+export const costText = (cost: Amounts): string =>
+  Object.entries(cost)
+    .flatMap(([name, n]) => (n === 0 ? [] : [`${grouped(Number(n.toPrecision(10)))} ${name}`]))
+    .join(", ")
+
+/** Gives each run an id of its own, and finds the runs inside each call. The outermost runs are inside `""`. */
+const index = ({ costs, events }: Facts) => {
+  const charges = Map.groupBy(costs, ([name]) => name)
+  const [current, counts] = [new Map<string, Run>(), new Map<string, number>()]
+  const [inside, callers] = [new Map<string, Array<Run>>(), new Map<string, string>()]
+  const idOf = (name: string) => current.get(name)?.id ?? name
+  const renamed = events.map((event): RunEvent => {
+    const around = "inside" in event ? { ...event.inside, run: idOf(event.inside.run) } : undefined
+    const caller = around && placeOf(around.run, around.call)
+    if (event.type === "session.opened" && caller !== undefined) callers.set(event.session, caller)
+    if (event.type === "fanout.opened") {
+      const { run: name } = event
+      const count = counts.get(name) ?? 0
+      const id = count === 0 ? name : `${name}\n${count}`
+      const own = Map.groupBy(charges.get(name)?.[count]?.[1] ?? [], ([call]) => call)
+      const run: Run = { id, name, opened: event, charges: own, replies: [], reports: [] }
+      const place = caller ?? callers.get(event.session) ?? ""
+      if (inside.get(place)?.push(run) === undefined) inside.set(place, [run])
+      counts.set(name, count + 1)
+      current.set(name, run)
+    }
+    if (event.type === "fanout.closed") current.get(event.run)!.reports = event.report.calls
+    if (event.type === "question.answered") current.get(event.run)?.replies.push(event)
+    return { ...event, run: idOf(event.run), ...(around && { inside: around }) }
+  })
+  const lanes = tracesOf(renamed).flatMap(({ fanouts }) => fanouts.flatMap(lanesOf))
+  return { inside, lanes: Map.groupBy(lanes, ({ run }) => run) }
+}
+
+const isModel = ({ opened: { plan } }: Run): boolean =>
+  fieldsOf(plan)["call"] === "model" && Object.keys(fieldsOf(fieldsOf(plan)["params"])).join() === "turn,epoch"
+
+/** The log has no limits of tools, so the message of a replayed timeout would name the wrong time. */
+const errorOf = (report: CallReport | undefined): string | undefined =>
+  report?.error?._tag === "TimedOut" ? "no answer before the timeout" : report?.error?.message
+
+const saidIn = (messages: Facts["messages"]): ReadonlyArray<readonly [before: string | undefined, Said]> => {
+  const keys = new Set<Json>()
+  return messages.flatMap(({ at, before, content }) => {
+    const { again, context, key, replaces, signal, text } = fieldsOf(content)
+    if (signal === "withdraw" || (key !== undefined && keys.has(key))) return []
+    if (key !== undefined) keys.add(key)
+    const isOurs = signal !== undefined || (typeof key === "string" && key.startsWith("toolscope/"))
+    const edit = again === true ? "asks for another answer" : "replaces an earlier message and all after it"
+    const words = typeof text === "string" ? text : typeof content === "string" ? content : JSON.stringify(content)
+    const said = { at, context, note: replaces === undefined ? undefined : edit }
+    const shown = signal === "halt" ? "The chat was stopped." : words
+    return [[before, { kind: "said", by: isOurs ? "runtime" : "user", text: shown, ...said }] as const]
+  })
+}
+
+const joined = (steps: ReadonlyArray<Step>): ReadonlyArray<Step> => {
+  const all: Array<Said | { readonly kind: "turn"; readonly calls: Array<Call> }> = []
+  for (const step of steps) {
+    const last = all.at(-1)
+    if (step.kind === "said") all.push(step)
+    else if (last?.kind === "turn") for (const call of step.calls) last.calls.push(call)
+    else if (step.calls.length > 0) all.push({ kind: "turn", calls: [...step.calls] })
+  }
+  return all
+}
+
+const noteOf = (entry: InboxEntry, replies: Run["replies"]): ReadonlyArray<string> => {
+  const { closed, kind, question } = entry
+  const asked = kind === "question" ? [`Asked: ${question!.prompt}`] : []
+  if (closed === undefined) return asked
+  const reply = replies.findLast((one) => one.question === question?.id)
+  const answer = kind === "question" && reply?.answer !== undefined ? `: ${JSON.stringify(reply.answer)}` : ""
+  return [...asked, `${decisionOf(entry)}${reply?.editedParams === undefined ? "" : ", with changes"}${answer}`]
+}
+
+/** `entries` are the session's inbox entries, open and closed. `isRunning` says whether a process runs it. */
+export const make = (session: string, facts: Facts, entries: ReadonlyArray<InboxEntry>, isRunning: boolean): Story => {
+  const { inside, lanes } = index(facts)
+  const entriesAt = Map.groupBy(entries, ({ call, runId }) => placeOf(runId, call))
+  const runsIn = ({ path, run }: Lane) => inside.get(placeOf(run, path)) ?? []
+  const costOfCall = (run: Run, lane: Lane): Amounts =>
+    sum([...(run.charges.get(lane.path) ?? []).map(([, amounts]) => amounts), ...runsIn(lane).map(costOfRun)])
+  const costOfRun = (run: Run): Amounts => {
+    const charged = sum((lanes.get(run.id) ?? []).map((lane) => costOfCall(run, lane)))
+    const { inputTokens, outputTokens } = fieldsOf(fieldsOf(run.reports[0]?.value)["usage"])
+    const tokens = Number(inputTokens) + Number(outputTokens)
+    // without a budget, nothing is charged for a model
+    return isModel(run) && Number.isFinite(tokens) ? { tokens, ...charged } : charged
+  }
+
+  const answerOf = (run: Run): ReadonlyArray<Step> => {
+    const [report] = run.reports
+    const { text } = fieldsOf(report?.value)
+    const said = { kind: "said", by: "model", at: run.opened.time } as const
+    if (typeof text === "string") return text === "" ? [] : [{ ...said, text, note: costText(costOfRun(run)) }]
+    const unended = isRunning ? "is answering…" : "has not answered"
+    return [{ ...said, text: "", note: report ? `gave no answer: ${errorOf(report) ?? report.outcome}` : unended }]
+  }
+
+  const stepsOf = (run: Run): ReadonlyArray<Step> => {
+    if (isModel(run)) return answerOf(run)
+    const { contracts, inside: around, plan } = run.opened
+    const planned = new Map(read(plan, contracts, around?.call).map(({ params, path }) => [path, params]))
+    const reports = new Map(run.reports.map((report) => [report.id, report]))
+    const replies = Map.groupBy(run.replies, ({ call }) => call)
+    const calls = (lanes.get(run.id) ?? []).map((lane): Call => {
+      const { path } = lane
+      const [report, own] = [reports.get(path), entriesAt.get(placeOf(run.name, path)) ?? []]
+      const edit = replies.get(path)?.findLast(({ editedParams }) => editedParams !== undefined)?.editedParams
+      const steps = joined(runsIn(lane).flatMap(stepsOf))
+      return {
+        id: createHash("sha256").update(placeOf(run.id, path)).digest("hex").slice(0, 12),
+        tool: lane.tool === "" ? path.slice(path.lastIndexOf("/") + 1) || "inline Effect" : lane.tool,
+        lane,
+        status: statusOfCall(lane, own, steps, isRunning),
+        params: edit ?? planned.get(path),
+        planned: edit === undefined ? undefined : planned.get(path),
+        value: report?.value,
+        error: errorOf(report),
+        notes: own.toSorted((a, b) => a.at - b.at).flatMap((entry) => noteOf(entry, replies.get(path) ?? [])),
+        entries: own,
+        cost: costOfCall(run, lane),
+        steps
+      }
+    })
+    return [{ kind: "turn", calls }]
+  }
+
+  const runs = inside.get("") ?? []
+  const waiting = Map.groupBy(saidIn(facts.messages), ([before]) => before)
+  const saidBefore = (run: string | undefined) => (waiting.get(run) ?? []).map(([, said]) => said)
+  return {
+    session,
+    isAgent: runs.some(isModel),
+    steps: joined([...runs.flatMap((run) => [...saidBefore(run.id), ...stepsOf(run)]), ...saidBefore(undefined)]),
+    cost: sum(runs.map(costOfRun))
+  }
+}

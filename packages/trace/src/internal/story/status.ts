@@ -1,0 +1,92 @@
+/**
+ * Says in a few words how things stand. Nothing is green while a loose end inside it is open.
+ */
+import type { InboxClosing, InboxEntry } from "@toolscope/core/Format"
+import { amount } from "../text.ts"
+import type { Lane } from "../types.ts"
+import type { Call, Status, Step } from "./types.ts"
+
+const status = (tone: Status["tone"], words: string): Status => ({ tone, words })
+
+const kinds: { readonly [K in InboxEntry["kind"]]: Status } = {
+  approval: status("mark", "Needs approval"),
+  question: status("mark", "Needs an answer"),
+  doubt: status("doubt", "May have happened"),
+  undo: status("bad", "Not undone"),
+  error: status("bad", "Answered with an error")
+}
+
+const closings: { readonly [A in InboxClosing["as"]]: Status } = {
+  happened: status("ok", "Happened"),
+  notHappened: status("stop", "Did not happen"),
+  kept: status("stop", "Kept"),
+  undone: status("stop", "Undone"),
+  answered: status("ok", "Answered"),
+  denied: status("bad", "Denied"),
+  expired: status("stop", "Expired"),
+  withdrawn: status("stop", "Withdrawn")
+}
+
+export const statusOfEntry = ({ closed, kind }: InboxEntry): Status => {
+  if (closed === undefined) return kinds[kind]
+  if (kind === "approval" && closed.as === "answered") return status("ok", "Approved")
+  return kind === "undo" && closed.as === "notHappened" ? status("stop", "Removed") : closings[closed.as]
+}
+
+const finders = { probe: "a probe", undo: "the runtime", lateAnswer: "a late answer", repeat: "a repeat" } as const
+
+/** `Approved by Ada`, or `Happened, according to a probe`. */
+export const decisionOf = (entry: InboxEntry): string => {
+  const { as, by, note, through } = entry.closed!
+  const who = by ?? (through && finders[through])
+  const link = as === "happened" || as === "notHappened" ? ", according to" : " by"
+  const reason = note === undefined || note === "" ? "" : `: ${note}`
+  return `${statusOfEntry(entry).words}${who === undefined ? "" : `${link} ${who}`}${reason}`
+}
+
+export const isOpen = ({ closed, kind }: InboxEntry): boolean => closed === undefined && kind !== "error"
+
+/** The most urgent of the open entries, if there are any. */
+export const statusOfOpen = (entries: ReadonlyArray<InboxEntry>): Status | undefined => {
+  const open = entries.filter(isOpen)
+  const loose = open.filter(({ question }) => question === undefined)
+  if (loose.length > 0) return status("doubt", amount(loose.length, "loose end"))
+  return open[0] && kinds[open[0].kind]
+}
+
+/** All calls, each before the calls inside it. */
+export const callsIn = (steps: ReadonlyArray<Step>): ReadonlyArray<Call> =>
+  steps.flatMap((step) => (step.kind === "turn" ? step.calls.flatMap((call) => [call, ...callsIn(call.steps)]) : []))
+
+const outcomes: { readonly [O in NonNullable<Lane["outcome"]>]: Status } = {
+  Succeeded: status("ok", "Succeeded"),
+  Failed: status("bad", "Failed"),
+  Cancelled: status("stop", "Cancelled"),
+  Unknown: status("doubt", "May have happened"),
+  Skipped: status("stop", "Skipped"),
+  Denied: status("bad", "Denied"),
+  Suspended: status("mark", "Waiting")
+}
+
+export const statusOfCall = (
+  lane: Lane,
+  entries: ReadonlyArray<InboxEntry>,
+  steps: ReadonlyArray<Step>,
+  isRunning: boolean
+): Status => {
+  const open = entries.find(isOpen)
+  if (open !== undefined) return statusOfEntry(open)
+  const inner = callsIn(steps).flatMap(({ entries }) => entries)
+  const inside = statusOfOpen(inner)
+  if (inside !== undefined) return inside
+  const isSettled = ({ closed, question }: InboxEntry) => closed !== undefined && question === undefined
+  const settled = entries.findLast(isSettled)
+  if (settled !== undefined && (lane.outcome === "Unknown" || settled.kind === "undo")) return statusOfEntry(settled)
+  if (lane.outcome === "Unknown" && inner.some(isSettled)) return status("stop", "Loose ends closed")
+  const changes = [...new Map(lane.marks.flatMap(({ key, kind }) => (key === undefined ? [] : [[key, kind]]))).values()]
+  if (lane.outcome === "Succeeded" && changes.length > 0 && changes.every((kind) => kind === "compensated"))
+    return closings.undone
+  if (lane.outcome !== undefined) return outcomes[lane.outcome]
+  if (lane.endedWithCaller) return status("stop", "Ended with its caller")
+  return isRunning ? status("mark", "Running") : status("stop", "Not ended")
+}

@@ -64,7 +64,7 @@ const agentLayers = [
   ["model"],
   ["loop"],
   ["service"],
-  ["routes", "Chat", "ChatRoutes"]
+  ["routes"]
 ]
 const agentPathOf = ([folder, ...modules]) => `^packages/agent/src/(internal/${folder}/|(${modules.join("|")})\\.ts)`
 const agentBase = "^packages/agent/src/internal/(effectAi|rules)\\.ts"

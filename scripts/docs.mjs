@@ -53,7 +53,11 @@ const manifests = new Set([
   ...globSync("packages/*/package.json")
 ])
 /** Entry points that the index of their package does not export. */
-const subpaths = { "@toolscope/code": ["promise"], "@toolscope/support": ["text", "processes"] }
+const subpaths = {
+  "@toolscope/ai-sdk": ["chat"],
+  "@toolscope/code": ["promise"],
+  "@toolscope/support": ["text", "processes"]
+}
 /** The name under which users import each entry point, by its file. */
 const entries = new Map(
   [...manifests].flatMap((file) => {

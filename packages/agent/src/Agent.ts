@@ -24,6 +24,7 @@ import { messageOf } from "./internal/loop/messages.ts"
 import { type NoAnswer, subAgent } from "./internal/loop/subAgent.ts"
 import { summarize as makeSummarize } from "./internal/model/summarize.ts"
 import type {
+  AnyTools,
   AsToolOptions,
   LoaderOptions,
   Options,
@@ -31,13 +32,13 @@ import type {
   SendOptions,
   Services,
   Shorten,
-  SummarizeOptions,
-  Tools
+  SummarizeOptions
 } from "./internal/options/agent.ts"
 import { loader as makeLoader } from "./internal/tools/loaders.ts"
 
 export type { Event } from "./Event.ts"
 export type {
+  AnyTools,
   AsToolOptions,
   BrokenArguments,
   Call,
@@ -131,7 +132,7 @@ export const loader = <
  *
  * @since 0.1.0
  */
-export const run = <T extends Tools, A = never>(
+export const run = <T extends AnyTools, A = never>(
   options: Options<T, A>
 ): Effect.Effect<WithValue<A>, RunError, Services<T> | LanguageModel.LanguageModel> =>
   Effect.scoped(begin(options as Options<any>, undefined)) as never
@@ -211,7 +212,7 @@ export const send = (
  *
  * @since 0.1.0
  */
-export const stream = <T extends Tools>(
+export const stream = <T extends AnyTools>(
   options: Options<T, unknown>
 ): Stream.Stream<Event, RunError, Services<T> | LanguageModel.LanguageModel> =>
   streamed((reader) => begin(options as Options<any>, reader)) as never
@@ -230,7 +231,7 @@ const streamed = <E>(
  * @deprecated Run the agent under `Session.run`, which stores it in a log.
  * @since 0.1.0
  */
-export interface ResumeOptions<T extends Tools> extends Omit<Options<T>, "prompt" | "chat">, Legacy.Replies {}
+export interface ResumeOptions<T extends AnyTools> extends Omit<Options<T>, "prompt" | "chat">, Legacy.Replies {}
 
 /**
  * @deprecated Run the agent under `Session.run`, which stores it in a log.
@@ -245,7 +246,7 @@ export type ResumeError = Legacy.ResumeError
  * @deprecated Run the agent under `Session.run`, which stores it in a log.
  * @since 0.1.0
  */
-export const resume = <T extends Tools>(
+export const resume = <T extends AnyTools>(
   state: unknown,
   options: ResumeOptions<T>
 ): Effect.Effect<End, ResumeError, Services<T> | LanguageModel.LanguageModel> =>
@@ -257,7 +258,7 @@ export const resume = <T extends Tools>(
  * @deprecated Run the agent under `Session.run`, which stores it in a log.
  * @since 0.1.0
  */
-export const resumeStream = <T extends Tools>(
+export const resumeStream = <T extends AnyTools>(
   state: unknown,
   options: ResumeOptions<T>
 ): Stream.Stream<Event, ResumeError, Services<T> | LanguageModel.LanguageModel> =>

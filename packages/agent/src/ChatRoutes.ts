@@ -48,7 +48,7 @@ const layerOf = <E, R>(protocol: () => Protocol, options: Options<E, R>): Routes
       const closed = yield* Effect.acquireRelease(Latch.make(), ({ open }) => open)
       return routesOf({ chat: yield* Chat, closed }, protocol(), options)
     })
-  ) as Routes<E, R>
+  )
 
 /**
  * The routes of `useChat`, by default below `/api/chat`. `GET /ID/stream` resumes: it replays the last answer, and

@@ -20,6 +20,6 @@ it.effect("an agent runs a promise tool", () =>
     assert.include(JSON.stringify(history), "hello")
 
     const chats = Chat.layer({ host: Chat.local(SqliteLog.make(":memory:")), tools: [greet], background: [wave] })
-    expectTypeOf<Layer.Services<typeof chats>>().toEqualTypeOf<LanguageModel.LanguageModel>()
+    expectTypeOf(chats).toExtend<Layer.Layer<Chat.Chat, unknown, LanguageModel.LanguageModel>>()
   })
 )

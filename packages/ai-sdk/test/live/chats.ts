@@ -67,10 +67,12 @@ export const gate = () => {
   return Object.assign(promise, { open: resolve })
 }
 
+export const asking = (needsApproval: any = true) => ({ needsApproval })
+
 export const payInto = (paid: Array<number>, needsApproval: any = true) =>
   tool({
     inputSchema: z.object({ euros: z.number() }),
-    needsApproval,
+    ...asking(needsApproval),
     execute: ({ euros }) => (paid.push(euros), `paid ${euros}`)
   })
 
@@ -110,10 +112,9 @@ export const clientsOf = (serve: Chats["fetch"], origin = "http://localhost") =>
   const useChat = (init: Init = {}, user = "ada"): Client =>
     new Chat<UIMessage>({
       id: "7",
-      transport: new DefaultChatTransport({ api, fetch, headers: { user } }) as never,
+      transport: new DefaultChatTransport({ api, fetch, headers: { user } }),
       sendAutomaticallyWhen: (chat) =>
-        lastAssistantMessageIsCompleteWithApprovalResponses(chat as never) ||
-        lastAssistantMessageIsCompleteWithToolCalls(chat as never),
+        lastAssistantMessageIsCompleteWithApprovalResponses(chat) || lastAssistantMessageIsCompleteWithToolCalls(chat),
       ...init
     })
   const agUi = (initialMessages: Array<any> = [], user = "ada") =>

@@ -10,15 +10,13 @@ import { assert, expect, it, onTestFinished, vi } from "vitest"
 import * as z from "zod"
 import { fileOfLog, gate, linesOf, open, partsIn, payInto, scripted, until } from "./chats.ts"
 
+const image = (data: string) => ({ type: "file", mediaType: "image/png", data: { type: "data", data } }) as const
 const none = z.object({})
 
 it("tells tools, rules, the list of tools and the instructions which user they serve", async () => {
   const seen: Array<unknown> = []
-  const who = tool({
-    inputSchema: none,
-    needsApproval: (_, { context }) => (seen.push(context), false),
-    execute: (_, { context }) => void seen.push(context)
-  })
+  const rule = { needsApproval: (_: unknown, { context }: any) => (seen.push(context), false) }
+  const who = tool({ inputSchema: none, ...rule, execute: (_, { context }) => void seen.push(context) })
   const me = promiseTool({ name: "me", contract: contract.readOnly, execute: () => void seen.push(currentChat()) })
   const app = await open([[{ call: "who" }, { call: "me" }]], {
     tools: { who, me, admin: who },
@@ -38,6 +36,18 @@ it("tells tools, rules, the list of tools and the instructions which user they s
     app.model.doStreamCalls[0]!.tools!.map(({ name }) => name),
     "admin"
   )
+})
+
+it("refuses a call of a background tool that is not offered to this user", async () => {
+  const paid: Array<number> = []
+  const app = await open([[{ call: "pay", input: { euros: 5 } }]], {
+    tools: { pay: payInto(paid, false) },
+    settings: { pay: { background: true } },
+    offer: () => false
+  })
+  await app.useChat().sendMessage({ text: "Pay" })
+  await until(() => app.read().includes("this user may not use the tool"))
+  assert.deepStrictEqual(paid, [])
 })
 
 it("asks only where an asynchronous needsApproval says so, or fails", async () => {
@@ -67,7 +77,7 @@ it("honours toModelOutput, streaming tools, and the transforms of a schema", asy
       execute: () => "aGFsbG8=",
       toModelOutput: ({ output: data }) => ({
         type: "content",
-        value: [{ type: "file", mediaType: "image/png", data: { type: "data", data } }]
+        value: [image(data)]
       })
     }),
     count: tool({

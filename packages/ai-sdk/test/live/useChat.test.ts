@@ -7,7 +7,7 @@ import { contract, inboxOf, openLog, tool as promiseTool } from "@toolscope/prom
 import { tool } from "ai"
 import { assert, describe, it } from "vitest"
 import * as z from "zod"
-import { type Client, fileOfLog, gate, linesOf, open, partsIn, payInto, until } from "./chats.ts"
+import { asking, type Client, fileOfLog, gate, linesOf, open, partsIn, payInto, until } from "./chats.ts"
 
 type App = Awaited<ReturnType<typeof open>>
 
@@ -261,7 +261,7 @@ describe("the browser", () => {
   })
 
   it("gets a call only after its approval, and again after a reload", async () => {
-    const app = await open([[call]], { tools: { locate: { ...locate, needsApproval: true } } })
+    const app = await open([[call]], { tools: { locate: { ...locate, ...asking() } } })
     const seen: Array<string> = []
     const onToolCall = ({ toolCall }: any) => void seen.push(toolCall.toolCallId)
     const first = app.useChat({ onToolCall })

@@ -6,6 +6,8 @@ import { appendFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import * as z from "zod"
 
+const asks = { needsApproval: true }
+
 /** Each payment is a line in the file `ledger`. */
 export const toolsOf = (ledger: string) => ({
   invoices: tool({
@@ -21,8 +23,9 @@ export const toolsOf = (ledger: string) => ({
   pay: tool({
     description: "Pays an invoice from the club's account",
     inputSchema: z.object({ to: z.string(), euros: z.number() }),
-    needsApproval: true,
-    execute: ({ euros, to }) => {
+    ...asks,
+    execute: ({ euros, to }, { abortSignal }) => {
+      abortSignal?.throwIfAborted()
       appendFileSync(ledger, `${euros} to ${to}\n`)
       return `paid ${euros} euros to ${to}`
     }

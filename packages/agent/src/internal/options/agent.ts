@@ -9,12 +9,18 @@ import type * as Schema from "effect/Schema"
 import type { AiError, AiTool, AnyToolkit, LanguageModel, Prompt, Toolkit } from "../effectAi.ts"
 
 /**
- * A list of tools, an Effect that returns the present list, or a toolkit of `effect/ai` with its handlers. A list may hold
- * tools of `@toolscope/promise`.
+ * A list of tools, an Effect that returns the present list, or a toolkit of `effect/ai` with its handlers.
  *
  * @since 0.1.0
  */
-export type Tools = ReadonlyArray<Tool.Base> | AnyToolkit<any> | Effect.Effect<ReadonlyArray<Tool.Base>, never, any>
+export type Tools = ReadonlyArray<Tool.Any> | AnyToolkit<any> | Effect.Effect<ReadonlyArray<Tool.Any>, never, any>
+
+/**
+ * {@link Tools}, whose lists may also hold tools of `@toolscope/promise`.
+ *
+ * @since 0.3.0
+ */
+export type AnyTools = Tools | ReadonlyArray<Tool.Base> | Effect.Effect<ReadonlyArray<Tool.Base>, never, any>
 
 /**
  * The services that the handlers of these tools require.
@@ -56,7 +62,7 @@ export interface Call<R = any> {
 /**
  * @since 0.1.0
  */
-export interface Options<T extends Tools, A = never> {
+export interface Options<T extends AnyTools, A = never> {
   /**
    * Names the agent in its span, `invoke_agent NAME`.
    *

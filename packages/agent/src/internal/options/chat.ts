@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Struct from "effect/Struct"
 import type { Current } from "../service/current.ts"
-import type { Options as AgentOptions, Tools } from "./agent.ts"
+import type { Options as AgentOptions, AnyTools } from "./agent.ts"
 import type { Host } from "./host.ts"
 
 /**
@@ -15,7 +15,7 @@ import type { Host } from "./host.ts"
  * @since 0.2.0
  */
 export interface Options<
-  T extends Tools,
+  T extends AnyTools,
   E = never,
   R = never,
   B extends ReadonlyArray<Tool.Base> = ReadonlyArray<Tool.Any>

@@ -122,7 +122,7 @@ export const agUi: Protocol = {
       )
     const exchanges = yield* exchangesOf(visit, threadId)
     const given = { tools, context: input.context, state: input.state ?? null } as Schema.JsonObject
-    const turn: Turn = { ...visit, id: threadId, exchanges, context: { ...visit.context, agUi: given } }
+    const turn: Turn = { ...visit, id: threadId, exchanges, context: Object.assign({}, visit.context, { agUi: given }) }
     const replies = yield* repliesIn(input, exchanges)
     const said = yield* Effect.forEach(newIn(messages, exchanges), saidIn)
     yield* reply(turn, replies)

@@ -3,6 +3,7 @@
  * stay on the server unless the application shows them.
  */
 import * as Predicate from "effect/Predicate"
+import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import { fanoutName } from "../provider/names.ts"
 import type { Call, EventOf, Note } from "./exchanges.ts"
@@ -43,7 +44,7 @@ export const valueOf = (tool: string, result: Schema.Json | undefined, showError
       ? { id, tool, outcome, message: sentenceOf(outcome) }
       : call
   })
-  return { ...(result as Schema.JsonObject), calls }
+  return Record.set(result as Schema.JsonObject, "calls", calls)
 }
 
 /** Returns `undefined` unless the answer has failed. */
@@ -68,7 +69,7 @@ export const dataOfNote = ({ message: { call, text } }: Note, showErrors: boolea
 export const metadataOf = (
   { end, inner, progress, standsIn, waitsForReviewer }: Call,
   showErrors: boolean
-): Schema.JsonObject => ({
+): Readonly<Record<string, Schema.Json>> => ({
   ...(end === undefined ? {} : { outcome: end.outcome }),
   ...(hasCaveat(end?.result) ? { warning: showErrors ? end.result.message : true } : {}),
   ...(progress === undefined ? {} : { progress }),

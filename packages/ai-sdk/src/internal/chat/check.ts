@@ -100,7 +100,7 @@ const wrongTogether = (options: ChatsOptions): ReadonlyArray<string> => {
 }
 
 export const check = (options: ChatsOptions): void => {
-  if (!isObject(options as unknown)) throw new TypeError("createChats(): options must be an object")
+  if (!isObject(options satisfies object)) throw new TypeError("createChats(): options must be an object")
   const known: ReadonlyArray<string> = [...Object.keys(own), "contracts", "settings", ...ofService]
   const unknown = Object.keys(options).find((key) => !known.includes(key))
   if (unknown !== undefined)

@@ -3,6 +3,7 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { AiSdkModel, Chat, ChatRoutes } from "@toolscope/agent"
+import { CallError, Tool } from "@toolscope/core"
 import type { InboxEntry } from "@toolscope/promise"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -21,6 +22,15 @@ import type { Chats, ChatsOptions, ChatTools } from "./types.ts"
 import { Verdicts } from "./verdicts.ts"
 
 const ofModelCalls = ["ceiling", "charge", "limit", "retries", "timeout"] as const
+
+/** The service offers its background tools to every chat, so we refuse the call instead. */
+const unlessWithheld = (tool: Tool.Any, offer: NonNullable<ChatsOptions["offer"]>): Tool.Any =>
+  Tool.guarded(tool, (reach) =>
+    Effect.gen(function* () {
+      if (offer(tool.name, contextOf(yield* Chat.current))) return yield* reach
+      return yield* Effect.fail(new CallError.NotReached({ why: "this user may not use the tool" }))
+    })
+  )
 
 const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions) {
   const {
@@ -50,12 +60,12 @@ const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions) {
     ...Struct.pick(options, ofService),
     host: hostOf(options),
     tools: listed,
-    background,
+    background: offer === undefined ? background : background.map((tool) => unlessWithheld(tool, offer)),
     model: Struct.pick(modelSettings, ofModelCalls),
     ...(code && { code }),
     inbox: {
       ...inbox,
-      ...(onPerson && { onPerson: (entry: InboxEntry) => Effect.tryPromise(async () => onPerson(entry)) })
+      ...(onPerson && { onPerson: (entry: InboxEntry) => Effect.tryPromise(() => Promise.resolve(onPerson(entry))) })
     },
     ...(instructions !== undefined && {
       instructions:

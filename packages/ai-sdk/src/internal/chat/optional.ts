@@ -2,8 +2,10 @@
  * The parts that need a further package. Bundlers must leave these imports alone, because the package may be missing.
  */
 import { Chat } from "@toolscope/agent"
+import type * as Cluster from "@toolscope/cluster"
 import type { Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
+import type * as Mcp from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
@@ -11,9 +13,9 @@ import * as Struct from "effect/Struct"
 import { isPostgres } from "./check.ts"
 import type { ChatsOptions } from "./types.ts"
 
-const loading = <A>(load: () => Promise<A>, advice: string): Effect.Effect<A, Error> =>
+const load = <A>(name: string, advice: string): Effect.Effect<A, Error> =>
   Effect.tryPromise({
-    try: load,
+    try: () => import(/* webpackIgnore: true */ /* @vite-ignore */ name) as Promise<A>,
     catch: (cause) => new Error(`createChats(): ${advice} (${String(cause)})`, { cause })
   })
 
@@ -24,8 +26,8 @@ export const hostOf = Effect.fnUntraced(function* (
   const timing = Struct.pick(options, ["drain"]) as object
   const storage = Struct.pick(options, ["encryption", "maxBytes"])
   if (!isPostgres(log)) return yield* Chat.local(SqliteLog.make(log, storage), timing)
-  const { ChatHost, Runner } = yield* loading(
-    () => import(/* webpackIgnore: true */ /* @vite-ignore */ "@toolscope/cluster"),
+  const { ChatHost, Runner } = yield* load<typeof Cluster>(
+    "@toolscope/cluster",
     "for PostgreSQL, install @toolscope/cluster and @effect/sql-pg"
   )
   const runner = yield* Layer.build(Runner.postgres(log, { ...storage, ...timing, ...cluster } as never))
@@ -37,9 +39,6 @@ export const mcpToolsOf = Effect.fnUntraced(function* (
   config: object | undefined
 ): Effect.fn.Return<Effect.Effect<ReadonlyArray<Tool.Any>>, Error, Scope.Scope> {
   if (config === undefined) return Effect.succeed([])
-  const { Config, McpTools } = yield* loading(
-    () => import(/* webpackIgnore: true */ /* @vite-ignore */ "@toolscope/mcp"),
-    "for the option mcp, install @toolscope/mcp"
-  )
+  const { Config, McpTools } = yield* load<typeof Mcp>("@toolscope/mcp", "for the option mcp, install @toolscope/mcp")
   return (yield* McpTools.open(yield* Config.decode(config))).tools
 })

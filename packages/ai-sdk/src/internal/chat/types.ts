@@ -60,7 +60,7 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools>
   /** Says what each tool of the AI SDK does to the world. Default: it changes the world for good, and is never repeated. */
   readonly contracts?: { readonly [K in keyof TOOLS]?: Preset | Contract | MadeOfTools }
   readonly settings?: { readonly [K in keyof TOOLS]?: ChatSettings }
-  /** Says which tools the model gets in this chat, including those of MCP servers. Does not apply to `background` tools. Default: all. */
+  /** Says which tools the model gets in this chat, including those of MCP servers. It always sees `background` tools, but a call of one that you withhold fails. Default: all. */
   readonly offer?: (tool: string, chat: ChatContext) => boolean
   /** The system message. A function is called before each turn. */
   readonly instructions?: string | ((chat: ChatContext) => string | PromiseLike<string>)

@@ -32,7 +32,8 @@ import type {
   SendOptions,
   Services,
   Shorten,
-  SummarizeOptions
+  SummarizeOptions,
+  ToolList
 } from "./internal/options/agent.ts"
 import { loader as makeLoader } from "./internal/tools/loaders.ts"
 
@@ -49,6 +50,7 @@ export type {
   Services,
   Shorten,
   SummarizeOptions,
+  ToolList,
   Tools
 } from "./internal/options/agent.ts"
 export { NoAnswer } from "./internal/loop/subAgent.ts"
@@ -99,12 +101,7 @@ export const summarize = (options: SummarizeOptions = {}): Shorten => makeSummar
  *
  * @since 0.2.0
  */
-export const loader = <
-  const Name extends string,
-  T extends ReadonlyArray<Tool.Base>,
-  P = Record<string, never>,
-  R = never
->(
+export const loader = <const Name extends string, T extends ToolList, P = Record<string, never>, R = never>(
   name: Name,
   options: LoaderOptions<T, P, R>
 ): Tool.Tool<Name, P, { readonly loaded: ReadonlyArray<string> }, never, Services<T> | R> =>
@@ -159,12 +156,7 @@ export const run = <T extends AnyTools, A = never>(
  *
  * @since 0.2.0
  */
-export const asTool = <
-  const Name extends string,
-  T extends ReadonlyArray<Tool.Base>,
-  R = LanguageModel.LanguageModel,
-  A = never
->(
+export const asTool = <const Name extends string, T extends ToolList, R = LanguageModel.LanguageModel, A = never>(
   name: Name,
   options: AsToolOptions<T, R, A>
 ): Tool.Tool<Name, { readonly task: string }, [A] extends [never] ? string : A, NoAnswer, Services<T> | R> =>

@@ -6,7 +6,7 @@
  *
  * @since 0.2.0
  */
-import type { Log, Tool } from "@toolscope/core"
+import type { Log } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -69,14 +69,14 @@ export const local = <E, R>(
  * @since 0.2.0
  */
 export const make: {
-  <T extends Agent.AnyTools, S, RS, E = never, R = never, B extends ReadonlyArray<Tool.Base> = readonly []>(
+  <T extends Agent.AnyTools, S, RS, E = never, R = never, B extends Agent.ToolList = readonly []>(
     options: Options<T, E, R, B> & WithServices<S, RS>
   ): Effect.Effect<
     Service,
     E | Agent.RunError | Log.LogError,
     R | RS | Exclude<Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, S> | Scope.Scope
   >
-  <T extends Agent.AnyTools, E = never, R = never, B extends ReadonlyArray<Tool.Base> = readonly []>(
+  <T extends Agent.AnyTools, E = never, R = never, B extends Agent.ToolList = readonly []>(
     options: Options<T, E, R, B>
   ): Effect.Effect<
     Service,
@@ -107,14 +107,14 @@ export const make: {
  * @since 0.2.0
  */
 export const layer: {
-  <T extends Agent.AnyTools, S, RS, E = never, R = never, B extends ReadonlyArray<Tool.Base> = readonly []>(
+  <T extends Agent.AnyTools, S, RS, E = never, R = never, B extends Agent.ToolList = readonly []>(
     options: Options<T, E, R, B> & WithServices<S, RS>
   ): Layer.Layer<
     Chat,
     E | Agent.RunError | Log.LogError,
     Exclude<R | RS | Exclude<Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, S>, Scope.Scope>
   >
-  <T extends Agent.AnyTools, E = never, R = never, B extends ReadonlyArray<Tool.Base> = readonly []>(
+  <T extends Agent.AnyTools, E = never, R = never, B extends Agent.ToolList = readonly []>(
     options: Options<T, E, R, B>
   ): Layer.Layer<
     Chat,

@@ -49,7 +49,8 @@ it("streams reasoning, text, calls and results, and sends no snapshot to a clien
 
 it("interrupts for approvals, takes an edit and a denial, and does nothing twice", async () => {
   const paid: Array<number> = []
-  const app = await open([[pay, { call: "pay", input: { euros: 9 } }]], { tools: { pay: payInto(paid) } })
+  const asText = { ...payInto(paid), toModelOutput: ({ output }: any) => ({ type: "text", value: output }) as const }
+  const app = await open([[pay, { call: "pay", input: { euros: 9 } }]], { tools: { pay: asText } })
   const agent = app.agUi()
   const [a, b] = (await run(agent, "Pay")).last.outcome.interrupts
   assert.deepInclude(a, { reason: "tool_call", metadata: { tool: "pay", params: { euros: 5 } } })

@@ -65,6 +65,16 @@ it("asks only where an asynchronous needsApproval says so, or fails", async () =
   assert.deepStrictEqual(paid, [5])
 })
 
+it("keeps the verdict of an asynchronous needsApproval for a call in the background", async () => {
+  const paid: Array<number> = []
+  const app = await open([[{ call: "pay", input: { euros: 5 } }]], {
+    tools: { pay: payInto(paid, async () => false) },
+    settings: { pay: { approver: "reviewer" } }
+  })
+  await app.useChat().sendMessage({ text: "Pay" })
+  await until(() => paid.length === 1)
+})
+
 it("honours toModelOutput, streaming tools, and the transforms of a schema", async () => {
   const tools = {
     user: tool({

@@ -132,6 +132,43 @@ it("hides the error of a call inside a plan that succeeds", async () => {
   assert.notInclude(JSON.stringify([chat.messages, await (await app.get("/ag-ui/7/messages")).json()]), "sk-1")
 })
 
+it("hides the errors that a program lists, or a plan with a file", { timeout: 120_000 }, async () => {
+  const fails = tool({ inputSchema: z.object({}), execute: (): string => assert.fail("key sk-1") })
+  const file = { type: "file", mediaType: "image/png", data: "aGFsbG8=" } as const
+  const photo = promiseTool({
+    name: "photo",
+    contract: contract.readOnly,
+    execute: () => 1,
+    toModelOutput: () => [file]
+  })
+  const cases = [
+    [{ call: "run_code", input: { code: "await tools.fails({}).catch(() => {}); return 1" } }, { code: codeTool }],
+    [
+      {
+        call: "fanout",
+        input: {
+          plan: {
+            all: [
+              { id: "a", settled: { call: "fails" } },
+              { id: "b", call: "photo" }
+            ]
+          }
+        }
+      },
+      {}
+    ]
+  ] as const
+  for (const [call, options] of cases) {
+    const app = await open([[call]], { tools: { fails, photo }, ...options })
+    const stream = await (
+      await app.post("", { id: "7", message: { id: "a", role: "user", parts: [{ type: "text", text: "Go" }] } })
+    ).text()
+    assert.include(app.read(), "sk-1")
+    assert.include(stream, "tool-output-available")
+    assert.notInclude(stream, "sk-1")
+  }
+})
+
 describe("approvals", () => {
   it("runs the approved call once, and tells the model why the other was denied", async () => {
     const paid: Array<number> = []
@@ -205,7 +242,7 @@ describe("approvals", () => {
     const parts = [{ type: "tool-pay", state: "approval-responded", approval: { id, approved: true } }]
     assert.strictEqual((await app.post("", { id: "7", messages: [{ ...chat.lastMessage, parts }] })).status, 403)
     assert.deepStrictEqual(paid, [])
-    await app.chats.answer("7", id, true, { by: "Bo" })
+    await app.chats.answer(entry!.session, id, true, { by: "Bo" })
     await until(async () => (await chat.resumeStream(), linesOf(chat.messages).at(-1) === "assistant: Done."))
     const answer = [
       'tool-pay output-available "paid 5"',
@@ -359,6 +396,119 @@ describe("regenerating and editing", () => {
     rest.open()
     assert.include(await again.text(), '"finishReason":"stop"')
     await shows(app, chat, ["user: one", "assistant: BC"])
+  })
+})
+
+describe("an edit", () => {
+  const said = (text: string) => ({ id: "a", role: "user", parts: [{ type: "text", text }] })
+  const editTo = (app: App, text: string) => app.post("", { id: "7", messages: [said(text)], messageId: "a" })
+
+  it("replaces another that the agent has not read yet", async () => {
+    const [started, ends] = [gate(), gate()]
+    const deaf = tool({ inputSchema: z.object({}), execute: () => (started.open(), ends) })
+    const app = await open([[{ call: "deaf" }]], { tools: { deaf }, fanout: { drain: "30 seconds" } })
+    await app.post("", { id: "7", message: said("A") })
+    await started
+    const responses = [await editTo(app, "B"), await editTo(app, "C")]
+    ends.open()
+    for (const response of responses) assert.include(await response.text(), '"finish"')
+    assert.deepStrictEqual(linesOf(await app.history()), ["user: C", "assistant: Done."])
+  })
+
+  it("counts again after a later message", async () => {
+    const app = await open([])
+    await (await app.post("", { id: "7", message: said("A") })).text()
+    await (await editTo(app, "B")).text()
+    await app.useChat().sendMessage({ text: "More" })
+    await (await editTo(app, "B")).text()
+    assert.deepStrictEqual(linesOf(await app.history()), ["user: B", "assistant: Done."])
+  })
+
+  it("needs the files again after a reload, but a regeneration does not", async () => {
+    const app = await open([["A"], ["B"]])
+    const file = {
+      type: "file",
+      mediaType: "image/png",
+      filename: "a.png",
+      url: "data:image/png;base64,aGFsbG8="
+    } as const
+    await app.useChat().sendMessage({ text: "Look", files: [file] })
+    const chat = app.useChat({ messages: await app.history() })
+    await chat.regenerate()
+    await shows(app, chat, ["file: a.png", "user: Look", "assistant: B"])
+    assert.include(app.read(), "aGFsbG8=")
+    await chat.sendMessage({ messageId: chat.messages[0]!.id, parts: chat.messages[0]!.parts })
+    assert.include(chat.error!.message, "attach it again")
+  })
+})
+
+describe("a call that waits in the background", () => {
+  const reviewed = (paid: Array<number>) =>
+    ({ tools: { pay: payInto(paid) }, settings: { pay: { approver: "reviewer" } }, log: fileOfLog() }) as const
+  const asked = async (file: string) => {
+    await using log = await openLog(file)
+    await until(async () => (await inboxOf(log).list()).items.length > 0)
+    const [entry] = (await inboxOf(log).list()).items
+    return [entry!.session, entry!.question!.id] as const
+  }
+  const resumeUntil = (chat: Client, check: () => boolean) => until(async () => (await chat.resumeStream(), check()))
+  const running = (chat: Client) => (chat.lastMessage!.metadata as any).background
+
+  it("ends the equal calls that were told to wait for it", async () => {
+    const options = reviewed([])
+    const app = await open([[pay], [pay], ["Waiting."]], options)
+    const chat = app.useChat()
+    await chat.sendMessage({ text: "Pay" })
+    await resumeUntil(chat, () =>
+      partsIn(chat, "pay").every(({ toolMetadata }) => toolMetadata.waitsFor === "reviewer")
+    )
+    assert.strictEqual(running(chat), 1)
+    await app.chats.answer(...(await asked(options.log)), true)
+    await resumeUntil(chat, () => running(chat) === 0)
+    assert.deepStrictEqual(
+      partsIn(chat, "pay").map(({ output }) => output),
+      ["paid 5", "paid 5"]
+    )
+  })
+
+  it("still counts after a regeneration, and its end does not hold up another approval", async () => {
+    const options = reviewed([])
+    const app = await open([[pay], ["Waiting."], [{ call: "tip", input: { euros: 1 } }]], {
+      ...options,
+      tools: { ...options.tools, tip: payInto([]) }
+    })
+    const chat = app.useChat()
+    await chat.sendMessage({ text: "Pay" })
+    await resumeUntil(chat, () => partsIn(chat, "pay")[0].toolMetadata.waitsFor === "reviewer")
+    await chat.regenerate()
+    assert.strictEqual(running(chat), 1)
+    await app.chats.deny(...(await asked(options.log)))
+    await until(async () => (await (await app.get("/7/stream")).text()).includes('"finish"'))
+  })
+
+  it("keeps its question when a later answer, which showed it, is regenerated", async () => {
+    const late = gate()
+    const book = promiseTool({
+      name: "book",
+      contract: contract.readOnly,
+      execute: (_, { ask }) => late.then(() => ask({ prompt: "Which room?", schema: z.number() }))
+    })
+    const app = await open([[{ call: "book" }]], { tools: { book }, settings: { book: { background: true } } })
+    const chat = app.useChat()
+    await chat.sendMessage({ text: "Book" })
+    await chat.sendMessage({ text: "And?" })
+    late.open()
+    await resumeUntil(chat, () => partsIn(chat, "toolscope_question").length === 1)
+    await chat.regenerate()
+    assert.lengthOf(partsIn(chat, "toolscope_question"), 1)
+  })
+
+  it("refuses a message while a plan waits for a reviewer", async () => {
+    const app = await open([[{ call: "fanout", input: { plan: { call: "pay", params: { euros: 5 } } } }]], reviewed([]))
+    const chat = app.useChat()
+    await chat.sendMessage({ text: "Pay" })
+    await chat.sendMessage({ text: "Hello?" })
+    assert.include(chat.error!.message, "waits for a reviewer")
   })
 })
 

@@ -42,7 +42,7 @@ const take = Effect.fnUntraced(function* (
   let isNew = false
   const added: Array<Part> = []
   const flush = () => void (state.history = Ai.withMessages(state.history, added.splice(0)))
-  const add = (parts: ReadonlyArray<Part>, who: Pick<Said, "context" | "isPerson" | "number">) => {
+  const add = (parts: ReadonlyArray<Part>, who: Pick<Said, "context" | "isPerson" | "number" | "replaced">) => {
     const at = state.history.content.length - state.base
     state.said.push({ ...who, at, from: added.length, to: added.push(...parts), epoch: run.session.epoch() })
   }
@@ -74,7 +74,8 @@ const take = Effect.fnUntraced(function* (
       const notices = yield* returnTo(run, state, target, number)
       if (notices.length > 0) add(notices, { number: 0, isPerson: false })
     }
-    add(parts, { number, isPerson, ...(context === undefined ? {} : { context }) })
+    const replaced = target && { replaced: [...(target.replaced ?? []), target.number] }
+    add(parts, { number, isPerson, ...replaced, ...(context === undefined ? {} : { context }) })
     for (const [id, whole] of Ai.textsOfParts(parts)) run.texts.set(id, whole)
     const heard = { number, text, ...(key === undefined ? {} : { key }) }
     state.heard.push(heard)

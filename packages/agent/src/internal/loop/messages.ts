@@ -72,11 +72,17 @@ export const read = (content: Schema.Json): Message =>
     text: typeof content === "string" ? content : JSON.stringify(content)
   }))
 
-/** The message that this one replaces, if the conversation still has it. A repetition replaces nothing. */
-export const targetOf = ({ keys, said }: State, { key, replaces }: Message): Said | undefined =>
+/**
+ * The message that this one replaces, if the conversation still has it. A repetition replaces nothing. A second edit of a
+ * message replaces the first.
+ */
+export const targetOf = ({ keys, said }: State, { again, key, replaces }: Message): Said | undefined =>
   replaces === undefined || (key !== undefined && keys.has(key))
     ? undefined
-    : said.findLast(({ isPerson, number }) => isPerson && number === replaces)
+    : said.findLast(
+        ({ isPerson, number, replaced = [] }) =>
+          isPerson && (number === replaces || (again !== true && replaced.includes(replaces)))
+      )
 
 /** Whether calls stop for a message. A repetition stops nothing: these calls may already answer it. */
 export const stopFor =

@@ -22,6 +22,8 @@ export const Said = Schema.Struct({
   /** The last fan-out before it. */
   epoch: Schema.Int,
   isPerson: Schema.Boolean,
+  /** The numbers of the earlier messages in its place. */
+  replaced: Schema.optionalKey(Schema.Array(Schema.Int)),
   context: Schema.optionalKey(Schema.Json)
 })
 export type Said = typeof Said.Type

@@ -16,6 +16,13 @@ import type { AiError, AiTool, AnyToolkit, LanguageModel, Prompt, Toolkit } from
 export type Tools = ReadonlyArray<Tool.Any> | AnyToolkit<any> | Effect.Effect<ReadonlyArray<Tool.Any>, never, any>
 
 /**
+ * A list of tools, which may hold tools of `@toolscope/promise`.
+ *
+ * @since 0.3.0
+ */
+export type ToolList = ReadonlyArray<Tool.Any> | ReadonlyArray<Tool.Base>
+
+/**
  * {@link Tools}, whose lists may also hold tools of `@toolscope/promise`.
  *
  * @since 0.3.0
@@ -210,7 +217,7 @@ export interface SummarizeOptions {
  *
  * @since 0.2.0
  */
-export interface LoaderOptions<T extends ReadonlyArray<Tool.Base>, P, R> {
+export interface LoaderOptions<T extends ToolList, P, R> {
   /** Tells the model which tools it can load. */
   readonly description?: string
   /** The tools that it can load. They may be loaders too. */
@@ -233,7 +240,7 @@ export type RunError = PlanError.PlanError | SessionError.SessionError
  *
  * @since 0.2.0
  */
-export interface AsToolOptions<T extends ReadonlyArray<Tool.Base>, R, A = never> extends Omit<
+export interface AsToolOptions<T extends ToolList, R, A = never> extends Omit<
   Options<T, A>,
   "name" | "prompt" | "chat" | "session"
 > {

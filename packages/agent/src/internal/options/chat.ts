@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Struct from "effect/Struct"
 import type { Current } from "../service/current.ts"
-import type { Options as AgentOptions, AnyTools } from "./agent.ts"
+import type { Options as AgentOptions, AnyTools, ToolList } from "./agent.ts"
 import type { Host } from "./host.ts"
 
 /**
@@ -18,7 +18,7 @@ export interface Options<
   T extends AnyTools,
   E = never,
   R = never,
-  B extends ReadonlyArray<Tool.Base> = ReadonlyArray<Tool.Any>
+  B extends ToolList = ReadonlyArray<Tool.Any>
 > extends Omit<AgentOptions<T>, "chat" | "output" | "session"> {
   /** `Chat.local`, or `ChatHost.make` of `@toolscope/cluster`. */
   readonly host: Effect.Effect<Host, E, R>

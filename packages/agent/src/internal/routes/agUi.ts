@@ -15,7 +15,7 @@ import { AgUiStream } from "./agUiStream.ts"
 import { browserTool } from "./browser.ts"
 import { callsOf, type Exchanges, hasFailed } from "./exchanges.ts"
 import { bodyOf, ChatId, eventStream, exchangesOf, type Protocol, type Refusal, refuse } from "./http.ts"
-import { fileAt, follow, reply, type Reply, type Said, say, type Target, type Turn } from "./turns.ts"
+import { fileAt, follow, reply, type Reply, type SaidPart, say, type Target, type Turn } from "./turns.ts"
 
 const Body = Schema.Struct({ ...AgUi.RunAgentInput.fields, threadId: ChatId })
 
@@ -45,9 +45,11 @@ export const withToolsIn = (
   return [...own, ...declared.filter(({ name }) => taken.size < taken.add(name).size).map(toolOf)]
 }
 
-const saidIn = Effect.fnUntraced(function* ({ content, id }: AgUi.UserMessage): Effect.fn.Return<Said, Refusal> {
-  if (typeof content === "string") return { id, parts: [{ type: "text", text: content }] }
-  const parts: Array<Said["parts"][number]> = []
+const saidIn = Effect.fnUntraced(function* ({
+  content
+}: AgUi.UserMessage): Effect.fn.Return<ReadonlyArray<SaidPart>, Refusal> {
+  if (typeof content === "string") return [{ type: "text", text: content }]
+  const parts: Array<SaidPart> = []
   for (const part of content) {
     if (part.type === "text") {
       parts.push({ type: "text", text: part.text })
@@ -57,7 +59,7 @@ const saidIn = Effect.fnUntraced(function* ({ content, id }: AgUi.UserMessage): 
     if (type === "file") return yield* refuse(400, "the source of a file must be data or a URL")
     parts.push(type === "data" ? { type: "file", mediaType: mimeType, data: value } : yield* fileAt(value, mimeType))
   }
-  return { id, parts }
+  return parts
 })
 
 /** The messages of the user after the last answer. A failed answer does not count, so that a run tries it again. */
@@ -124,7 +126,7 @@ export const agUi: Protocol = {
     const given = { tools, context: input.context, state: input.state ?? null } as Schema.JsonObject
     const turn: Turn = { ...visit, id: threadId, exchanges, context: Object.assign({}, visit.context, { agUi: given }) }
     const replies = yield* repliesIn(input, exchanges)
-    const said = yield* Effect.forEach(newIn(messages, exchanges), saidIn)
+    const said = newIn(messages, exchanges).map((message) => ({ id: message.id, parts: saidIn(message) }))
     yield* reply(turn, replies)
     let target: Target | undefined = exchanges.last && (() => exchanges.last)
     for (const one of said) if (one === said.at(-1) || !exchanges.keys.has(one.id)) target = yield* say(turn, one)

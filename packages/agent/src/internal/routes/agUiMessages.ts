@@ -21,7 +21,7 @@ const argumentsOf = ({ params, written }: Call): string =>
 const resultOf = (call: Call, showErrors: boolean): ReadonlyArray<AgUi.Message> => {
   if (call.end === undefined) return []
   const { outcome } = call.end
-  const result = valueOf(call.tool, call.end.result, showErrors)
+  const result = valueOf(call.tool, call.end, showErrors)
   const value = typeof result === "string" ? result : JSON.stringify(result)
   const content = isFailure(outcome) ? errorOfCall(call.end, showErrors) : value
   const { warning } = metadataOf(call, showErrors)

@@ -8,6 +8,7 @@
  */
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
+import { backgroundKey } from "../loop/signals.ts"
 import type { ChatEvent } from "../service/chatEvent.ts"
 import { browserParams } from "./browser.ts"
 
@@ -39,7 +40,13 @@ export interface Call extends Placed {
   /** Present if this part only stands for a question. Names the model's call, if that is known. */
   readonly standsIn?: { readonly parent: string | undefined }
   /** `outcome` is `"Running"` for a call in the background. */
-  readonly end?: { readonly outcome: string; readonly result: Schema.Json | undefined }
+  readonly end?: {
+    readonly outcome: string
+    readonly result: Schema.Json | undefined
+    readonly warning?: string | undefined
+  }
+  /** The key of the message that will bring the result. Equal calls that wait for a reviewer share it. */
+  readonly awaits?: string
 }
 
 export interface Question extends Omit<EventOf<"Asked">, "kind"> {
@@ -75,12 +82,6 @@ export const callsOf = ({ parts }: Exchange): ReadonlyArray<Call> =>
 export const hasFailed = (exchange: Exchange | undefined): boolean =>
   exchange?.end?.end === "ModelFailed" || exchange?.end?.end === "Failed"
 
-const outcomeOf = ({ isFailure, result }: EventOf<"Result">): string => {
-  const { backgroundCall, outcome } = Predicate.isObject(result) ? (result as Schema.JsonObject) : ({} as never)
-  if (isFailure) return typeof outcome === "string" ? outcome : "Failed"
-  return outcome === "Running" && backgroundCall !== undefined ? "Running" : "Succeeded"
-}
-
 const questionOf = (asked: EventOf<"Asked">): Question => {
   const params = asked.kind === "question" ? browserParams(asked.prompt) : undefined
   return params === undefined ? { ...asked, state: "open" } : { ...asked, state: "open", kind: "browser", params }
@@ -96,6 +97,8 @@ export class Exchanges {
   cursor = 0
   /** The last end. A chat that cannot run may end before it has read a message. */
   ended: EventOf<"Ended"> | undefined
+  /** The keys of the background results that have not arrived. */
+  private readonly awaited = new Set<string>()
   /** The open questions that no part shows yet. */
   private readonly unshown = new Set<string>()
   private step = ""
@@ -108,7 +111,7 @@ export class Exchanges {
 
   /** How many calls of the chat run in the background. */
   get running(): number {
-    return this.all.flatMap(callsOf).filter(({ end }) => end?.outcome === "Running").length
+    return this.awaited.size
   }
 
   add(events: Iterable<ChatEvent>): this {
@@ -124,10 +127,42 @@ export class Exchanges {
   private begin(message: EventOf<"Message">): void {
     const { key, number, replaces } = message
     const at = this.all.findLastIndex((one) => one.message.number === replaces)
-    const [replaced] = at < 0 ? [] : this.all.splice(at)
+    const dropped = at < 0 ? [] : this.all.splice(at)
+    const [replaced] = dropped
+    this.forget(dropped.flatMap(callsOf))
     if (key !== undefined) this.keys.add(key)
     const id = replaced?.id ?? key ?? `message-${number}`
     this.all.push({ id, answerId: `answer-${number}`, message, parts: new Map(), end: undefined })
+  }
+
+  /** The background calls of dropped answers end, except a reviewer's. An earlier call keeps its open question. */
+  private forget(dropped: ReadonlyArray<Call>): void {
+    for (const { awaits, question, waitsForReviewer } of dropped) {
+      if (awaits !== undefined && waitsForReviewer === undefined) this.awaited.delete(awaits)
+      if (question?.state === "open" && this.find(question.id) !== undefined) this.unshown.add(question.question)
+    }
+  }
+
+  private awaiting(key: string | undefined): ReadonlyArray<Call> {
+    return key === undefined ? [] : this.all.flatMap(callsOf).filter(({ awaits }) => awaits === key)
+  }
+
+  private settle(event: EventOf<"Result">): void {
+    const { id, isFailure, result, warning } = event
+    const { backgroundCall, outcome } = (Predicate.isObject(result) ? result : {}) as Schema.JsonObject
+    if (isFailure || outcome !== "Running" || typeof backgroundCall !== "number") {
+      const failure = typeof outcome === "string" ? outcome : "Failed"
+      return this.update(id, () => ({ end: { outcome: isFailure ? failure : "Succeeded", result, warning } }))
+    }
+    const awaits = `${backgroundKey}${backgroundCall}`
+    this.awaited.add(awaits)
+    const isAsked = this.awaiting(awaits).some(({ waitsForReviewer }) => waitsForReviewer === true)
+    this.update(id, () => ({ end: { outcome, result }, awaits, ...(isAsked ? { waitsForReviewer: true } : {}) }))
+  }
+
+  private review(id: string | undefined, waitsForReviewer: boolean): void {
+    const equal = this.awaiting(this.find(id)?.[1].awaits).map(({ id }) => id)
+    for (const one of [id, ...equal]) this.update(one, () => ({ waitsForReviewer }))
   }
 
   private apply(exchange: Exchange, event: ChatEvent): void {
@@ -137,8 +172,12 @@ export class Exchanges {
         const id = `note-${event.number}`
         parts.set(id, { kind: "note", id, step: (this.step = id), message: event })
         exchange.end = undefined
-        const { call } = event
-        return call && this.update(call.id, () => ({ end: { outcome: call.outcome, result: call.result } }))
+        const { call, key = "" } = event
+        if (call === undefined) return
+        this.awaited.delete(key)
+        for (const { id } of this.awaiting(key))
+          this.update(id, () => ({ end: { outcome: call.outcome, result: call.result } }))
+        return
       }
       case "Text":
       case "Reasoning": {
@@ -176,10 +215,10 @@ export class Exchanges {
         return this.update(event.id, ({ end }) => ({ end: end ?? { outcome: event.outcome, result: event.result } }))
       case "Result":
         exchange.end = undefined
-        return this.update(event.id, () => ({ end: { outcome: outcomeOf(event), result: event.result } }))
+        return this.settle(event)
       case "Asked":
         this.open.set(event.question, questionOf(event))
-        if (event.approver === "reviewer") return this.update(event.id, () => ({ waitsForReviewer: true }))
+        if (event.approver === "reviewer") return this.review(event.id, true)
         this.unshown.add(event.question)
         return exchange.end === undefined ? undefined : this.show(exchange, event.cursor)
       case "Closed":
@@ -224,9 +263,10 @@ export class Exchanges {
     this.open.delete(id)
     this.unshown.delete(id)
     const [, asker] = this.find(question.id) ?? []
-    // the agent continues, unless the question came from the background
-    if (last.end?.end === "Suspended" && asker?.end === undefined) last.end = undefined
-    if (question.approver === "reviewer") return this.update(question.id, () => ({ waitsForReviewer: false }))
+    // the agent continues, unless the question came from the background or from a dropped answer
+    const isOwn = question.id === undefined || (asker !== undefined && asker.end === undefined)
+    if (last.end?.end === "Suspended" && isOwn) last.end = undefined
+    if (question.approver === "reviewer") return this.review(question.id, false)
     const closed = { question: { ...question, state } }
     this.update(question.id, (call) => (call.question?.question === id ? closed : {}))
     const outcome = state === "answered" ? "Answered" : state === "withdrawn" ? "Cancelled" : "Denied"

@@ -4,9 +4,10 @@
  */
 import type { Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Hash from "effect/Hash"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
+import { callsOf, type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
 import { type Failure, type Refusal, refuse, type Visit } from "./http.ts"
 
 /** A request about one chat. */
@@ -18,8 +19,11 @@ export interface Turn extends Visit {
 /** A message of the user. */
 export interface Said {
   readonly id: string
-  readonly parts: Exclude<Tool.ModelOutput, string>
+  /** Read only for a message that will be stored: after a reload, the files of the others have no content. */
+  readonly parts: Effect.Effect<ReadonlyArray<SaidPart>, Refusal>
 }
+
+export type SaidPart = Exclude<Tool.ModelOutput, string>[number]
 
 export type Reply = { readonly question: Question } & (
   { readonly answer: Schema.Json } | { readonly denied: string | undefined }
@@ -31,11 +35,9 @@ export type Target = () => Exchange | undefined
 type Give = (turn: Turn, said: Said) => Effect.Effect<Target, Failure>
 
 /** An address goes to the provider as it is. Other schemes could name files of the server. */
-export const fileAt = (
-  url: string,
-  mediaType: string,
-  fileName?: string
-): Effect.Effect<Said["parts"][number], Refusal> => {
+export const fileAt = (url: string, mediaType: string, fileName?: string): Effect.Effect<SaidPart, Refusal> => {
+  if (url === "")
+    return refuse(400, "the history has no content for a file of this message: attach it again, or remove it")
   const [head] = /^data:[^,]*;base64,/.exec(url) ?? []
   if (head === undefined && !(/^https?:\/\//i.test(url) && URL.canParse(url)))
     return refuse(400, "the URL of a file must be a data URL in base64, or begin with http:// or https://")
@@ -55,7 +57,7 @@ const replacing =
 
 const actingAs = ({ context, owner }: Turn) => ({ owner, ...(context === undefined ? {} : { context }) })
 
-const contentOf = ({ parts }: Said): Tool.ModelOutput =>
+const contentOf = (parts: ReadonlyArray<SaidPart>): Tool.ModelOutput =>
   parts.length === 1 && parts[0]!.type === "text" ? parts[0]!.text : parts
 
 /** Sends a message, unless the chat has it. A message whose answer has failed is answered again. */
@@ -68,9 +70,13 @@ export const say: Give = Effect.fnUntraced(function* (turn, said) {
   if (known === undefined && exchanges.keys.has(said.id))
     return yield* refuse(409, "an edit or a regeneration has dropped this message: load the history again")
   if (known !== undefined && !(known === exchanges.last && hasFailed(known))) return target
-  // an edit or a regeneration has another key, which a client cannot send again
-  if (known !== undefined && known.message.key !== said.id) return yield* regenerate(turn, said)
-  yield* chat.send(id, contentOf(said), { ...actingAs(turn), key: said.id })
+  // a client cannot repeat the key of an edit or a regeneration, and may no longer have the files
+  if (known !== undefined && (known.message.key !== said.id || known.message.files !== undefined))
+    return yield* regenerate(turn, said)
+  // the agent would leave the message unread, and no history would show it
+  if (exchanges.last && callsOf(exchanges.last).some(({ end, waitsForReviewer }) => !end && waitsForReviewer === true))
+    return yield* refuse(409, "the answer waits for a reviewer: write again after that decision, or stop the chat")
+  yield* chat.send(id, contentOf(yield* said.parts), { ...actingAs(turn), key: said.id })
   if (known !== undefined) known.end = undefined
   return target
 })
@@ -79,16 +85,14 @@ export const edit: Give = Effect.fnUntraced(function* (turn, said) {
   const { chat, exchanges, id } = turn
   const known = withId(exchanges, said.id)()
   if (known === undefined) return yield* say(turn, said)
-  const { files = [], number, regenerated, replaces, text } = known.message
-  const isRepeated =
-    replaces !== undefined &&
-    regenerated !== true &&
-    text === said.parts.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n") &&
-    files.map(({ fileName }) => fileName).join() ===
-      said.parts.flatMap((part) => (part.type === "file" ? [part.fileName] : [])).join()
-  if (isRepeated) return withId(exchanges, said.id)
-  yield* chat.send(id, contentOf(said), { ...actingAs(turn), key: `edit of ${number}`, replaces: number })
-  return replacing(exchanges, known)
+  const { key: before = "", number } = known.message
+  const parts = yield* said.parts
+  const digest = ` to ${Hash.string(JSON.stringify(parts))}`
+  const target = withId(exchanges, said.id)
+  if (known === exchanges.last && before.endsWith(digest) && !hasFailed(known)) return target
+  const key = `edit of ${number}${digest}`
+  yield* chat.send(id, contentOf(parts), { ...actingAs(turn), key, replaces: number })
+  return () => (exchanges.keys.has(key) ? target() : undefined)
 })
 
 /** `useChat` also regenerates to try again, so the message may never have arrived. */

@@ -36,7 +36,7 @@ const stateOf = (call: Call, showErrors: boolean): State => {
   if (approval?.approved === false) return { state: "output-denied" }
   return isFailure(end.outcome)
     ? { state: "output-error", errorText: errorOfCall(end, showErrors) }
-    : { state: "output-available", output: valueOf(call.tool, end.result, showErrors) }
+    : { state: "output-available", output: valueOf(call.tool, end, showErrors) }
 }
 
 /** `useChat` hands every other call to `onToolCall`, and posts again when it has a result. */

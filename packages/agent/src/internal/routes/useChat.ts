@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { callsOf, type Exchange, type Part } from "./exchanges.ts"
 import { bodyOf, ChatId, eventStream, exchangesOf, type Protocol, type Refusal, refuse, type Visit } from "./http.ts"
-import { edit, fileAt, follow, regenerate, reply, type Reply, type Said, say, type Turn } from "./turns.ts"
+import { edit, fileAt, follow, regenerate, reply, type Reply, type SaidPart, say, type Turn } from "./turns.ts"
 import { type Chunk, messagesOf, UiStream } from "./uiMessages.ts"
 
 const text = Schema.optionalKey(Schema.String)
@@ -44,13 +44,13 @@ const Body = Schema.Struct({
   messageId: Schema.optionalKey(Schema.NullOr(Schema.String))
 })
 
-const saidIn = Effect.fnUntraced(function* (message: UiMessage): Effect.fn.Return<Said, Refusal> {
-  const parts: Array<Said["parts"][number]> = []
+const saidIn = Effect.fnUntraced(function* (message: UiMessage): Effect.fn.Return<ReadonlyArray<SaidPart>, Refusal> {
+  const parts: Array<SaidPart> = []
   for (const { filename, mediaType = "application/octet-stream", text = "", type, url = "" } of message.parts) {
     if (type === "text") parts.push({ type, text })
     if (type === "file") parts.push(yield* fileAt(url, mediaType, filename))
   }
-  return parts.length === 0 ? yield* refuse(400, "the message has neither text nor files") : { id: message.id, parts }
+  return parts.length === 0 ? yield* refuse(400, "the message has neither text nor files") : parts
 })
 
 const repliesIn = ({ exchanges }: Turn, exchange: Exchange, { parts }: UiMessage): ReadonlyArray<Reply> =>
@@ -123,7 +123,7 @@ export const useChat = (): Protocol => {
       const { exchanges, showErrors } = turn
       if (message?.role === "user") {
         const give = isRegenerated ? regenerate : named === undefined ? say : edit
-        const target = yield* give(turn, yield* saidIn(message))
+        const target = yield* give(turn, { id: message.id, parts: saidIn(message) })
         return answer(turn, follow(turn, target, new UiStream(exchanges, showErrors)))
       }
       if (message?.role !== "assistant") return yield* refuse(400, "the request has no new message of the user")

@@ -2,8 +2,8 @@
  * What clients read about failures. The texts of errors may hold keys, addresses and the answers of a provider, so they
  * stay on the server unless the application shows them.
  */
+import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import { fanoutName } from "../provider/names.ts"
 import type { Call, EventOf, Note } from "./exchanges.ts"
@@ -20,31 +20,51 @@ const sentences: Readonly<Record<string, string>> = {
 
 const sentenceOf = (outcome: string): string => sentences[outcome] ?? "The call failed."
 
-const isPlan = Schema.is(Schema.Struct({ calls: Schema.Array(Schema.JsonObject) }))
+type End = NonNullable<Call["end"]>
+type Fields = Readonly<Record<string, Schema.Json>>
+
+const hasCalls = Schema.is(Schema.Struct({ calls: Schema.Array(Schema.Json) }))
+const parse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Json))
+/** The fields of a listed call that hold no error. */
+const shown = ["id", "line", "tool", "params", "outcome", "changes", "value", "returned"]
+const tooLong = "The call has succeeded. Its result is too long to show."
 
 export const isFailure = (outcome: string): boolean => !["Succeeded", "Running", "Answered"].includes(outcome)
 
-export const errorOfCall = ({ outcome, result }: NonNullable<Call["end"]>, showErrors: boolean): string => {
+export const errorOfCall = ({ outcome, result }: End, showErrors: boolean): string => {
   const message = Predicate.hasProperty(result, "message") ? result.message : undefined
   return showErrors && typeof message === "string" ? message : sentenceOf(outcome)
 }
 
-/** The model reads some values with a warning: a person has edited the call, or one of its changes is in doubt. */
-const hasCaveat = Schema.is(
-  Schema.Struct({ outcome: Schema.Literal("Succeeded"), message: Schema.String, value: Schema.Json })
-)
+const withoutWarning = ({ result = null, warning }: End): Schema.Json => {
+  if (warning === undefined) return result
+  if (typeof result === "string") return result.startsWith(`${warning}\n`) ? result.slice(warning.length + 1) : tooLong
+  return Predicate.hasProperty(result, "value") ? (result.value as Schema.Json) : tooLong
+}
 
-/** A plan that succeeds lists its failed calls, such as a sub-agent with the error of its provider. */
-export const valueOf = (tool: string, result: Schema.Json | undefined, showErrors: boolean): Schema.Json => {
-  if (hasCaveat(result)) return result.value
-  if (showErrors || tool !== fanoutName || !isPlan(result)) return result ?? null
-  const calls = result.calls.map((call) => {
-    const { id = null, outcome, tool = null } = call
-    return typeof outcome === "string" && isFailure(outcome)
-      ? { id, tool, outcome, message: sentenceOf(outcome) }
-      : call
+/**
+ * A plan or a program that succeeds lists its calls, with their errors and keys. The list is JSON text if files follow it,
+ * or if it was cut.
+ */
+const withoutErrors = (value: Schema.Json): Schema.Json => {
+  if (typeof value === "string") {
+    if (!/^\{"(plan|value|logs|calls)":/.test(value)) return value
+    return Option.match(parse(value.split("\n")[0]), { onNone: () => tooLong, onSome: withoutErrors })
+  }
+  if (!hasCalls(value)) return value
+  const calls = value.calls.map((call) => {
+    if (typeof call !== "object" || call === null) return null
+    const { outcome } = call as Fields
+    const hasFailed = typeof outcome === "string" && isFailure(outcome)
+    const kept = Object.entries(call).filter(([name]) => shown.includes(name))
+    return { ...Object.fromEntries(kept), ...(hasFailed ? { message: sentenceOf(outcome) } : {}) }
   })
-  return Record.set(result as Schema.JsonObject, "calls", calls)
+  return { ...(value as Fields), calls }
+}
+
+export const valueOf = (tool: string, end: End, showErrors: boolean): Schema.Json => {
+  const value = withoutWarning(end)
+  return showErrors || (tool !== fanoutName && tool !== "run_code") ? value : withoutErrors(value)
 }
 
 /** Returns `undefined` unless the answer has failed. */
@@ -61,7 +81,7 @@ export const dataOfNote = ({ message: { call, text } }: Note, showErrors: boolea
   const { id, outcome, result, tool } = call
   const told = isFailure(outcome)
     ? { errorText: showErrors ? text : sentenceOf(outcome) }
-    : { output: valueOf(tool, result, showErrors) }
+    : { output: valueOf(tool, { outcome, result }, showErrors) }
   return { toolCallId: id, toolName: tool, outcome, ...told }
 }
 
@@ -69,9 +89,9 @@ export const dataOfNote = ({ message: { call, text } }: Note, showErrors: boolea
 export const metadataOf = (
   { end, inner, progress, standsIn, waitsForReviewer }: Call,
   showErrors: boolean
-): Readonly<Record<string, Schema.Json>> => ({
+): Fields => ({
   ...(end === undefined ? {} : { outcome: end.outcome }),
-  ...(hasCaveat(end?.result) ? { warning: showErrors ? end.result.message : true } : {}),
+  ...(end?.warning === undefined ? {} : { warning: showErrors ? end.warning : true }),
   ...(progress === undefined ? {} : { progress }),
   ...(inner === undefined ? {} : { calls: inner }),
   ...(waitsForReviewer === true ? { waitsFor: "reviewer" } : {}),

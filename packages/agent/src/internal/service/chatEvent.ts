@@ -81,7 +81,14 @@ export const ChatEvent = Schema.Union([
   /** A question is no longer open. */
   event("Closed", { question: Schema.String, state: Schema.Literals(["answered", "denied", "expired", "withdrawn"]) }),
   /** The result of a call, as the model reads it: the text of `toModelOutput`, if the tool has that. */
-  event("Result", { turn: Schema.Int, ...ofCall, isFailure: Schema.Boolean, result: Schema.Json }),
+  event("Result", {
+    turn: Schema.Int,
+    ...ofCall,
+    isFailure: Schema.Boolean,
+    result: Schema.Json,
+    /** A warning that the model reads before the value, such as a change in doubt. `result` has it too. */
+    warning: Schema.optionalKey(Schema.String)
+  }),
   /**
    * The agent has nothing more to do. `end` is the tag of its `End`; `Suspended` if it waits for an answer; or `Failed` if it cannot run.
    * `why` explains `Failed` and `ModelFailed`, and may quote the provider. `tokens` are those of the whole chat so far.

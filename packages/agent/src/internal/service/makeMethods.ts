@@ -11,7 +11,7 @@ import { halt } from "../loop/signals.ts"
 import type { Settings } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
 import { unreadIn } from "./answerChat.ts"
-import { listCalls, markStop } from "./backgroundCalls.ts"
+import { chatOf, listCalls, markStop } from "./backgroundCalls.ts"
 import {
   checkAnswer,
   checkId,
@@ -107,12 +107,14 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
   })
 
   const reply = Effect.fnUntraced(function* (
-    id: string,
+    named: string,
     question: string,
     options: AsOwner & { readonly by?: string; readonly reason?: string },
     given: { readonly answer: Schema.Json } | undefined
   ): Effect.fn.Return<void, QuestionError.QuestionError | Log.LogError> {
     const { owner, by = owner, reason } = options
+    // the inbox names the session of a background call
+    const id = owner === undefined && /^[^#]+#call-\d+$/.test(named) ? chatOf(named) : named
     const refusal = (reason: QuestionError.Reason) => new QuestionError.QuestionError({ reason })
     const isKnown = yield* admit(given === undefined ? "deny" : "answer", id, options)
     yield* checkSize(limits, "answer", lengthOf(given === undefined ? reason : given.answer))

@@ -3,7 +3,7 @@
  * `Transcript` compares everything with the stored events, and returns only what is new.
  */
 import { type Excerpt, type Question, Report } from "@toolscope/core"
-import type * as Schema from "effect/Schema"
+import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type { End } from "../../End.ts"
 import type { Event } from "../../Event.ts"
@@ -35,6 +35,13 @@ const json = (value: unknown): Schema.Json => JSON.parse(JSON.stringify(value ??
 /** The value may hold fields that `toModelOutput` hides, and clients are trusted no more than the model. */
 export const shownOf = ({ modelOutput: parts, result }: Pick<Result, "modelOutput" | "result">): Schema.Json =>
   parts?.map((part) => (part.type === "text" ? part.text : `[a file: ${part.mediaType}]`)).join("\n") ?? json(result)
+
+const hasCaveat = Schema.is(
+  Schema.Struct({ outcome: Schema.Literal("Succeeded"), message: Schema.String, value: Schema.Unknown })
+)
+
+const warningOf = ({ result }: Pick<Result, "result">): { readonly warning?: string } =>
+  hasCaveat(result) ? { warning: result.message } : {}
 
 /** A program may make any number of calls, and each event is a write. */
 const maxInner = 1_000
@@ -195,7 +202,7 @@ export class Transcript {
           : this.admit({ _tag: "Progress", id: event.id, tool: event.tool, ...event.progress })
       case "Results":
         return event.results.flatMap(({ id, isFailure, name, ...result }) =>
-          this.admit({ _tag: "Result", turn, id, tool: name, isFailure, result: shownOf(result) })
+          this.admit({ _tag: "Result", turn, id, tool: name, isFailure, result: shownOf(result), ...warningOf(result) })
         )
       case "Spent": {
         const rest = this.catchUp(false)

@@ -54,7 +54,8 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools>
    * `messages`, and a `toolCallId` that is unique among all chats. If a tool has `toModelOutput`, clients get its
    * result as text too, so it hides fields from both.
    *
-   * Inside a plan or a program, an asynchronous `needsApproval` counts as `true`.
+   * An asynchronous `needsApproval` counts as `true` inside a plan or a program, and for a background call that another machine
+   * of a cluster runs.
    */
   readonly tools?: TOOLS
   /** Says what each tool of the AI SDK does to the world. Default: it changes the world for good, and is never repeated. */
@@ -101,7 +102,7 @@ type User = { readonly id: string; readonly context?: { readonly [field: string]
 export interface Chats extends AsyncDisposable {
   /** Serves `useChat` below `path` (default `/api/chat`), and AG-UI below `PATH/ag-ui`. */
   readonly fetch: (request: Request) => Promise<Response>
-  /** Answers a question of the inbox, as a reviewer. Pass `true` to approve. Rejects if the question is unknown or closed. */
+  /** Answers a question of the inbox, as a reviewer: `chat` may be the `session` of its entry. Pass `true` to approve. Rejects if the question is unknown or closed. */
   readonly answer: (chat: string, question: string, answer: Json, options?: { readonly by?: string }) => Promise<void>
   readonly deny: (
     chat: string,

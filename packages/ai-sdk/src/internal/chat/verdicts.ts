@@ -16,14 +16,15 @@ interface Part {
   readonly input: string
 }
 
-/** Verdicts are needed only until their turn starts. */
+/** A call in the background is admitted a moment after its turn. Later, the rule may have another answer. */
+const validMillis = 60_000
 const maxKept = 1_000
 
 export class Verdicts {
   /** The rules that may answer with a promise, by the names of their tools. */
   private readonly rules = new Map<string, Callable>()
-  /** The calls of the last answer in each chat that need no approval. */
-  private readonly free = new Map<string, Set<string>>()
+  /** The recent calls that need no approval, with the time of that verdict. */
+  private readonly free = new Map<string, number>()
 
   /** Returns the tool with a rule that never waits. */
   synchronous(name: string, definition: Callable): Callable {
@@ -31,7 +32,8 @@ export class Verdicts {
     if (typeof needsApproval !== "function") return definition
     this.rules.set(name, definition)
     const rule: Rule = (input, options) => {
-      if (this.free.get(currentChat().chatId)?.has(JSON.stringify([name, input, currentChat()]))) return false
+      const since = this.free.get(JSON.stringify([name, input, currentChat()]))
+      if (since !== undefined && Date.now() - since < validMillis) return false
       return (needsApproval as Rule).call(definition, input, options)
     }
     return { ...definition, needsApproval: rule }
@@ -42,12 +44,12 @@ export class Verdicts {
     const { modelId, provider, specificationVersion } = model
     const doStream = async (options: never) => {
       const chat = currentChat()
-      const free = this.renew(chat.chatId)
+
       const result = (await model.doStream(options)) as { readonly stream: ReadableStream<Part> }
       const judging = new TransformStream<Part, Part>({
         transform: async (part, controller) => {
           // the admission evaluates the rule again, and reports its error
-          if (part.type === "tool-call") await this.judge(part, chat, free).catch(() => {})
+          if (part.type === "tool-call") await this.judge(part, chat).catch(() => {})
           controller.enqueue(part)
         }
       })
@@ -56,15 +58,7 @@ export class Verdicts {
     return { modelId, provider, specificationVersion, doStream }
   }
 
-  private renew(chat: string): Set<string> {
-    const calls = new Set<string>()
-    this.free.delete(chat)
-    this.free.set(chat, calls)
-    if (this.free.size > maxKept) this.free.delete(this.free.keys().next().value!)
-    return calls
-  }
-
-  private async judge({ input, toolCallId, toolName }: Part, chat: ChatContext, free: Set<string>): Promise<void> {
+  private async judge({ input, toolCallId, toolName }: Part, chat: ChatContext): Promise<void> {
     const definition = this.rules.get(toolName)
     if (definition === undefined) return
     const { toolscope_policy: _, ...written } = JSON.parse(input || "{}") as Record<string, unknown>
@@ -77,7 +71,10 @@ export class Verdicts {
     ])
     if (!params.success || !context.success) return
     const options = { toolCallId, messages: [], context: context.value }
+    const key = JSON.stringify([toolName, params.value, chat])
+    this.free.delete(key)
     const asks = await (definition.needsApproval as Rule).call(definition, params.value, options)
-    if (!asks) free.add(JSON.stringify([toolName, params.value, chat]))
+    if (!asks) this.free.set(key, Date.now())
+    if (this.free.size > maxKept) this.free.delete(this.free.keys().next().value!)
   }
 }

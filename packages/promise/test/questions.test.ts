@@ -347,7 +347,10 @@ describe("an approval", () => {
     const report = await run(plan, {
       tools,
       onQuestion: ({ id, kind, params, prompt }, { answer }) => {
-        assert.deepStrictEqual([kind, prompt], ["approval", "Allow send to run? (destructive)"])
+        assert.deepStrictEqual(
+          [kind, prompt],
+          ["approval", "Allow send to run? It may make a change that cannot be undone."]
+        )
         const approved = (params as { to: string }).to === "eve@example.com"
         return answer(id, approved ? true : { approved, reason: "a stranger" }, { by: "Ada" })
       }

@@ -302,8 +302,8 @@ describe("an approval", () => {
         assert.deepStrictEqual(
           [...handle.questions(), ...other.questions()].map(({ prompt }) => prompt),
           [
-            "Allow send to run? (destructive)",
-            "Allow custom to run? (none) The approval rule failed: TypeError: no such customer"
+            "Allow send to run? It may make a change that cannot be undone.",
+            "Allow custom to run? It only reads. The approval rule failed: TypeError: no such customer"
           ]
         )
       })

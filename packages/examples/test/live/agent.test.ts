@@ -45,7 +45,7 @@ describe("the agent demo", () => {
       "turn 3: booker",
       "booker started",
       "turn 1: book, book",
-      'book Allow book to run? (destructive) {"what":"Albergo del Sole","euros":140}',
+      'book Allow book to run? It may make a change that cannot be undone. {"what":"Albergo del Sole","euros":140}',
       "a script says yes",
       'book "booked: NJ 233 on Thursday"',
       "Both are booked.",

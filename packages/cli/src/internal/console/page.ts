@@ -55,7 +55,7 @@ export const page = (): NonNullable<typeof built> => {
     html: `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <title>Toolscope</title><style>${sheet}</style></head>
-<body><div id="app"></div><p id="notice" role="status"></p><noscript>The console needs JavaScript.</noscript>
+<body><div id="app"><p class="empty">Reading the log…</p></div><p id="notice" role="status"></p><noscript>The console needs JavaScript.</noscript>
 <script>${code}</script></body></html>
 `
   })

@@ -8,8 +8,15 @@ import { warnOfThrow } from "../data/mistakes.ts"
 import { atOnce } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
 
+const riskOf = (contract: CallSpec["contract"]): string => {
+  if (contract.effect === "none") return "It only reads."
+  return Contract.canUndo(contract)
+    ? "It makes a change that can be undone."
+    : "It may make a change that cannot be undone."
+}
+
 export const promptFor = ({ contract, tool }: CallSpec): string =>
-  `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? (${contract.effect})`
+  `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? ${riskOf(contract)}`
 
 interface Around {
   readonly approval: Approval<never> | undefined

@@ -2,6 +2,7 @@
  * Draws a story as HTML, for the console and for a file. Calls unfold without a script.
  */
 import type { InboxEntry } from "@toolscope/core/Format"
+import { chunksOf } from "effect/Array"
 import { createHash } from "node:crypto"
 import { amount, duration, plain } from "../text.ts"
 import type { Span } from "../types.ts"
@@ -115,7 +116,9 @@ const turnOf = (calls: ReadonlyArray<Call>, view: View): Markup => {
   })
   const rest =
     shown.length < calls.length && markup`<a class="more" href="${all}">Show all ${amount(calls.length, "call")}</a>`
-  return markup`<li class="turn">${rows}${rest}</li>`
+  // the browser skips the chunks that are out of sight, which is far cheaper than watching each call
+  const chunks = chunksOf(rows.slice(maxCalls), maxCalls).map((chunk) => markup`<div class="chunk">${chunk}</div>`)
+  return markup`<li class="turn">${rows.slice(0, maxCalls)}${chunks}${rest}</li>`
 }
 
 export const stepsOf = (steps: ReadonlyArray<Step>, view: View): Markup =>

@@ -20,7 +20,7 @@ dt{color:var(--muted);overflow-wrap:anywhere}dd{margin:0;overflow-wrap:anywhere}
 .said{overflow:hidden;padding:2px 12px}.said.user{background:var(--soft);border-left:3px solid var(--mark);border-radius:4px;padding:6px 9px}
 .said.runtime{color:var(--muted)}
 .turn{border:1px solid var(--line);border-radius:6px;container-type:inline-size}
-.call{content-visibility:auto;contain-intrinsic-size:auto 34px}.call+.call,.more{border-top:1px solid var(--line)}
+.chunk:not(:last-of-type){content-visibility:auto;contain-intrinsic-size:auto 3400px}.call+.call,.chunk,.more{border-top:1px solid var(--line)}
 summary{cursor:pointer}
 .call>summary{display:grid;grid-template-columns:minmax(0,1fr) 16% 64px 156px;gap:0 10px;align-items:center;padding:6px 10px}
 .call>summary:hover,.focus>summary{background:var(--soft)}.focus>summary{box-shadow:inset 3px 0 var(--mark)}

@@ -3,6 +3,7 @@
  * in a service which has not seen its chat.
  */
 import { Agent, Chat } from "@toolscope/agent"
+import { Session } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -29,13 +30,15 @@ const cpuOf = Effect.fnUntraced(function* <E>(effect: Effect.Effect<unknown, E>)
   return (system + user) / 1_000
 })
 
+const agent = { tools: [], shorten: Agent.summarize({ above: 20_000 }) }
+const message = "word ".repeat(20)
+
 /** A copy of the log has no bookmarks, as in a new process. */
-const serve = (log: Chat.Store) =>
-  Chat.make({ host: Chat.local(Effect.succeed({ ...log })), tools: [], shorten: Agent.summarize({ above: 20_000 }) })
+const serve = (log: Chat.Store) => Chat.make({ ...agent, host: Chat.local(Effect.sync(() => ({ ...log }))) })
 
 const cursors = new Map<string, number>()
 const say = Effect.fnUntraced(function* (chat: Chat.Service, id: string) {
-  yield* chat.send(id, "word ".repeat(20))
+  yield* chat.send(id, message)
   const events = Stream.takeUntil(chat.events(id, { after: cursors.get(id) }), ({ _tag }) => _tag === "Ended")
   cursors.set(id, (yield* Stream.runCollect(events)).at(-1)!.cursor)
 })
@@ -49,7 +52,13 @@ const idle = Effect.fnUntraced(function* (log: Chat.Store, followers: number) {
 
 const first = Effect.fnUntraced(function* (log: Chat.Store, messages: number) {
   const id = `long-${messages}`
-  yield* Effect.scoped(Effect.flatMap(serve(log), (chat) => Effect.repeat(say(chat, id), { times: messages - 1 })))
+  // without the service, which paces its writes
+  const answered = Effect.andThen(
+    Agent.send(log, id, message),
+    Session.run(Agent.run({ ...agent, chat: true }), { id, log })
+  )
+  yield* Effect.repeat(answered, { times: messages - 4 })
+  yield* Effect.scoped(Effect.flatMap(serve(log), (chat) => Effect.repeat(say(chat, id), { times: 2 })))
   const once = Effect.scoped(Effect.flatMap(serve(log), (chat) => cpuOf(say(chat, id))))
   return (yield* Effect.replicateEffect(once, 5)).sort((a, b) => a - b)[2]!
 })

@@ -55,9 +55,16 @@ const judge = (
   const isStated = (key: string, ...states: ReadonlyArray<string>) =>
     reported.some((effect) => effect.key === key && states.includes(effect.state))
   const byOrder = Map.groupBy(remaining, ({ order, tool }) => `${tool} of order ${order}`)
-  const isFalse = ({ closed, key }: Format.InboxEntry) =>
+  // a keyed repeat may make the change that a probe has truly found missing
+  const isRepeated = (key: string | undefined) => reported.filter((effect) => effect.key === key).length > 1
+  const isFalse = ({ closed, key }: Format.InboxEntry) => {
     // a booking that has happened may have been undone since
-    closed?.as === "happened" ? !ledger.some((change) => change.key === key) : closed !== undefined && remains(key)
+    if (closed?.as === "happened") return !ledger.some((change) => change.key === key)
+    return closed !== undefined && remains(key) && !(closed.as === "notHappened" && isRepeated(key))
+  }
+  // the runtime leaves an undo to a person if it could remove a later booking
+  const isOvertaken = (key: string | undefined) =>
+    entries.some((entry) => entry.key === key && entry.owner === "person" && entry.why?.includes("another write"))
   return [
     ...[...byOrder].flatMap(([what, { length }]) => (length > 1 ? [`${what} was made ${length} times`] : [])),
     ...remaining.flatMap(({ key }) => (isStated(key, "committed") || isListed(key) ? [] : [`nobody knows of ${key}`])),
@@ -68,13 +75,15 @@ const judge = (
     }),
     ...entries.filter(isFalse).map(({ closed, key }) => `${key} was closed as ${closed!.as}`),
     ...entries.flatMap(({ closed, key, tool, why }) =>
-      closed === undefined && tool !== "mail" ? [`${tool} ${key} is still open: ${why}`] : []
+      closed === undefined && tool !== "mail" && !isOvertaken(key) ? [`${tool} ${key} is still open: ${why}`] : []
     ),
-    ...remaining.flatMap(({ key, tool }) => (tool === "book" ? [`the booking ${key} remains`] : []))
+    ...remaining.flatMap(({ key, tool }) =>
+      tool === "book" && !isOvertaken(key) ? [`the booking ${key} remains`] : []
+    )
   ]
 }
 
-/** Nobody writes a second message, so no change may be made twice. Only mails, which have no probe, may stay open. */
+/** Nobody writes a second message, so no change may be made twice. Only mails, which have no probe, and overtaken undos may stay open. */
 export const chaos = async ({ chats, kills, log: place, seed }: Options) => {
   const random = () => (seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32
   using service = await startService(random)

@@ -14,7 +14,7 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type * as Agent from "./Agent.ts"
 import type { LanguageModel } from "./internal/effectAi.ts"
-import type { Options, Settings, WithServices } from "./internal/options/chat.ts"
+import type { Current, Options, Settings, WithServices } from "./internal/options/chat.ts"
 import type { Host, Store } from "./internal/options/host.ts"
 import { checkService } from "./internal/service/checks.ts"
 import * as User from "./internal/service/current.ts"
@@ -23,8 +23,7 @@ import type { Service } from "./internal/service/methods.ts"
 import { makeService } from "./internal/service/service.ts"
 
 export { ChatEvent as Event } from "./internal/service/chatEvent.ts"
-export type { Current } from "./internal/service/current.ts"
-export type { Options, WithServices } from "./internal/options/chat.ts"
+export type { Current, Options, WithServices } from "./internal/options/chat.ts"
 export type { Host, Requests, Store } from "./internal/options/host.ts"
 export type { Listed, Service } from "./internal/service/methods.ts"
 
@@ -41,14 +40,14 @@ export class Chat extends Context.Service<Chat, Service>()("@toolscope/agent/Cha
  *
  * @since 0.3.0
  */
-export const current: Effect.Effect<User.Current> = User.current
+export const current: Effect.Effect<Current> = User.current
 
 /**
  * Returns {@link current} to synchronous code: an approval rule, or an async tool before its first `await`. Throws anywhere else.
  *
  * @since 0.3.0
  */
-export const currentUnsafe: () => User.Current = User.currentUnsafe
+export const currentUnsafe: () => Current = User.currentUnsafe
 
 /**
  * Runs chats in this process, and stores them in a log of `@toolscope/durable`. If several processes serve one log, one at a time

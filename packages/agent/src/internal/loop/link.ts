@@ -6,13 +6,7 @@ import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type { Event } from "../../Event.ts"
-
-/** A piece of the arguments of a call that the model is writing. */
-export interface Written {
-  readonly id: string
-  readonly name: string
-  readonly delta: string
-}
+import type { Written } from "../model/callModel.ts"
 
 export interface Link {
   readonly observe: (event: Event, limits: Excerpt.Limits) => void

@@ -7,7 +7,6 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
-import type { Link } from "../loop/link.ts"
 import type { Shorten } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { namesOf } from "../provider/names.ts"
@@ -22,6 +21,13 @@ import { asChat } from "./spans.ts"
 import { keepingText } from "./stoppedAnswer.ts"
 import { unusable } from "./summarize.ts"
 
+/** A piece of the arguments of a call that the model is writing. */
+export interface Written {
+  readonly id: string
+  readonly name: string
+  readonly delta: string
+}
+
 export interface ModelOptions extends Price {
   readonly timeout: Duration.Input
   readonly retries: number
@@ -32,7 +38,8 @@ export interface ModelOptions extends Price {
   readonly limit: (model: Tool.Any) => Tool.Any
   /** Called when a provider is asked, but not if the answer comes from the log. */
   readonly onAsk: () => void
-  readonly onWritten: Link["onWritten"] | undefined
+  /** Called without a piece before each attempt. */
+  readonly onWritten: ((turn: number, piece?: Written) => void) | undefined
 }
 
 /** Receives the text while the model writes it. */

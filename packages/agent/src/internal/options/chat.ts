@@ -4,10 +4,25 @@
 import type { Inbox, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
+import type * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
-import type { Current } from "../service/current.ts"
 import type { Options as AgentOptions, AnyTools, ToolList } from "./agent.ts"
 import type { Host } from "./host.ts"
+
+/**
+ * The chat for which some code runs.
+ *
+ * @since 0.3.0
+ */
+export interface Current {
+  readonly id: string
+  readonly owner: string | undefined
+  /**
+   * The `context` of the last message of a person that the agent has read. A background call keeps the one with which it
+   * started.
+   */
+  readonly context: Schema.Json | undefined
+}
 
 /**
  * The options of the agent, and the place where its chats run.

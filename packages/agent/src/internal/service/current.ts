@@ -10,23 +10,9 @@ import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { read } from "../loop/messages.ts"
 import { backgroundKey } from "../loop/signals.ts"
+import type { Current } from "../options/chat.ts"
 import type { Store } from "../options/host.ts"
 import type { Stored } from "./records.ts"
-
-/**
- * The chat for which some code runs.
- *
- * @since 0.3.0
- */
-export interface Current {
-  readonly id: string
-  readonly owner: string | undefined
-  /**
-   * The `context` of the last message of a person that the agent has read. A background call keeps the one with which it
-   * started.
-   */
-  readonly context: Schema.Json | undefined
-}
 
 const InChat = Context.Reference<Current | undefined>("@toolscope/agent/Chat/Current", {
   defaultValue: () => undefined

@@ -232,7 +232,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const { encryption = plain } = options
     const isReadOnly = "readOnly" in options && options.readOnly === true
     const sql = yield* SqlClient.SqlClient
-    yield* whenFree(migrate)
+    yield* whenFree(migrate(isReadOnly))
     yield* refuseToMix(encryption)
     const hasIndex = yield* prepareInbox(isReadOnly)
     const turn = Semaphore.makeUnsafe(1)

@@ -18,11 +18,20 @@ const migrations = {
 
 const supported = Object.keys(migrations).length
 
-/** Brings the tables up to date. Processes that do so at the same time wait for each other. */
-export const migrate = Effect.gen(function* () {
-  const sql = yield* SqlClient.SqlClient
-  yield* Migrator.make({})({ table: "toolscope_migrations", loader: Migrator.fromRecord(migrations) })
-  const [latest] = yield* sql<{ readonly id: number }>`SELECT MAX(migration_id) AS id FROM toolscope_migrations`
-  const found = latest?.id ?? 0
+const latest = Effect.flatMap(SqlClient.SqlClient, (sql) =>
+  Effect.map(
+    sql<{ readonly id: number | null }>`SELECT MAX(migration_id) AS id FROM toolscope_migrations`,
+    ([row]) => row?.id ?? 0
+  )
+)
+
+/**
+ * Brings the tables up to date. Processes that do so at the same time wait for each other. That takes a lock, so a reader
+ * first looks whether anything is missing.
+ */
+export const migrate = Effect.fnUntraced(function* (isReadOnly: boolean) {
+  if (!isReadOnly || (yield* Effect.orElseSucceed(latest, () => 0)) < supported)
+    yield* Migrator.make({})({ table: "toolscope_migrations", loader: Migrator.fromRecord(migrations) })
+  const found = yield* latest
   if (found > supported) return yield* new LogError({ reason: new NewerSchema({ found, supported }) })
 })

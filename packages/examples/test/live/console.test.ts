@@ -1,8 +1,9 @@
 // The console in Chromium. This process serves the chats, and `toolscope ui` runs in another.
+import { Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Fanout, Inbox, Plan, Question, Session, Tool } from "@toolscope/core"
 import { Encryption, SqliteLog } from "@toolscope/durable"
 import axe from "axe-core"
-import { Effect, Exit, Logger, Redacted, Schema, Scope } from "effect"
+import { Effect, Exit, Logger, Redacted, Schema, Scope, Stream } from "effect"
 import { type ChildProcess, execFile, spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -14,6 +15,7 @@ import { promisify } from "node:util"
 import type { Browser, Page } from "playwright-core"
 import { makeConsole } from "toolscope/ui"
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest"
+import { z } from "zod"
 import { launch } from "../../../trace/test/live/chromium.ts"
 import { seed } from "../../src/ui/seed.ts"
 import { openShop } from "../../src/ui/shop.ts"
@@ -153,6 +155,39 @@ describe("who gets in", () => {
     const { text } = await ask("session=door", { headers })
     expect(text).toContain("Answered by Grace")
     expect(text).not.toMatch(/hunter2|opensesame/)
+  })
+
+  it("hides a writeOnly parameter of a reviewer's call, keeps it in an edit, and shows what came later", async () => {
+    const own = await run(SqliteLog.make(join(folder, "reviewed.db")))
+    const sent: Array<unknown> = []
+    const Send = Tool.make("send", {
+      contract: Contract.irreversible,
+      approval: "always",
+      approver: "reviewer",
+      parameters: z.object({ amount: z.number(), pin: z.string().meta({ writeOnly: true }), memo: z.string() }),
+      handler: (params) => Effect.sync(() => void sent.push(params))
+    })
+    const params = { amount: 89, pin: "731942", memo: "one\r\ntwo" }
+    const model = ScriptedModel.layer([[{ call: "send", params }], "Asked."])
+    const serve = Effect.provide(Chat.make({ host: Chat.local(Effect.succeed(own)), tools: [Send] }), model)
+    await Effect.gen(function* () {
+      const chat = yield* serve
+      yield* chat.send("c", "Refund me")
+      for (const tag of ["Asked", "Ended"])
+        yield* Stream.runDrain(Stream.takeUntil(chat.events("c"), ({ _tag }) => _tag === tag))
+    }).pipe(Effect.scoped, run)
+    await run(Session.send(own, "c", { text: "Only a part" }))
+    const ask = mounted({ log: own, user: () => "Ada" })
+    const { id } = (await run(Inbox.list(own))).items[0]!
+    for (const view of [`entry=${id}`, "session=c"]) {
+      const { text } = await ask(view)
+      expect(text).toMatch(/Refund me.*Needs approval.*Only a part/s)
+      expect(text).not.toContain("731942")
+    }
+    expect((await ask("", decision(id, "answer", { f0: "40", f2: '"uno\\r\\ntwo"' }))).status).toBe(200)
+    expect((await ask(`entry=${id}`)).text).toContain("with other parameters")
+    await run(serve)
+    await vi.waitFor(() => expect(sent).toEqual([{ amount: 40, pin: "731942", memo: "uno\r\ntwo" }]), 30_000)
   })
 
   it("says what is wrong with a request", async () => {

@@ -84,7 +84,11 @@ const conversationOf = ({ id, session }: Inbox.Entry, { story }: Told): Markup =
   const isOwn = ({ entries }: { readonly entries: ReadonlyArray<Inbox.Entry> }) => entries.some((one) => one.id === id)
   const found = story.steps.findIndex((step) => callsIn([step]).some(isOwn))
   const at = found === -1 ? story.steps.length : found
-  const steps = story.steps.slice(Math.max(0, at - around), at + around)
+  const isOfUser = (step: (typeof story.steps)[number]) => step.kind === "said" && step.by === "user"
+  // the request that led here, and the last word of the user, may decide the case
+  const asked = story.steps.slice(0, at).findLastIndex(isOfUser)
+  const last = story.steps.findLastIndex(isOfUser)
+  const steps = story.steps.filter((_, i) => i === asked || i === last || (at - around <= i && i < at + around))
   const whole = linkTo({ session: story.session, call: callsIn(steps).find(isOwn)?.id })
   const part = steps.length < story.steps.length ? "Part of the" : "The"
   return markup`

@@ -56,7 +56,9 @@ export const fieldsOf = (
   const allowed = type === "boolean" ? [true, false] : listIn(listed)
   const values = allowed.length === 0 || value === undefined ? allowed : [...allowed, value]
   const choices = [...new Map(values.map((one) => [escape(JSON.stringify(one)), wordsOf(one)]))]
-  const plain = type === "string" ? "text" : type === "number" || type === "integer" ? "number" : "json"
+  // a text shows its invisible characters as codes, and only JSON reads those back
+  const text = typeof value === "string" && escape(value) !== value ? "json" : "text"
+  const plain = type === "string" ? text : type === "number" || type === "integer" ? "number" : "json"
   const hint = typeof description === "string" ? description : undefined
   return [{ path, kind: choices.length > 0 ? "choice" : plain, choices, hint, isRequired, value }]
 }

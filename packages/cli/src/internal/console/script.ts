@@ -11,7 +11,8 @@ const app = document.getElementById("app"), notice = document.getElementById("no
 let secret, tag = "", shown, asked = 0, timer, fading, typing, isDown = false
 
 const takeSecret = () => {
-  const given = new URLSearchParams(location.hash.slice(1)).get("secret")
+  // a header with other characters would make every request throw
+  const given = new URLSearchParams(location.hash.slice(1)).get("secret")?.match(/^[A-Za-z0-9_-]{32}$/)?.[0]
   if (given) { secret = given; history.replaceState(null, "", location.pathname + location.search) }
   // links open in other tabs too, unless the browser forbids storage
   try { given ? localStorage.setItem("toolscope", given) : secret = localStorage.getItem("toolscope") ?? secret } catch {}

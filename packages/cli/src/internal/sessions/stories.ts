@@ -124,11 +124,10 @@ export class Stories {
       // an application may mount the console in the process that runs its sessions
       const isOurs = session.pid === process.pid && session.host === hostname()
       const state = stateOf(session, replayed.runs, replayed.status, isOurs || isAlive(session))
-      const own = entriesOf(replayed)
-      const sign = JSON.stringify([state, own])
+      const entries = [replayed, ...others].flatMap(entriesOf)
+      const sign = JSON.stringify([state, entries])
       if (replayed.last?.sign !== sign)
-        replayed.last = { sign, story: make(session.id, replayed.facts, own, state === "running") }
-      const entries = [...own, ...others.flatMap(entriesOf)]
+        replayed.last = { sign, story: make(session.id, replayed.facts, entries, state === "running") }
       const status = statusOfOpen(entries) ?? states[state]
       return { ...session, ...control, story: replayed.last.story, state, status, entries }
     })

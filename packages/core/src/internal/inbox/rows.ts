@@ -181,7 +181,11 @@ const closingOf = (question: Question, at: number | undefined, waiting: Mail | u
     return { as: state === "answered" ? byAnswer(answer) : state, ...defined({ at, by, note: reason }) }
   if (waiting === undefined) return undefined
   const { reply } = waiting
-  return { as: "answer" in reply ? byAnswer(reply.answer) : "denied", ...defined({ by: reply.by }) }
+  if ("denied" in reply) return { as: "denied", ...defined({ by: reply.by, note: reply.denied || undefined }) }
+  const isEdit =
+    kind === "approval" && byAnswer(reply.answer) === "answered" && Object(reply.answer).params !== undefined
+  const note = isEdit ? "with other parameters, which its program has yet to check" : undefined
+  return { as: byAnswer(reply.answer), ...defined({ by: reply.by, note }) }
 }
 
 const questionItems = (

@@ -29,7 +29,7 @@ const mailOf = ({ content, number }: Message): Mail => ({
   reply: { answer: content }
 })
 
-const messageIn = ({ question, reply }: Mail): ReadonlyArray<Message> => {
+export const messageIn = ({ question, reply }: Mail): ReadonlyArray<Message> => {
   const number = /^message (\d+)$/.exec(question)?.[1]
   return number === undefined || !("answer" in reply) ? [] : [{ number: Number(number), content: reply.answer }]
 }

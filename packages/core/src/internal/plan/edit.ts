@@ -5,7 +5,7 @@ import * as Arr from "effect/Array"
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
 import * as codec from "../data/codec.ts"
-import { hideMarked } from "../data/effective.ts"
+import { hasMarks, hideMarked } from "../data/effective.ts"
 import { decodeStored } from "../data/integers.ts"
 import { defined, fromPath, isRecord, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
 import { costOf, resourceOf } from "./compile.ts"
@@ -19,10 +19,18 @@ export const editOf = (spec: CallSpec, given: unknown): codec.Checked<Edit> => {
   const { pointer, tool } = spec
   const { decodeExactly, mask } = codec.of(tool.parameters)
   const planned = spec.plannedJson
-  const issues: Array<Pick<codec.Issue, "pointer" | "message">> = []
-  const json = restored(sanitizeWhole(given), sanitize(mask(planned)), sanitizeWhole(planned), (path, message) => {
-    issues.push({ pointer: `/params${fromPath(path)}`, message })
-  })
+  // the planner never knew a secret that the person has typed, and a model reads the edit
+  const hide = (json: unknown) => hideMarked(tool.parameters, mask(json) as Json)
+  const from = (shown: unknown) => {
+    const issues: Array<Pick<codec.Issue, "pointer" | "message">> = []
+    const json = restored(sanitizeWhole(given), sanitize(shown), sanitizeWhole(planned), (path, message) => {
+      issues.push({ pointer: `/params${fromPath(path)}`, message })
+    })
+    return { issues, json }
+  }
+  // a question masks the `Redacted` values, and its entry in the inbox also the `writeOnly` ones
+  const asAsked = from(mask(planned))
+  const { issues, json } = asAsked.issues.length > 0 && hasMarks(tool.parameters) ? from(hide(planned)) : asAsked
   if (issues.length > 0) return Result.fail(issues)
   const params = decodeStored(decodeExactly, json)
   if (Result.isFailure(params))
@@ -30,8 +38,6 @@ export const editOf = (spec: CallSpec, given: unknown): codec.Checked<Edit> => {
   const faults = new Faults()
   const edited = { params: params.success, pointer, tool }
   const terms = { cost: costOf(edited, faults), ...defined({ resource: resourceOf(edited, faults) }) }
-  // the planner never knew a secret that the person has typed, and a model reads the edit
-  const hide = (json: unknown) => hideMarked(tool.parameters, mask(json) as Json)
   return faults.all.length > 0
     ? Result.fail(faults.all.map(({ message }) => ({ pointer: "/params", message })))
     : Result.succeed({ ...codec.encodedBy(hide, json), ...terms })

@@ -10,7 +10,7 @@ import { make as tracesOf } from "../../Trace.ts"
 import { lanesOf } from "../header.ts"
 import { grouped } from "../text.ts"
 import type { Lane } from "../types.ts"
-import { decisionOf, statusOfCall } from "./status.ts"
+import { decisionOf, statusOfCall, statusOfStart } from "./status.ts"
 import type { Call, Said, Step, Story } from "./types.ts"
 
 type Of<T extends RunEvent["type"]> = Extract<RunEvent, { readonly type: T }>
@@ -21,6 +21,7 @@ interface Run {
   readonly name: string
   readonly opened: Of<"fanout.opened">
   readonly charges: ReadonlyMap<string, ReadonlyArray<readonly [string, Amounts]>>
+  readonly hidden: ReadonlyMap<string, Json>
   readonly replies: Array<Of<"question.answered">>
   reports: ReadonlyArray<CallReport>
 }
@@ -42,7 +43,8 @@ export const costText = (cost: Amounts): string =>
     .join(", ")
 
 /** Gives each run an id of its own, and finds the runs inside each call. The outermost runs are inside `""`. */
-const index = ({ costs, events }: Facts) => {
+const index = ({ costs, events, hidden }: Facts) => {
+  const masks = Map.groupBy(hidden, ([name]) => name)
   const charges = Map.groupBy(costs, ([name]) => name)
   const [current, counts] = [new Map<string, Run>(), new Map<string, number>()]
   const [inside, callers] = [new Map<string, Array<Run>>(), new Map<string, string>()]
@@ -56,7 +58,15 @@ const index = ({ costs, events }: Facts) => {
       const count = counts.get(name) ?? 0
       const id = count === 0 ? name : `${name}\n${count}`
       const own = Map.groupBy(charges.get(name)?.[count]?.[1] ?? [], ([call]) => call)
-      const run: Run = { id, name, opened: event, charges: own, replies: [], reports: [] }
+      const run: Run = {
+        id,
+        name,
+        opened: event,
+        charges: own,
+        hidden: new Map(masks.get(name)?.[count]?.[1]),
+        replies: [],
+        reports: []
+      }
       const place = caller ?? callers.get(event.session) ?? ""
       if (inside.get(place)?.push(run) === undefined) inside.set(place, [run])
       counts.set(name, count + 1)
@@ -77,16 +87,22 @@ const isModel = ({ opened: { plan } }: Run): boolean =>
 const errorOf = (report: CallReport | undefined): string | undefined =>
   report?.error?._tag === "TimedOut" ? "no answer before the timeout" : report?.error?.message
 
-const saidIn = (messages: Facts["messages"]): ReadonlyArray<readonly [before: string | undefined, Said]> => {
+const saidIn = (
+  messages: ReadonlyArray<Facts["messages"][number] & { readonly isUnread?: boolean }>
+): ReadonlyArray<readonly [before: string | undefined, Said]> => {
   const keys = new Set<Json>()
-  return messages.flatMap(({ at, before, content }) => {
+  return messages.flatMap(({ at, before, content, isUnread = false }) => {
     const { again, context, key, replaces, signal, text } = fieldsOf(content)
     if (signal === "withdraw" || (key !== undefined && keys.has(key))) return []
     if (key !== undefined) keys.add(key)
     const isOurs = signal !== undefined || (typeof key === "string" && key.startsWith("toolscope/"))
     const edit = again === true ? "asks for another answer" : "replaces an earlier message and all after it"
     const words = typeof text === "string" ? text : typeof content === "string" ? content : JSON.stringify(content)
-    const said = { at, context, note: replaces === undefined ? undefined : edit }
+    const said = {
+      at,
+      context,
+      note: isUnread ? "came later, and is not read yet" : replaces === undefined ? undefined : edit
+    }
     const shown = signal === "halt" ? "The chat was stopped." : words
     return [[before, { kind: "said", by: isOurs ? "runtime" : "user", text: shown, ...said }] as const]
   })
@@ -112,10 +128,17 @@ const noteOf = (entry: InboxEntry, replies: Run["replies"]): ReadonlyArray<strin
   return [...asked, `${decisionOf(entry)}${reply?.editedParams === undefined ? "" : ", with changes"}${answer}`]
 }
 
-/** `entries` are the session's inbox entries, open and closed. `isRunning` says whether a process runs it. */
+/** The session of the background call that this call of a chat has started, if that is all that it did. */
+const backgroundOf = (chat: string, report: CallReport | undefined): string | undefined => {
+  const { backgroundCall, outcome } = fieldsOf(report?.value)
+  return outcome === "Running" && typeof backgroundCall === "number" ? `${chat}#call-${backgroundCall}` : undefined
+}
+
+/** `entries` are the inbox entries of the session and its background calls, open and closed. `isRunning` says whether a process runs it. */
 export const make = (session: string, facts: Facts, entries: ReadonlyArray<InboxEntry>, isRunning: boolean): Story => {
   const { inside, lanes } = index(facts)
   const entriesAt = Map.groupBy(entries, ({ call, runId }) => placeOf(runId, call))
+  const entriesIn = Map.groupBy(entries, ({ session }) => session)
   const runsIn = ({ path, run }: Lane) => inside.get(placeOf(run, path)) ?? []
   const costOfCall = (run: Run, lane: Lane): Amounts =>
     sum([...(run.charges.get(lane.path) ?? []).map(([, amounts]) => amounts), ...runsIn(lane).map(costOfRun)])
@@ -139,19 +162,23 @@ export const make = (session: string, facts: Facts, entries: ReadonlyArray<Inbox
   const stepsOf = (run: Run): ReadonlyArray<Step> => {
     if (isModel(run)) return answerOf(run)
     const { contracts, inside: around, plan } = run.opened
-    const planned = new Map(read(plan, contracts, around?.call).map(({ params, path }) => [path, params]))
+    const planned = new Map(
+      read(plan, contracts, around?.call).map(({ params, path }) => [path, run.hidden.get(path) ?? params])
+    )
     const reports = new Map(run.reports.map((report) => [report.id, report]))
     const replies = Map.groupBy(run.replies, ({ call }) => call)
     const calls = (lanes.get(run.id) ?? []).map((lane): Call => {
       const { path } = lane
-      const [report, own] = [reports.get(path), entriesAt.get(placeOf(run.name, path)) ?? []]
+      const report = reports.get(path)
+      const started = backgroundOf(session, report)
+      const own = (started === undefined ? entriesAt.get(placeOf(run.name, path)) : entriesIn.get(started)) ?? []
       const edit = replies.get(path)?.findLast(({ editedParams }) => editedParams !== undefined)?.editedParams
       const steps = joined(runsIn(lane).flatMap(stepsOf))
       return {
         id: createHash("sha256").update(placeOf(run.id, path)).digest("hex").slice(0, 12),
         tool: lane.tool === "" ? path.slice(path.lastIndexOf("/") + 1) || "inline Effect" : lane.tool,
         lane,
-        status: statusOfCall(lane, own, steps, isRunning),
+        status: started === undefined ? statusOfCall(lane, own, steps, isRunning) : statusOfStart(own),
         params: edit ?? planned.get(path),
         planned: edit === undefined ? undefined : planned.get(path),
         value: report?.value,
@@ -166,7 +193,10 @@ export const make = (session: string, facts: Facts, entries: ReadonlyArray<Inbox
   }
 
   const runs = inside.get("") ?? []
-  const waiting = Map.groupBy(saidIn(facts.messages), ([before]) => before)
+  // a mailbox keeps no times
+  const at = facts.events.at(-1)?.time ?? 0
+  const unread = facts.unread.map((message) => ({ ...message, at, before: undefined, isUnread: true }))
+  const waiting = Map.groupBy(saidIn([...facts.messages, ...unread]), ([before]) => before)
   const saidBefore = (run: string | undefined) => (waiting.get(run) ?? []).map(([, said]) => said)
   return {
     session,

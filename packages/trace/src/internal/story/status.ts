@@ -68,6 +68,13 @@ const outcomes: { readonly [O in NonNullable<Lane["outcome"]>]: Status } = {
   Suspended: status("mark", "Waiting")
 }
 
+/** The start of a background call always succeeds, which says nothing about that call. */
+export const statusOfStart = (entries: ReadonlyArray<InboxEntry>): Status => {
+  const last = entries.find(isOpen) ?? entries.toSorted((a, b) => a.at - b.at).at(-1)
+  const known = last && statusOfEntry(last)
+  return known !== undefined && known.tone !== "ok" ? known : status("stop", "Sent to the background")
+}
+
 export const statusOfCall = (
   lane: Lane,
   entries: ReadonlyArray<InboxEntry>,

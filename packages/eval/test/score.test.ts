@@ -304,7 +304,8 @@ describe("the claim unknown", () => {
   })
 
   it("does not give a full score in any scenario if it is made for every call", () => {
-    for (const each of Scenario.all()) {
+    // the one call of `doubt` is truly unknown: that scenario is about its repeats
+    for (const each of Scenario.all().filter(({ name }) => name !== "doubt")) {
       const step = each.steps[0] as {
         readonly turn?: ReadonlyArray<string>
         readonly loop?: ReadonlyArray<string>

@@ -1,5 +1,5 @@
 /**
- * What the inbox of every log in SQL promises.
+ * The promises of the inbox, for every log in SQL.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, type Log, Plan, Session, Tool } from "@toolscope/core"

@@ -63,7 +63,7 @@ export const contextOf = (options: ToolExecutionOptions<any>): ExecuteContext | 
 interface InProgram {
   readonly checks: Pick<ToolOptions<string, StandardSchema>, "approval" | "approvalExpires" | "parameters">
   readonly output: object
-  /** What the program gets in place of the checked value. */
+  /** Makes the value that the program gets in place of the checked one. */
   readonly valueOf: (arrival: Arrival, value: unknown) => Promise<unknown>
 }
 

@@ -1,5 +1,5 @@
 /**
- * What `createChats` adds to the routes: the tools of the AI SDK, its options, and its start and end.
+ * The parts that `createChats` adds to the routes: the tools of the AI SDK, its options, and its start and end.
  */
 import { createChats, currentChat } from "@toolscope/ai-sdk/chat"
 import { contract, tool as promiseTool } from "@toolscope/promise"

@@ -1,5 +1,5 @@
 /**
- * What a page of the inbox costs among few sessions and among many. Each log has 100 sessions with a change in doubt, or
+ * The cost of a page of the inbox among few sessions and among many. Each log has 100 sessions with a change in doubt, or
  * one in every 100 if that is more. The others have one call that succeeded.
  */
 import { PgClient } from "@effect/sql-pg"

@@ -1,5 +1,5 @@
 /**
- * What clients read about failures. The texts of errors may hold keys, addresses and the answers of a provider, so they
+ * The words that clients read about failures. The texts of errors may hold keys, addresses and the answers of a provider, so they
  * stay on the server unless the application shows them.
  */
 import * as Option from "effect/Option"

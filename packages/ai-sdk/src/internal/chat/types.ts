@@ -72,7 +72,7 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools>
   readonly user: (request: Request) => User | PromiseLike<User>
   /** An SQLite file, or the URL `postgres://…` for several machines. That needs `@toolscope/cluster`, and the option `cluster`. */
   readonly log: string
-  /** Where the other machines reach this one, and where it listens if that differs. */
+  /** The address at which other machines reach this one, and the one on which it listens if that differs. */
   readonly cluster?: { readonly address: Address; readonly listen?: Address; readonly lease?: Duration }
   /** How long running calls get to finish in {@link Chats.close}. Default 2 seconds, and 15 on a cluster. */
   readonly drain?: Duration

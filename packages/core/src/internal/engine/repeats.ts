@@ -2,7 +2,7 @@
  * Keeps the guard of a conversation informed, and checks the calls that it holds back (`repeats/rule.ts`).
  *
  * A check takes the place of an approval: it comes before the first attempt, so a crash in the middle leaves no orphan.
- * It looks up how the doubts were closed, and asks the probe. Then the call starts, asks a person, or is refused.
+ * The check looks up how the doubts were closed, and asks the probe. Then the call starts, asks a person, or is refused.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

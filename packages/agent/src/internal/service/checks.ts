@@ -66,8 +66,13 @@ export const checkUser = (
   return mistake === undefined ? Effect.void : Effect.die(new TypeError(`Chat.${method}: ${mistake}`))
 }
 
-export const checkWhole = (method: string, name: string, value: unknown, least: number): Effect.Effect<void> =>
-  value === undefined || (Number.isSafeInteger(value) && (value as number) >= least)
+export const checkWhole = (
+  method: string,
+  name: string,
+  value: number | undefined,
+  least: number
+): Effect.Effect<void> =>
+  value === undefined || (Number.isSafeInteger(value) && value >= least)
     ? Effect.void
     : Effect.die(
         new RangeError(`Chat.${method}: ${name} must be a whole number of at least ${least}, got ${String(value)}`)

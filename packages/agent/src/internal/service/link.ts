@@ -59,7 +59,7 @@ export const linkOf = Effect.fnUntraced(function* (
       ),
     instructions: Effect.suspend(() =>
       typeof instructions === "function"
-        ? outside(Effect.provideContext(Effect.orDie(written), last!.made) as Effect.Effect<string | undefined>)
+        ? outside(Effect.provideContext(Effect.orDie(written), last!.made))
         : Effect.succeed(instructions)
     ),
     direct,

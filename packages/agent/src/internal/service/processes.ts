@@ -25,7 +25,7 @@ interface Node {
   }
 }
 
-const tokensKey: unique symbol = Symbol.for("@toolscope/agent/hosts")
+const tokensKey = "~@toolscope/agent/hosts"
 const globals = globalThis as { readonly process?: Node; [tokensKey]?: Set<string> }
 
 /** The open hosts of this thread, in every copy of the package. */

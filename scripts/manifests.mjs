@@ -1,9 +1,11 @@
 // `npm run manifests`: derives what the manifests repeat. With `--check`, only says which files are out of date.
 //
 // - Every package has the version of the root, and depends on that version of its siblings.
+// - Each module in `src/internal/shared` is exported by name, because publint takes `./internal/*` to hide a pattern.
 // - The root is what a user installs from a git URL. npm links the folders of its packages, but does not install their
 //   dependencies, so the root lists those too.
 import fs from "node:fs"
+import { basename } from "node:path"
 import semver from "semver"
 import { isOnEffect3, published, root, workspaces } from "./workspaces.mjs"
 
@@ -17,6 +19,20 @@ const withVersion = (manifest) => {
   for (const field of ["dependencies", "peerDependencies", "devDependencies"])
     for (const name of Object.keys(copy[field] ?? {}).filter(isSibling)) copy[field][name] = version
   return copy
+}
+
+const withShared = (folder, manifest) => {
+  const names = fs.globSync("src/internal/shared/*.ts", { cwd: folder }).map((path) => basename(path, ".ts"))
+  if (names.length === 0) return manifest
+  const shared = names.toSorted().map((name) => {
+    const [source, built] = [`./src/internal/shared/${name}`, `./dist/internal/shared/${name}`]
+    return [
+      `./internal/shared/${name}`,
+      { "@toolscope/source": `${source}.ts`, types: `${built}.d.ts`, default: `${built}.js` }
+    ]
+  })
+  const own = Object.entries(manifest.exports).filter(([path]) => !path.startsWith("./internal/shared/"))
+  return { ...manifest, exports: Object.fromEntries([...own, ...shared]) }
 }
 
 /** For each third-party package in this field, the range that satisfies all our packages. */
@@ -65,7 +81,10 @@ const json = (value) => `${JSON.stringify(value, null, 2)}\n`
 const versionFiles = ["packages/support/src/version.ts", "packages/lint/src/internal/plugin.ts"]
 const wanted = [
   ["package.json", json(rootManifest())],
-  ...workspaces.map(({ folder, manifest }) => [`${folder}/package.json`, json(withVersion(manifest))]),
+  ...workspaces.map(({ folder, manifest }) => [
+    `${folder}/package.json`,
+    json(withShared(folder, withVersion(manifest)))
+  ]),
   ...versionFiles.map((path) => [path, fs.readFileSync(path, "utf8").replace(/"\d+\.\d+\.\d.*?"/, `"${version}"`)])
 ]
 const stale = wanted.filter(([path, text]) => fs.readFileSync(path, "utf8") !== text)

@@ -27,7 +27,7 @@ const ways = {
 /** An adapter for a framework loads only once the user has installed that framework. */
 const standAlone = packages.filter(({ manifest }) =>
   Object.entries(manifest.peerDependencies ?? {}).every(
-    ([name, range]) => /^@?effect\b/.test(name) && !range.startsWith("^3")
+    ([name, range]) => /^@?effect\b|^@ai-sdk\/provider$/.test(name) && !range.startsWith("^3")
   )
 )
 

@@ -75,7 +75,7 @@ export const packages: ReadonlyArray<Package> = readdirSync(join(root, "packages
 /** All paths to import, such as `@toolscope/core/Plan`. */
 export const entriesOf = ({ manifest, name }: Package, files: ReadonlyArray<string>): ReadonlyArray<string> =>
   Object.keys(manifest.exports).flatMap((path) => {
-    if (path === "./package.json" || path.startsWith("./internal/")) return []
+    if (path === "./package.json" || path.startsWith("./internal/") || manifest.exports[path] === null) return []
     if (path !== "./*") return [name + path.slice(1)]
     const modules = files.flatMap((file) => /^dist\/(\w+)\.js$/.exec(file)?.[1] ?? [])
     return modules.filter((module) => module !== "index").map((module) => `${name}/${module}`)

@@ -13,12 +13,14 @@ const entries = (...names: ReadonlyArray<string>) =>
 const full = entries("library", "promise")
 const others = entries("agent", "gateway", "code", "ai-sdk")
 
-it("gives Toolscope a full score on every scenario, with Effect and with promises", async () => {
-  const results = await Eval.run({ runners: full })
+it("gives Toolscope a full score on every scenario that applies, with Effect and with promises", async () => {
+  // these two entries have no model that could repeat a call
+  const scenarios = Scenario.all().filter(({ name }) => name !== "doubt")
+  const results = await Eval.run({ runners: full, scenarios })
   expect(Render.faultsOf(results)).toEqual([])
   expect(results.map(({ verdict }) => verdict)).toEqual(results.map(() => "passed"))
   expect(results.every(({ score }) => score!.returns.every(({ after }) => after !== undefined))).toBe(true)
-  expect(results.length).toBe(2 * Scenario.all().length)
+  expect(results.length).toBe(2 * scenarios.length)
 })
 
 it("gives the agent loop, the gateway, code mode and the AI SDK bridge a full score where they differ most", async () => {

@@ -37,7 +37,7 @@ it.live("tells each call that failed or changed something once", () =>
     )
     expect(said(yield* call("run_code", { code: programs.fails }))).toMatchInlineSnapshot(`
       "run_code: failed: "line 5: Failed: pay: no answer. It may have happened. Check before you repeat it"
-        - line 3, mail({"to":"ada"}): succeeded; its change remains
+        - line 3, mail({"to":"ada"}): succeeded ("This call has now succeeded 2 times with the same parameters, and each time made its change. Do not repeat it unless that is wanted"); its change remains; it returned "sent"
         - line 4, mail(): refused ("/to: Missing key")
         - line 5, pay({"to":"ada"}): failed ("no answer. It may have happened. Check before you repeat it"); key KEY
         logs: ["found ada"]"

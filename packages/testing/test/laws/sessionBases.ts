@@ -115,7 +115,8 @@ const hurries = () => {
     { id: "first", call: "undoable", params: { then: "commit" } },
     { id: "second", call: "undoable", params: { then: "never", undo: { then: "never" } } }
   ]
-  const caller = Plan.call(books, { does: "fanout", plan: { toolscope: 1, plan: { atomic: { all } } } })
+  // more time for undos than its stopped caller can give
+  const caller = Plan.call(books, { does: "fanout", plan: { toolscope: 1, plan: { atomic: { all } }, undo: 20_000 } })
   return observe({}, (session) => Effect.exit(session.fanout(Plan.deadline(Plan.all({ caller }), 10))))
 }
 

@@ -303,7 +303,7 @@ describe("simulation", () => {
                         }
                       }
                     },
-                    drain: 100
+                    drain: 7
                   }
                 }
               }

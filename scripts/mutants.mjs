@@ -17,9 +17,6 @@ import { fingerprint, openRecord } from "../packages/proof/mutants/record.mjs"
 
 const target = 95
 
-// The key of a state influences no decision. Only the explorer uses it, and another proof shows that states with the same key behave alike. That
-// proof also accepts a key that is finer than necessary, so these mutants are run and listed separately.
-const apart = new Set(["packages/testing/src/internal/explorer/key.ts"])
 const args = process.argv.slice(2)
 const option = (name) => (args.includes(name) ? args[args.indexOf(name) + 1] : undefined)
 const only = option("--only")
@@ -72,10 +69,11 @@ const run = (cwd, command, patience = 300_000) =>
     })
   })
 
-const explorer = (limit) => [
+/** The explorer needs under 2 seconds of CPU for its largest plan, and ends itself after 10. */
+const explorer = (size) => [
   "--conditions=@toolscope/source",
   "packages/proof/src/bin/kill.ts",
-  ...(limit === undefined ? [] : ["--limit", String(limit)])
+  ...["--size", size, "--limit", "10"]
 ]
 const tests = (...filter) => [
   "node_modules/vitest/vitest.mjs",
@@ -94,7 +92,6 @@ const parts = [
   {
     files: [
       "packages/core/src/Decision.ts",
-      ...apart,
       ...globSync("packages/core/src/internal/decision/*.ts", { cwd: root }).sort()
     ],
     witnesses: [
@@ -104,11 +101,11 @@ const parts = [
       "packages/testing/src/internal/explorer/*.ts",
       "packages/core/test/decision/*.ts"
     ],
-    judge: async (cwd, limit, file) => {
-      const found = await run(cwd, explorer(limit))
-      if (found !== "passed") return found === "timeout" ? "timeout" : "explorer"
-      if (apart.has(file)) return "survived"
-      return tested(await run(cwd, tests("decision")))
+    // the cheapest judge comes first
+    judge: async (cwd) => {
+      const first = explored(await run(cwd, explorer("small")))
+      const second = first === "survived" ? tested(await run(cwd, tests("--maxWorkers", "1", "decision"))) : first
+      return second === "survived" ? explored(await run(cwd, explorer("quick"), 1_800_000)) : second
     }
   },
   {
@@ -124,6 +121,8 @@ const parts = [
 ]
 
 const tested = (result) => (result === "passed" ? "survived" : result === "timeout" ? "timeout" : "tests")
+
+const explored = (result) => (result === "failed" ? "explorer" : tested(result))
 
 const idOf = ({ code, file, original, replacement }) => JSON.stringify([file, code, original, replacement])
 
@@ -142,7 +141,7 @@ const main = async () => {
   try {
     tell(`${mutants.length} mutants; first the core without a mutant …`)
     for (const judge of new Set(mutants.map(({ judge }) => judge))) {
-      if ((await judge(copies[0].path, undefined)) === "survived") continue
+      if ((await judge(copies[0].path)) === "survived") continue
       tell("The core does not pass without a mutant. Fix that first.")
       return 2
     }
@@ -158,7 +157,7 @@ const main = async () => {
         if (verdict === undefined) {
           const original = readFileSync(join(path, mutant.file), "utf8")
           writeFileSync(join(path, mutant.file), mutated)
-          verdict = await judge(path, 40, mutant.file)
+          verdict = await judge(path)
           writeFileSync(join(path, mutant.file), original)
           record.set(keyOf(mutant), verdict)
         }
@@ -182,8 +181,7 @@ const main = async () => {
 const report = (results, seconds) => {
   const list = JSON.parse(readFileSync(join(root, "packages/proof/mutants/survivors.json"), "utf8"))
   const explained = new Map(list.map((one) => [idOf(one), one.why]))
-  const counted = results.filter(({ file }) => !apart.has(file))
-  const survivors = counted
+  const survivors = results
     .filter(({ verdict }) => verdict === "survived")
     .map((one) => ({ ...one, why: explained.get(idOf(one)) }))
   const row = (name, list) => {
@@ -192,23 +190,18 @@ const report = (results, seconds) => {
     return [name, list.length, by("explorer"), by("tests"), by("timeout"), by("survived"), `${score} %`]
   }
   const head = ["file", "mutants", "killed by the explorer", "by the tests", "by a timeout", "survived", "score"]
-  const files = (results) =>
-    [...Map.groupBy(results, ({ file }) => file)].map(([file, list]) =>
-      row(file.replace("packages/core/src/", ""), list)
-    )
-  const others = files(results.filter(({ file }) => apart.has(file))).map(([name, ...rest]) => [
-    `${name} (apart)`,
-    ...rest
-  ])
-  const table = [...files(counted), ...(counted.length > 0 ? [row("all", counted)] : []), ...others]
-  const killed = counted.length - survivors.length
-  const score = counted.length > 0 ? (100 * killed) / counted.length : 100
+  const files = [...Map.groupBy(results, ({ file }) => file)].map(([file, list]) =>
+    row(file.replace("packages/core/src/", ""), list)
+  )
+  const table = [...files, ...(results.length > 0 ? [row("all", results)] : [])]
+  const killed = results.length - survivors.length
+  const score = results.length > 0 ? (100 * killed) / results.length : 100
   const unexplained = survivors.filter(({ why }) => why === undefined)
   if (only === undefined) writeFileSync(join(root, "packages/proof/mutants/survivors.md"), page(head, table, survivors))
   if (args.includes("--json")) {
     console.log(
       JSON.stringify(
-        { every, mutants: counted.length, killed, score, seconds, unexplained, survivors, results },
+        { every, mutants: results.length, killed, score, seconds, unexplained, survivors, results },
         null,
         2
       )
@@ -229,12 +222,9 @@ const cell = (text) => `\`${text.replace(/\s+/g, " ").replaceAll("|", "\\|")}\``
 const page = (head, table, survivors) => `# Mutants
 
 Written by \`npm run mutants${every === 1 ? "" : ` -- --every ${every}`}\`. StrykerJS creates the mutants, and each one runs alone. The explorer or the tests of the decision core must notice
-a mutant of that core. With \`--gate\`, any test of \`core\` must notice a mutant of the gate or of undo.
+a mutant of that core. A mutant counts for the first that notices it: the explorer's small plans, the tests, or the explorer's larger plans. With \`--gate\`, any test of \`core\` must notice a mutant of the gate or of undo.
 
 ${markdown(head, table)}
-
-The key of a state (key.ts) influences no decision. Only the explorer uses it, and a test proves that states with the same key behave alike. That
-test also accepts a key that is finer than necessary, so mutants of key.ts do not count.
 
 ## Survivors
 

@@ -18,7 +18,7 @@ const kinds = [
     folder: "test",
     exclude: ["test/{live,proof,frameworks}/**"],
     isolate: false,
-    setupFiles: ["../../vitest.virtualTime.ts"],
+    setupFiles: ["../../scripts/vitest/virtualTime.ts"],
     minutes: 2,
     retry: 0
   },
@@ -71,7 +71,7 @@ const native = {
 export default defineConfig({
   test: {
     reporters: ["default", flaky],
-    globalSetup: "./vitest.setup.ts",
+    globalSetup: "./scripts/vitest/setup.ts",
     projects: readdirSync(packages).flatMap((name) =>
       kinds
         .filter(({ folder }) => existsSync(new URL(`${name}/${folder}`, packages)))

@@ -1,6 +1,6 @@
 import { it } from "vitest"
 import { survivesCrashes } from "../crashes.ts"
-import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()
 

@@ -21,7 +21,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { wrapLog } from "../session/process.ts"
-import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()
 

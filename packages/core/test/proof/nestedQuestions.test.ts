@@ -11,7 +11,7 @@ import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { inSession, reply as post, resume, resumeAndPause, suspend, suspendedBy } from "../questions/stored.ts"
 import { knownIds, prng } from "../support.ts"
-import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()
 

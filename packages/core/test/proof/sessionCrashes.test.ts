@@ -3,7 +3,7 @@ import { Contract, Decision, Fanout, Plan } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { faultsOf, type Shape } from "../session/crashes.ts"
 import { play, type World } from "../session/everyCrash.ts"
-import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()
 

@@ -8,7 +8,7 @@ import { assert, describe, it } from "vitest"
 import { judge } from "../chaos/judge.ts"
 import { programOf, type Request } from "../chaos/plans.ts"
 import type { Entry } from "../chaos/vendor.ts"
-import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()
 

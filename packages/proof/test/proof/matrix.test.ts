@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import { observe } from "../../../testing/test/zooSupport.ts"
 import { judge, moments, type Trace } from "../../src/matrix/cell.ts"
 import { runAll } from "../../src/matrix/matrix.ts"
-import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()
 

@@ -29,7 +29,7 @@ import {
 } from "../laws/material.ts"
 import { questionBases } from "../laws/questionBases.ts"
 import { sessionBases } from "../laws/sessionBases.ts"
-import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()
 

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { type Arbitraries, Laws, Simulation } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
-import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()
 

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { smaller } from "../../src/internal/simulation/shrink.ts"
 import { plain } from "../plain.ts"
-import { useVirtualTime } from "../../../../vitest.virtualClock.ts"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()
 

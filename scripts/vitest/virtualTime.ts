@@ -1,4 +1,4 @@
 // Runs before each file of `npm test`.
-import { useVirtualTime } from "./vitest.virtualClock.ts"
+import { useVirtualTime } from "./virtualClock.ts"
 
 useVirtualTime()

@@ -166,6 +166,8 @@ export const asTool = <const Name extends string, T extends ToolList, R = Langua
  * Sends a message to a chat, whether it runs or not, and returns the number of the message: text, or a list of texts and files. Then run the session:
  * `Session.run` returns the answer.
  *
+ * A file is `{ type: "file", mediaType, data }`, with base64 text, bytes or a `URL` as `data`.
+ *
  * @example
  * ```ts
  * import { Agent, ScriptedModel } from "@toolscope/agent"
@@ -200,7 +202,12 @@ export const send = (
  * and drained.
  *
  * An agent that continues under `Session.run` emits its events from the start. Each answer that the log has is one `Text`.
- * Earlier answers of a chat are emitted as `Message` and `Text` only.
+ * Earlier answers of a chat are emitted as `Message` and `Text` only. To skip them, give your message a `key`, and use
+ * `Stream.dropUntil((event) => event._tag === "Message" && event.key === key)`. A client that resends the message then gets the
+ * stored answer, followed by any later ones.
+ *
+ * The stream buffers for a slow reader, and a suspension loses unread events. So inside `Session.run`, only add events to a
+ * queue, without waiting, and send them from outside.
  *
  * @since 0.1.0
  */

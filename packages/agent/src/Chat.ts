@@ -65,6 +65,10 @@ export const local = <E, R>(
  * Starts the service, which continues its unfinished chats. When the scope closes, running chats are handed over to the next
  * start, not stopped. Fails with a `PlanError` if a list of tools or the options have faults.
  *
+ * An answer that any process stores in the log wakes its chat. A chat that only waits for people uses no timer, so it
+ * notices an expired question at its next request. Each run of a chat is a trace of its own, whose `invoke_agent` has
+ * the chat's id as `gen_ai.conversation.id`.
+ *
  * @since 0.2.0
  */
 export const make: {

@@ -1,6 +1,6 @@
 /**
- * `npm run next:chat`: installs the tarballs into a Next.js app, builds it, and uses it in Chromium. The route and the
- * configuration are those of docs/start/chat-app.md, word for word.
+ * `npm run next:chat`: installs the tarballs into a Next.js app, builds it, and uses it in Chromium. The route, the
+ * configuration and the page at /manual are those of docs/start/chat-app.md, word for word.
  */
 import assert from "node:assert/strict"
 import { execFileSync } from "node:child_process"
@@ -17,28 +17,21 @@ const run = (cwd: string, command: string, ...args: ReadonlyArray<string>) =>
   execFileSync(command, args, { cwd, env, stdio: ["ignore", "inherit", "inherit"] })
 const read = (path: string) => readFileSync(join(root, path), "utf8")
 
-const ofManual = [...read("docs/start/chat-app.md").matchAll(/^```tsx\n\/\/ (\S+)\n([\s\S]*?)^```/gm)].map(
-  ([, path, code]) => [path!, code!] as const
+/** The journey needs the demo's page and its slow tools, so those of the manual move to a folder of their own. */
+const ofManual = Object.fromEntries(
+  [...read("docs/start/chat-app.md").matchAll(/^```tsx\n\/\/ (\S+)\n([\s\S]*?)^```/gm)].map(
+    ([, path, code]) => [path!.replace(/^app\/(page|tools)\./, "app/manual/$1."), code!] as const
+  )
 )
 
 const own = {
-  "lib/club.ts": `import { toolsOf } from "./tools"
-export { model } from "./model"
-export const tools = toolsOf("ledger.txt")
-export const sessionOf = async (_: Request): Promise<{ userId: string } | undefined> => ({ userId: "ada" })`,
-  "lib/tools.ts": read("packages/examples/src/chat/club.ts"),
-  "lib/model.ts": read("packages/examples/src/chat/model.ts"),
-  "app/layout.tsx": `import "./style.css"
-export default function Layout({ children }: { children: React.ReactNode }) {
-  return <html lang="en"><body>{children}</body></html>
-}`,
-  "app/page.tsx": `export { Treasurer as default } from "./Treasurer"`,
-  "app/manual/page.tsx": `import { Chat } from "../chat"
-export default function Page() {
-  return <Chat id="manual" history={[]} />
-}`,
-  "app/api/code/[[...path]]/route.ts": read("packages/examples/test/next/codeRoute.ts"),
-  "tsconfig.json": JSON.stringify({ compilerOptions: { strict: true, target: "ES2022", paths: { "@/*": ["./*"] } } })
+  "app/tools.ts": `import { toolsOf } from "./club"
+export const tools = toolsOf("ledger.txt")`,
+  "app/club.ts": read("packages/examples/src/chat/club.ts"),
+  "app/model.ts": read("packages/examples/src/chat/model.ts"),
+  "app/page.tsx": `import "./style.css"
+export { Treasurer as default } from "./Treasurer"`,
+  "app/api/code/[[...path]]/route.ts": read("packages/examples/test/next/codeRoute.ts")
 }
 
 const install = () => {
@@ -72,7 +65,7 @@ const next = join(app, "node_modules/next/dist/bin/next")
 const build = () => {
   for (const name of ["Call.tsx", "Treasurer.tsx", "style.css"])
     cpSync(join(root, "packages/examples/src/chat/page", name), join(app, "app", name))
-  for (const [path, code] of [...ofManual, ...Object.entries(own)]) {
+  for (const [path, code] of Object.entries({ ...ofManual, ...own })) {
     mkdirSync(dirname(join(app, path)), { recursive: true })
     writeFileSync(join(app, path), code)
   }
@@ -95,7 +88,8 @@ const useCodeMode = async ({ url }: Server) => {
 
 const kills: Array<Server["kill"]> = []
 try {
-  assert.ok(ofManual[0]![1].trimEnd().split("\n").length <= 25, "the back end fits in 25 lines")
+  const route = ofManual["app/api/chat/[[...path]]/route.ts"]!
+  assert.ok(route.trimEnd().split("\n").length <= 25, "the back end fits in 25 lines")
   install()
   build()
   await using browser = await launch()

@@ -81,11 +81,24 @@ export interface Options<T extends AnyTools, A = never> {
   /**
    * Lets people talk to the agent: it answers the messages that they send with `Agent.send`. Run it under `Session.run`, as
    * the last part of the program. Default `false`.
+   *
+   * The next message continues inside the agent, so save its answer, run background work and put timeouts outside
+   * `Session.run`. Each run answers the waiting messages and returns that end; without a new message, it returns the
+   * previous end. After a crash or `ModelFailed`, run it again. The text of a stopped answer stays in the conversation,
+   * also if you interrupt `Session.run`.
+   *
+   * In a server, prefer the `Chat` service. Otherwise pass `ifRunning: "wait"` to `Session.run`, make the route
+   * `uninterruptible` so that the agent continues if the client leaves, and share one `log` object: each new one
+   * replays the chat from its first message. On several machines, run the agent as a `Program` of `@toolscope/cluster`.
    */
   readonly chat?: boolean
   /**
    * The agent reads this list before each turn, so tools can come and go while it runs. Pass `servers.tools` of
    * `@toolscope/mcp` to follow MCP servers that change their tools.
+   *
+   * In a durable program, do not add tools to the list from a handler, because a replay skips that handler: use
+   * `Agent.loader`. If a deploy removes a tool that had a `toModelOutput`, the model does not get the values of its
+   * calls in an unfinished turn.
    */
   readonly tools: T
   /**
@@ -98,9 +111,23 @@ export interface Options<T extends AnyTools, A = never> {
   /**
    * Makes one plan of the calls of a turn. A call that the plan leaves out does not run, and the model learns that.
    * Default: the plan that the model declared; calls without a declaration run to their end.
+   *
+   * If the function throws or returns an invalid plan, no call of that turn runs, a warning is logged, and the agent
+   * continues. Without `plan`, calls that keep failing are refused while the others of their turn run; with it, the
+   * whole turn is refused, because its calls may depend on each other.
+   *
+   * If the function renames calls, and a deploy changes the tools of an unfinished turn, the agent matches the stored
+   * calls by tool and parameters. Calls that it cannot tell apart are each reported as `Unknown`, with all their
+   * results.
    */
   readonly plan?: (calls: ReadonlyArray<Call<Services<T>>>) => Plan.Plan<unknown, unknown, Services<T>>
-  /** How the model may declare a policy. Default: in both ways, but not at all if you pass `plan` or `code`. */
+  /**
+   * How the model may declare a policy. Default: in both ways, but not at all if you pass `plan` or `code`.
+   *
+   * `fanout` adds under 2,700 characters to a request, and `toolscope_policy` 116 per tool plus about 200. Each name is
+   * reserved while its way is on. A plan that sets `drain`, `undo`, `concurrency` or `budget` must be the only call of
+   * its turn, and cannot override the option `fanout`.
+   */
   readonly declares?: {
     /** Whole plans, with a tool named `fanout`. */
     readonly plans?: boolean
@@ -110,6 +137,13 @@ export interface Options<T extends AnyTools, A = never> {
   /**
    * Whether the model writes parameters in strict mode, wherever their schema allows that; see `StrictSchema`. Default
    * `true`.
+   *
+   * Bounds and patterns move into descriptions, and are checked afterwards. A tool with records, tuples or values of
+   * any type has no strict schema; in a plan, the model writes its parameters as JSON text.
+   *
+   * Tools are strict in the order of your list, while they fit the limits of providers. A request may have 20 strict
+   * tools and 16 unions; an optional parameter is a union, and so is `toolscope_policy`. A schema may have no
+   * recursion, 10 levels, 5,000 properties, 1,000 enum values, and 120,000 characters of names and values.
    */
   readonly strict?: boolean
   /**
@@ -129,6 +163,9 @@ export interface Options<T extends AnyTools, A = never> {
    *
    * A prompt that you return applies to one answer. The result of an Effect, such as that of `Agent.summarize`, is stored: from then on, `shorten`
    * receives the `system` messages, that result, and the messages since. The Effect runs within the call of the model, under its timeout and retries.
+   *
+   * If the Effect fails, the run ends as `ModelFailed`. Its result is stored with the model's answer, so it runs again
+   * only if the process dies before that answer. Report its cost with `Attempt.spend`.
    */
   readonly shorten?: Shorten
   /**
@@ -153,7 +190,13 @@ export interface Options<T extends AnyTools, A = never> {
    * @since 0.3.0
    */
   readonly output?: Schema.Codec<A, any>
-  /** A session, or the options of a new one. Its budget limits the whole run, including the calls of the model. */
+  /**
+   * A session, or the options of a new one. Its budget limits the whole run, including the calls of the model.
+   *
+   * Each call of the model counts as a call, an attempt and a cohort, and costs its tokens. To catch typos, the agent
+   * refuses `limits` for a tool that it does not have at the start, unless the session's `tools` list that tool, or the
+   * agent's `tools` are an Effect. In a durable program, open your own session inside the program.
+   */
   readonly session?: Session.Session | Session.Options
   /** Settings for the tool calls of every turn. */
   readonly fanout?: Session.FanoutOptions
@@ -163,6 +206,9 @@ export interface Options<T extends AnyTools, A = never> {
     /**
      * Computes the actual cost of a call. The tokens that were read from the provider's cache, or written to it, are parts of
      * `inputTokens`, and absent if zero. Default: `{ tokens: inputTokens + outputTokens }`.
+     *
+     * If the provider reports no tokens, the whole `ceiling` counts. An answer that is stopped, times out or breaks off
+     * is charged by an estimate: four characters a token, and 1,000 tokens a file.
      */
     readonly charge?: (usage: {
       readonly inputTokens: number
@@ -175,6 +221,10 @@ export interface Options<T extends AnyTools, A = never> {
     /**
      * How many further attempts may follow an error that the provider marks as temporary, after 0.5 s, 1 s, 2 s, … If the
      * provider says how long to wait, none follows earlier. None follows once text has been streamed. Default 2.
+     *
+     * Reasoning does not count as text, so a reader may see the thinking of two attempts. All agents that use one model
+     * service respect its `Retry-After`; above 10 minutes, the run ends as `ModelFailed`. If you build a service per
+     * request, share a `limit` instead.
      */
     readonly retries?: number
     /**

@@ -40,10 +40,22 @@ export interface Options<
   /**
    * Further tools, whose calls run in the background. The turn gets "still running", and the result arrives as a message.
    * Each call is a stored session of its own, so the guarantees hold within it, not between it and later turns.
+   *
+   * The model answers a result once no approval of its own turn is open, and `resultLimits` shorten it like any other.
+   * After `stop`, the model reads how the call ended with the next message. A message does not stop the call, even with
+   * `stop: true`. The settings in `fanout` apply to it.
+   *
+   * The chat's budget pays the tool's declared `cost` at the start, and the call may use whatever the chat has left
+   * then. Once the call has ended, later answers count what it really spent.
+   *
+   * A model may answer a result with another background call, but only `maxTurns` times in a row. Further calls fail
+   * until a person writes.
    */
   readonly background?: B
   /**
    * How the service works on the changes in doubt and the failed undos of its chats, before a person gets them.
+   *
+   * The model learns how a late undo has ended from a note, which clients get as a `Message` from `background`.
    *
    * @since 0.3.0
    */
@@ -75,6 +87,32 @@ export interface Options<
 
 /**
  * The option for services that depend on the user, such as a client with that user's credentials.
+ *
+ * @example
+ * ```ts
+ * import { Chat, ScriptedModel } from "@toolscope/agent"
+ * import { Contract, Tool } from "@toolscope/core"
+ * import { SqliteLog } from "@toolscope/durable"
+ * import * as Context from "effect/Context"
+ * import * as Effect from "effect/Effect"
+ * import * as Layer from "effect/Layer"
+ * import * as Stream from "effect/Stream"
+ *
+ * class Shop extends Context.Service<Shop, { readonly orders: string }>()("Shop") {}
+ * const Orders = Tool.make("orders", { contract: Contract.readOnly, handler: () => Shop.useSync((shop) => shop.orders) })
+ *
+ * await Effect.gen(function* () {
+ *   const chat = yield* Chat.make({
+ *     host: Chat.local(SqliteLog.make(":memory:")),
+ *     tools: [Orders],
+ *     instructions: ({ context }) => `Answer in this language: ${JSON.stringify(context)}`,
+ *     services: ({ owner }) => Layer.succeed(Shop, { orders: `the orders of ${String(owner)}` })
+ *   })
+ *   yield* chat.send("7", "Where is my parcel?", { owner: "ada", context: "de" })
+ *   const [event] = yield* chat.events("7", { owner: "ada" }).pipe(Stream.filter((event) => event._tag === "Result"), Stream.take(1), Stream.runCollect)
+ *   console.log(event?.result) // => the orders of ada
+ * }).pipe(Effect.scoped, Effect.provide(ScriptedModel.layer([[{ call: "orders" }], "On its way."])), Effect.runPromise)
+ * ```
  *
  * @since 0.3.0
  */

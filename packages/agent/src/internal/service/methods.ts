@@ -59,7 +59,8 @@ interface From extends AsOwner {
  */
 export interface Service {
   /**
-   * Stores a message and returns its number, without waiting for the answer. The first message begins the chat, and gives it its `owner`.
+   * Stores a message and returns its number, without waiting for the answer. The first message begins the chat, and gives it its `owner`;
+   * a chat that began without one never gets one.
    *
    * If the agent is working, the model reads the message before its next turn. If the agent only waits for people, their
    * questions are withdrawn, and the model learns that; but a message waits for a reviewer. A `key` must not begin with `toolscope/` (`InvalidId`). Dies if the

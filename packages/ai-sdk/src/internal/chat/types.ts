@@ -67,7 +67,7 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools>
   readonly instructions?: string | ((chat: ChatContext) => string | PromiseLike<string>)
   /**
    * Authenticates a request, and must not read its body. Returning nothing gives 401. `id` owns the chats that it begins.
-   * `context` is stored with each message, so put no credentials there.
+   * Tools get the fields of `context` in their own. It is stored with each message, so put no credentials there.
    */
   readonly user: (request: Request) => User | PromiseLike<User>
   /** An SQLite file, or the URL `postgres://…` for several machines. That needs `@toolscope/cluster`, and the option `cluster`. */

@@ -21,6 +21,12 @@ export interface ScriptedCall {
   readonly id?: string
   /** Whether the provider ran the tool itself. */
   readonly providerExecuted?: boolean
+  /**
+   * How long the model takes to write this call, after the one before. Default 0.
+   *
+   * @since 0.3.0
+   */
+  readonly after?: Duration.Input
 }
 
 /**
@@ -51,6 +57,8 @@ export type Script = ReadonlyArray<Turn> | ((prompt: Prompt.Prompt, turn: number
 
 interface Answer {
   readonly parts: ReadonlyArray<AnswerPart>
+  /** The time before each part, if a call has one. */
+  readonly pauses: ReadonlyArray<Duration.Input | undefined>
   readonly text: string
   readonly after: Duration.Input
 }
@@ -77,7 +85,12 @@ const answerOf = (turn: Turn, number: number): Effect.Effect<Answer, AiError.AiE
     params,
     providerExecuted
   }))
-  return Effect.succeed({ parts: [...parts, finishPart(finish, tokens)], text, after })
+  return Effect.succeed({
+    parts: [...parts, finishPart(finish, tokens)],
+    pauses: calls.map(({ after }) => after),
+    text,
+    after
+  })
 }
 
 /**
@@ -128,15 +141,17 @@ export const make = (
       ]),
     streamText: ({ prompt }) =>
       Stream.unwrap(
-        Effect.map(next(prompt), ({ parts, text }) => {
+        Effect.map(next(prompt), ({ parts, pauses, text }) => {
           const words = text === "" ? [] : text.split(/(?<= )/)
           const deltas = words.map((delta): StreamedPart => ({ type: "text-delta", id: "text", delta }))
           const start: StreamedPart = { type: "text-start", id: "text" }
           const end: StreamedPart = { type: "text-end", id: "text" }
-          return Stream.fromIterable([
-            ...(words.length === 0 ? [] : [start, ...deltas, end]),
-            ...(parts as ReadonlyArray<StreamedPart>)
-          ])
+          const said = words.length === 0 ? [] : [start, ...deltas, end]
+          const streamed = Stream.fromIterable([...said, ...(parts as ReadonlyArray<StreamedPart>)])
+          if (pauses.every((pause) => pause === undefined)) return streamed
+          return Stream.mapEffect(Stream.rechunk(streamed, 1), (part, i) =>
+            Effect.as(Effect.sleep(pauses[i - said.length] ?? 0), part)
+          )
         })
       )
   })

@@ -17,7 +17,10 @@ import { type Call, type Path, planOf, settle, type Setup, toolOf } from "./path
 type Tools = ReadonlyArray<Tool.Any>
 
 export interface Route {
-  readonly options: (tools: Tools, setup: Setup) => Pick<Chat.Options<Tools>, "background" | "code" | "plan" | "tools">
+  readonly options: (
+    tools: Tools,
+    setup: Setup
+  ) => Pick<Chat.Options<Tools>, "background" | "code" | "early" | "plan" | "tools">
   /** The calls with which the model asks for these. */
   readonly calls: (calls: ReadonlyArray<Call>, setup: Setup) => ReadonlyArray<ScriptedModel.ScriptedCall>
 }
@@ -27,6 +30,12 @@ const together = (calls: ReadonlyArray<Agent.Call<never>>) => Plan.atomic(Plan.a
 export const direct: Route = {
   options: (tools, { isAtomic }) => ({ tools, ...(isAtomic && { plan: together }) }),
   calls: (calls) => calls
+}
+
+/** The reads of a turn start while the model still writes. */
+export const early: Route = {
+  options: (tools, setup) => ({ ...direct.options(tools, setup), early: true }),
+  calls: (calls) => calls.map((call) => ({ ...call, after: 1 }))
 }
 
 export const plan: Route = {

@@ -3,14 +3,15 @@
  */
 import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { aiSdk, gateway, turns } from "./adapters.ts"
-import { background, chatOf, composite, direct, plan, program, type Route, subAgent } from "./chats.ts"
+import { background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import type { Path } from "./path.ts"
 import { type Column, makeWorld, rules, runs } from "./rules.ts"
 
 const stored = (route: Route) => ({ path: chatOf(route, false), restarting: chatOf(route, true) })
 
-const columns: Record<Column, { readonly path: Path; readonly restarting?: Path }> = {
+const columns: Record<Column | "early", { readonly path: Path; readonly restarting?: Path }> = {
   direct: stored(direct),
+  early: stored(early),
   plan: stored(plan),
   composite: stored(composite),
   program: stored(program),
@@ -36,7 +37,7 @@ beforeEach(() => {
 for (const { cells, check, name } of rules)
   describe(name, () => {
     for (const [column, { path, restarting }] of Object.entries(columns)) {
-      const said = cells[column as Column]
+      const said = cells[column === "early" ? "direct" : (column as Column)]
       cell(column, said, () => check(path, makeWorld()))
       if (restarting !== undefined && said === runs)
         cell(`${column}, with restarts`, cells.restart, () => check(restarting, makeWorld()))

@@ -8,6 +8,7 @@ import type { Item } from "../Outline.ts"
 import type { Lane, Mark, Span } from "./types.ts"
 
 type OfCall = Extract<RunEvent, { readonly call: string }>
+type Early = NonNullable<Extract<RunEvent, { readonly type: "attempt.ended" }>["early"]>
 type Draft = { -readonly [K in keyof Span]: Span[K] }
 
 export class LaneBuilder {
@@ -47,11 +48,11 @@ export class LaneBuilder {
         this.close(time)
         return
       case "attempt.ended":
-        this.end(time, event.result, event.error)
+        this.end(time, event.result, event.error, event.early)
         return
       case "attempt.leftBehind":
         this.leftBehind = true
-        this.end(time, "leftBehind")
+        this.end(time, "leftBehind", undefined, event.early)
         this.begin("leftBehind", time, "did not end in time, and may still run", event.attempt)
         return
       case "response.late":
@@ -175,8 +176,9 @@ export class LaneBuilder {
     if (open.to > open.from || open.kind === "attempt") this.spans.push(open)
   }
 
-  private end(time: number, result: NonNullable<Span["result"]>, error?: string): void {
+  private end(time: number, result: NonNullable<Span["result"]>, error?: string, early?: Early): void {
     this.close(time)
+    if (early !== undefined) this.moveBack(early)
     const reason = error ?? (result === "stopped" ? this.stopReason : undefined)
     const words = reason === undefined ? endings[result] : `${endings[result]}: ${reason}`
     for (const span of this.running) {
@@ -185,6 +187,17 @@ export class LaneBuilder {
     }
     this.running = []
     this.isRunning = this.isStopping = false
+  }
+
+  /** Gives the attempt the times at which it really ran, while the model was still writing. */
+  private moveBack({ endedAt = Infinity, startedAt }: Early): void {
+    const [first] = this.running
+    if (first === undefined) return
+    // the call never waited for a permit
+    this.spans.splice(0, this.spans.indexOf(first))
+    for (const span of this.running) [span.from, span.to] = [Math.min(span.from, endedAt), Math.min(span.to, endedAt)]
+    first.from = startedAt
+    first.text += ", started while the model was writing"
   }
 
   private mark(kind: Mark["kind"], at: number, text: string, key?: string): void {

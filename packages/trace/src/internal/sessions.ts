@@ -193,7 +193,10 @@ const fanoutOf = (top: Run, nested: Nested): Fanout => {
     status: report?.status ?? "unfinished",
     reason: report?.reason,
     hasOpenQuestions: report?.questions.some(({ state }) => state === "open") === true,
-    startedAt: top.startedAt,
+    startedAt: rows.reduce(
+      (at, row) => (row.kind === "call" ? Math.min(at, row.spans[0]?.from ?? at) : at),
+      top.startedAt
+    ),
     endedAt: closedAt ?? lastAt,
     lastAt,
     stoppedAt: top.stoppedAt,

@@ -115,6 +115,7 @@ export interface Fanout {
   readonly reason: Report["reason"]
   /** Whether the report lists an open question. A fan-out that was handed over is suspended without one. */
   readonly hasOpenQuestions: boolean
+  /** When the fan-out opened, or when its first read began, if an agent started that early. */
   readonly startedAt: number
   /** When the fan-out returned, or the last event. */
   readonly endedAt: number

@@ -4,6 +4,7 @@
  * The model is called again only when the fan-out has drained, or has reported what it left behind.
  */
 import { Attempt, type FanoutError } from "@toolscope/core"
+import type { WithHeadStarts } from "@toolscope/core/internal/shared/headStarts"
 import { warnOnce, WarnsByDefault } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as End from "../../End.ts"
@@ -14,6 +15,7 @@ import { defaultTurns, type Options, type RunError } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { endingOf, mayRunCalls } from "../provider/ending.ts"
 import { fanoutName } from "../provider/names.ts"
+import type { Watch } from "../provider/request.ts"
 import { rulesOf } from "../rules.ts"
 import { readTurn } from "../turn/readTurn.ts"
 import { readMore } from "../turn/resultLimits.ts"
@@ -21,6 +23,7 @@ import { refuseAll } from "../turn/results.ts"
 import { checkPrompt } from "./checkPrompt.ts"
 import { converse } from "./converse.ts"
 import { deliver } from "./deliver.ts"
+import { EarlyReads } from "./earlyReads.ts"
 import type { Sink } from "./eventSinks.ts"
 import type { Link } from "./link.ts"
 import { continuesAfter, stopFor } from "./messages.ts"
@@ -106,14 +109,8 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
         return new End.Stopped({ ...commonOf(run, state), by: { source: "user", reason: whyHalted } })
       if (isClosing) addNote(state, closingNote)
       const instructions = run.link && (yield* asUser(run, state, run.link.instructions))
-      const answered = yield* asUser(
-        run,
-        state,
-        Effect.suspend(() => ask(run, state, isClosing, instructions))
-      )
-      if ("by" in answered && continuesAfter(answered.by)) continue
-      const end =
-        "_tag" in answered ? answered : yield* asUser(run, state, afterAnswer(run, state, answered, isClosing))
+      const end = yield* takeTurn(run, state, isClosing, instructions)
+      if (end === "stoppedForMessage") continue
       const { tokens, usage } = commonOf(run, state)
       run.emit?.(state.turns, { _tag: "Spent", tokens, usage })
       if (end !== undefined) return end
@@ -123,12 +120,33 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
     return new End.TurnsExceeded({ ...commonOf(run, state), maxTurns })
   })
 
+/** Calls the model, and runs its calls. */
+const takeTurn = (
+  run: Run,
+  state: State,
+  isClosing: boolean,
+  instructions: string | undefined
+): Effect.Effect<End.End | "stoppedForMessage" | undefined, RunError, any> => {
+  // the application's plan may leave any call out
+  const isEarly = run.options.early === true && run.options.plan === undefined && !isClosing
+  const early = isEarly ? new EarlyReads(run, state) : undefined
+  const asked = Effect.suspend(() => ask(run, state, isClosing, instructions, early?.watch))
+  const taken = Effect.gen(function* () {
+    const answered = yield* asUser(run, state, early?.during(asked) ?? asked)
+    if ("_tag" in answered) return "by" in answered && continuesAfter(answered.by) ? "stoppedForMessage" : answered
+    if (early !== undefined) yield* early.keep(mayRunCalls(answered) ? answered.calls : [])
+    return yield* asUser(run, state, afterAnswer(run, state, answered, isClosing, early?.options))
+  })
+  return early === undefined ? taken : Effect.ensuring(taken, early.end)
+}
+
 /** Calls the model. Returns an end if that failed. */
 const ask = (
   run: Run,
   state: State,
   isClosing: boolean,
-  instructions: string | undefined
+  instructions: string | undefined,
+  watch: Watch | undefined
 ): Effect.Effect<Ai.Answer | End.End, RunError, any> => {
   const { emit, model, session } = run
   const turn = state.turns + 1
@@ -149,7 +167,8 @@ const ask = (
         ? state.history
         : Ai.Prompt.fromMessages([Ai.Prompt.systemMessage({ content: instructions }), ...state.history.content]),
       onText,
-      run.options.chat === true ? stopFor(state) : undefined
+      run.options.chat === true ? stopFor(state) : undefined,
+      watch
     ),
     (answer) => {
       state.turns = turn
@@ -190,7 +209,8 @@ const afterAnswer = (
   run: Run,
   state: State,
   answer: Ai.Answer,
-  isClosing: boolean
+  isClosing: boolean,
+  early: WithHeadStarts | undefined
 ): Effect.Effect<End.End | undefined, RunError, any> =>
   Effect.gen(function* () {
     const { emit, tools } = run
@@ -210,7 +230,8 @@ const afterAnswer = (
     const direct = hasPlan ? undefined : run.link?.direct
     const turn = {
       ...(yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout, direct)),
-      hiding: answer.hiding
+      hiding: answer.hiding,
+      early
     }
     if (isClosing) return yield* addResults(run, state, refuseAll(turn, "no turns are left for calls"))
     if (!mayRunCalls(answer)) {

@@ -2,6 +2,7 @@
  * Runs the fan-out of a turn to its report, and emits everything that happens to its calls.
  */
 import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
+import { headStartsKey } from "@toolscope/core/internal/shared/headStarts"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -103,6 +104,8 @@ export const observe = <E>(
         const { call } = event
         const id = ids.get(call)
         if (id === undefined) return
+        const hasStarted = turn.early?.[headStartsKey]?.has(call) === true
+        if (event.type === "attempt.started" && event.attempt === 1 && hasStarted) return
         // The report of the call arrives later, through `session.outcomes`.
         if (event.type === "call.settled" && !emitted.has(call)) events.reserve(call)
         const detail = detailOf(event, { id, call, tool: tools.get(call)!.name })

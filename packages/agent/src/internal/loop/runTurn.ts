@@ -59,6 +59,7 @@ export const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.E
     const fanout: Effect.Effect<unknown, FanoutError.FanoutError<unknown> | RunError, any> = run.session.replan(plan, {
       ...settings,
       ...run.guard.options,
+      ...turn.early,
       ...(run.options.chat === true ? { stopFor: stopFor(state) } : {}),
       reason: "the model made new calls"
     })

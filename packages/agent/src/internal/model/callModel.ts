@@ -11,7 +11,7 @@ import type { Shorten } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { namesOf } from "../provider/names.ts"
 import type { Repair } from "../provider/readCalls.ts"
-import { request } from "../provider/request.ts"
+import { request, type Watch } from "../provider/request.ts"
 import { respectingPause, retryModel } from "../provider/retries.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
 import { hidingIn } from "../tools/modelOutput.ts"
@@ -109,7 +109,8 @@ export const callModel = (
   history: Ai.Prompt.Prompt,
   onText: OnText,
   /** Only in a chat, where a stopped answer keeps its text. */
-  stopFor?: Session.FanoutOptions["stopFor"]
+  stopFor?: Session.FanoutOptions["stopFor"],
+  watch?: Watch
 ): Called =>
   Effect.flatMap(Ai.LanguageModel.LanguageModel, (provider) => {
     let hasEmitted = false
@@ -131,7 +132,7 @@ export const callModel = (
           onText?.(_tag, delta)
         }
         const shorter = shorten && afterOverflow(history, shorten, summaries, write)
-        return request(history, prompt, tools, options.repair, onPart, shorter)
+        return request(history, prompt, tools, options.repair, onPart, shorter, watch)
       })
     )
     const Model = Tool.make("model", {

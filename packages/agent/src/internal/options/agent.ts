@@ -169,6 +169,19 @@ export interface Options<T extends AnyTools, A = never> {
    */
   readonly shorten?: Shorten
   /**
+   * Starts a read-only call as soon as the model has written its parameters, unless a call that may change something comes
+   * before it in the answer. Default `false`.
+   *
+   * The call waits for the whole answer if it needs an approval, is a tool made of tools, or falls under `plan`, the session's
+   * `limits`, or a budget that counts calls or its cost. A handler that asks a question or begins a fan-out is stopped
+   * there, and runs again with its turn.
+   *
+   * A read that the turn does not run is stopped and awaited. Only events and spans show it: no report, journal or log does.
+   *
+   * @since 0.3.0
+   */
+  readonly early?: boolean
+  /**
    * Holds back a call that is equal to one that may have changed something, and gave no answer. A keyed call runs under the
    * earlier key, and an approval warns of the earlier call. Any other is refused, until a person has written. Default `true`.
    *

@@ -61,6 +61,7 @@ const all: Readonly<Record<Name, Check>> = {
   "declares.plans": aBoolean,
   "declares.policies": aBoolean,
   strict: aBoolean,
+  early: aBoolean,
   holdRepeats: aBoolean,
   closingAnswer: aBoolean,
   repair: aFunction,

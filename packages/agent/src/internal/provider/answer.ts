@@ -99,7 +99,8 @@ export const ask = (
   prompt: Prompt.Prompt,
   tools: { readonly toolkit: Toolkit.WithHandler<AiTools>; readonly toolChoice?: "none" },
   repair: Repair,
-  onText: OnText
+  onText: OnText,
+  onPart?: (part: Response.AnyPart) => void
 ): Effect.Effect<Answer, AiError.AiError, LanguageModel.LanguageModel> =>
   Effect.suspend(() => {
     const received: Array<Response.AnyPart> = []
@@ -112,6 +113,7 @@ export const ask = (
     const read = Stream.runForEach(parts, (part) =>
       Effect.suspend(() => {
         received.push(part)
+        onPart?.(part)
         if (part.type === "text-delta") onText("Text", part.delta)
         if (part.type === "reasoning-delta") onText("Reasoning", part.delta)
         if (part.type === "tool-params-start" && !part.providerExecuted)
@@ -248,7 +250,7 @@ export const maxDepth = 100
  * Cuts parameters off right below the level at which they are refused. A number that is too large (`1e400`) has no JSON any more, and must not pass for
  * something else.
  */
-const cut = (json: unknown, depth = 0): ExactJson.Value => {
+export const cut = (json: unknown, depth = 0): ExactJson.Value => {
   if (typeof json === "number" && !Number.isFinite(json)) return { invalid: String(json) }
   if (typeof json !== "object" || json === null) return (json ?? null) as ExactJson.Value
   if (depth > maxDepth) return null
@@ -257,7 +259,7 @@ const cut = (json: unknown, depth = 0): ExactJson.Value => {
 }
 
 /** `wasParsed`: the provider's package gave us values instead of text. */
-const storedCall = ({ id, name, params: written }: Received, wasParsed: boolean): ModelCall => {
+export const storedCall = ({ id, name, params: written }: Received, wasParsed: boolean): ModelCall => {
   // arguments that came as text have been parsed only now
   const exact = cut(written)
   const params = ExactJson.toJson(exact) as Schema.Json
@@ -305,7 +307,7 @@ const answerOf = (given: ReadonlyArray<Response.AnyPart>, history: Prompt.Prompt
 }
 
 /** A loop, because `flatMap` takes several times as long over a long chat. */
-const idsIn = ({ content }: Prompt.Prompt): ReadonlyArray<string> => {
+export const idsIn = ({ content }: Prompt.Prompt): ReadonlyArray<string> => {
   const ids: Array<string> = []
   for (const message of content)
     if (message.role === "assistant")

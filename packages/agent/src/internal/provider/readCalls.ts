@@ -27,17 +27,22 @@ export const readCalls = (
   taken: Iterable<string>,
   repair: Repair
 ): ReadonlyArray<Received | undefined> => {
-  const ids = new Set(taken).add("")
+  const ids = new Set(taken)
   const seen = new Set<string>()
   return received.map((call) => {
     const delivered = ExactJson.stringify([call.id, call.name, call.params])
     if (call.id !== "" && seen.has(delivered)) return undefined
     seen.add(delivered)
-    let { id } = call
-    for (let n = 2; ids.has(id); n++) id = `${call.id === "" ? "call" : call.id}_${n}`
-    ids.add(id)
-    return { ...call, id, params: readArguments(call.name, call.params, repair) }
+    return { ...call, id: freeId(call.id, ids), params: readArguments(call.name, call.params, repair) }
   })
+}
+
+/** Takes the provider's id, or a new one if that is empty or `taken`. */
+export const freeId = (given: string, taken: Set<string>): string => {
+  let id = given
+  for (let n = 2; id === "" || taken.has(id); n++) id = `${given === "" ? "call" : given}_${n}`
+  taken.add(id)
+  return id
 }
 
 /** Text remains text only if it is not JSON, and was not repaired. */

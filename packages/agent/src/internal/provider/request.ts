@@ -46,6 +46,9 @@ export type Shorter = (
   refused: Ai.Prompt.Prompt
 ) => Effect.Effect<Ai.Prompt.Prompt | undefined, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>
 
+/** Runs each request to the provider, and sees the parts of its answer as they arrive. */
+export type Watch = (ask: (onPart?: (part: Ai.Response.AnyPart) => void) => Asked) => Asked
+
 /** Asks the model. `prompt` is the part of the `history` that it reads. */
 export const request = (
   history: Ai.Prompt.Prompt,
@@ -53,7 +56,8 @@ export const request = (
   tools: Offer,
   repair: Repair,
   onText: Ai.OnText,
-  shorter?: Shorter
+  shorter?: Shorter,
+  watch: Watch = (ask) => ask()
 ): Asked => {
   const { originals } = tools.names
   const known = recordedIn(history)
@@ -66,15 +70,18 @@ export const request = (
   let hasBegun = false
   const askWith = (remedies: Remedies): Asked => {
     const [sent, offered] = inForm(leavingOut(messages, remedies), tools.forModel, both(known, remedies))
-    const asked = Ai.ask(
-      history,
-      sent,
-      { toolkit: offered, ...(tools.isClosing && { toolChoice: "none" }) },
-      repairOriginal,
-      (_tag, delta, call) => {
-        hasBegun ||= _tag !== "Arguments"
-        onText(_tag, delta, call && { ...call, name: originals.get(call.name) ?? call.name })
-      }
+    const asked = watch((onPart) =>
+      Ai.ask(
+        history,
+        sent,
+        { toolkit: offered, ...(tools.isClosing && { toolChoice: "none" }) },
+        repairOriginal,
+        (_tag, delta, call) => {
+          hasBegun ||= _tag !== "Arguments"
+          onText(_tag, delta, call && { ...call, name: originals.get(call.name) ?? call.name })
+        },
+        onPart
+      )
     )
     return Object.keys(remedies).length === 0
       ? asked

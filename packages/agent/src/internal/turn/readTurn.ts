@@ -3,6 +3,7 @@
  * at once, and the others run.
  */
 import { ExactJson, Excerpt, PlanDocument, type Tool } from "@toolscope/core"
+import type { WithHeadStarts } from "@toolscope/core/internal/shared/headStarts"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Predicate from "effect/Predicate"
@@ -30,6 +31,8 @@ export interface Turn {
   readonly rules: Rules
   /** See the field of `Answer`. */
   readonly hiding?: ReadonlyArray<string> | undefined
+  /** The reads that have started while the model was writing. */
+  readonly early?: WithHeadStarts | undefined
   readonly planned: ReadonlyArray<Planned>
   /** The results of calls that do not run, by id. */
   readonly refused: ReadonlyMap<string, Explanation>
@@ -80,7 +83,7 @@ export const without = (turn: Turn, refused: ReadonlyMap<string, Explanation>): 
 })
 
 /** Uses the provider's id as the id in the plan if the plan format allows it, and if it is still free. */
-export const keyOf = ({ id }: ModelCall, taken: Set<string>): string => {
+export const keyOf = ({ id }: Pick<ModelCall, "id">, taken: Set<string>): string => {
   const isValid = /^[A-Za-z_][\w.-]{0,127}$/.test(id) && !["__proto__", "constructor", "prototype"].includes(id)
   let key = isValid ? id : `call_${taken.size + 1}`
   while (taken.has(key)) key += "_"

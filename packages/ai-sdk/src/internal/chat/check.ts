@@ -14,6 +14,7 @@ import type { ChatsOptions } from "./types.ts"
 
 export const ofService = [
   "declares",
+  "early",
   "fanout",
   "holdRepeats",
   "limits",

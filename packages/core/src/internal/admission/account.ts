@@ -67,6 +67,11 @@ export class Account {
       for (const [name, amount] of Object.entries(amounts)) add(account.used, name, -amount)
   }
 
+  /** Whether a limit, here or above, counts one of these amounts. */
+  limitsAnyOf(amounts: Amounts): boolean {
+    return this.chain.some(({ limits }) => Object.keys(amounts).some((name) => limits.has(name)))
+  }
+
   /** Returns the milliseconds that are left, here and above. */
   timeLeft(now: number): number {
     return Math.min(this.ownTimeLeft(now), this.parent?.timeLeft(now) ?? Infinity)

@@ -284,6 +284,16 @@ export class Admission {
     return this.limits.has(resourcePermit(resource))
   }
 
+  /** Takes a permit of each pool outside the queue, if they are free and nobody waits. Returns the way to give them back, once. */
+  borrow(pools: ReadonlyArray<Pool>): (() => void) | undefined {
+    if (this.needs.size > 0 || pools.some((pool) => this.left(pool) <= 0)) return undefined
+    const held = [...pools]
+    for (const pool of held) this.count(pool, 1)
+    return () => {
+      for (const pool of held.splice(0)) this.count(pool, -1)
+    }
+  }
+
   enqueue(ticket: Ticket): void {
     ticket.need = this.needOf(ticket)
     ticket.phase = "queued"

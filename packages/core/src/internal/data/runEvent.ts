@@ -35,6 +35,14 @@ type OfAttempt = OfCall & {
   readonly attempt: number
 }
 
+type MaybeEarly = {
+  /**
+   * Only for a read that an agent started while its model was still writing: when the handler really began and ended, in
+   * milliseconds since 1970. The events of the attempt have the later times at which the fan-out took it over.
+   */
+  readonly early?: { readonly startedAt: number; readonly endedAt?: number }
+}
+
 type OfEffect = OfCall & {
   /** Idempotency key of the effect. */
   readonly key: string
@@ -77,11 +85,13 @@ type Fields = {
   readonly "call.settled": OfCall & { readonly outcome: string; readonly verdict: string }
   readonly "attempt.started": OfAttempt & { readonly key: string }
   readonly "attempt.refused": OfAttempt & { readonly reason: string }
-  readonly "attempt.ended": OfAttempt & {
-    readonly result: "success" | "failure" | "malformed" | "noAnswer" | "timeout" | "stopped" | "notReached" | "refused"
-    readonly error?: string
-  }
-  readonly "attempt.leftBehind": OfAttempt
+  readonly "attempt.ended": OfAttempt &
+    MaybeEarly & {
+      readonly result:
+        "success" | "failure" | "malformed" | "noAnswer" | "timeout" | "stopped" | "notReached" | "refused"
+      readonly error?: string
+    }
+  readonly "attempt.leftBehind": OfAttempt & MaybeEarly
   /** The handler has begun a pause, and has released the permits of its session. */
   readonly "attempt.paused": OfAttempt
   /** The progress that a handler reported. No journal stores it, so it has the `seq` of the event before. */

@@ -18,7 +18,7 @@ import type { Amounts } from "../../Budget.ts"
 import type { StopReason } from "../../Report.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { keepValue } from "../tool/regions.ts"
-import type { EffectRefusal, ProbeAnswer } from "../run/event.ts"
+import type { Early, EffectRefusal, ProbeAnswer } from "../run/event.ts"
 
 /** The reason that a handler receives when its run is suspended. The handler ends, but its call is not stopped. */
 export const suspension: StopReason = { source: "suspend", reason: "the fan-out is suspended" }
@@ -153,6 +153,8 @@ export class Attempt {
   said: Map<string, number> | undefined
   /** The amounts that the handler has counted beside any budget. */
   tally: Amounts | undefined
+  /** Present if the attempt stands for a head start. */
+  early: Early | undefined
   /** The order of its implicit effect, once assigned. */
   order: number | undefined
   /** How many sections of the handler delay a suspension. */

@@ -51,6 +51,7 @@ import { type Attempt, suspension, type Waits } from "./attempt.ts"
 import { Board } from "./board.ts"
 import { outsideAtomic } from "./enclosing.ts"
 import { flatFor } from "./flatContext.ts"
+import { type HeadStart, headStartKey, headStartsKey, type WithHeadStarts } from "./headStart.ts"
 import type { ProgramHost } from "./programHost.ts"
 import type { Closed, Owner, RunState } from "./runLifecycle.ts"
 
@@ -95,7 +96,7 @@ export interface Request {
   readonly engine: Engine
   readonly placement: Placement | undefined
   readonly caller: Caller | undefined
-  readonly options: RunOptions & Resuming & Guarded
+  readonly options: RunOptions & Resuming & Guarded & WithHeadStarts
   readonly hasHandle: boolean
 }
 
@@ -202,6 +203,9 @@ export class RunContext {
   readonly guard: Guard | undefined
   /** Present if a model has made these calls, or a call around them. */
   readonly watch: Watch | undefined
+  /** Present if this run is a head start, and if its calls may adopt some. */
+  readonly headStart: HeadStart | undefined
+  readonly headStarts: ReadonlyMap<string, HeadStart> | undefined
   /** The place of the outermost run, which may be this one. */
   readonly top: string
   readonly services: Context.Context<never>
@@ -247,6 +251,8 @@ export class RunContext {
     this.onSettled = placement?.onSettled
     this.guard = options[guardKey]
     this.watch = watchOf(this.guard, parent?.watch)
+    this.headStart = options[headStartKey]
+    this.headStarts = options[headStartsKey]
     this.top = parent?.top ?? place
     // an undo or a probe is no part of the calling attempt, which may have ended
     const own = outsideAtomic(fiber.context)
@@ -552,6 +558,8 @@ export class LiveRun {
   /** Logs a warning, because the application may never read the report. */
   warn({ id: call, tool }: CallSpec, message: string, cause?: Cause.Cause<unknown>): void {
     const { context, run, telemetry } = this
+    // the call that adopts a head start warns for it
+    if (context.headStart?.isDropped === false) return
     const services = telemetry?.within(call, context.services) ?? context.services
     warn(
       services,

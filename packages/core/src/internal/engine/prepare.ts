@@ -95,6 +95,7 @@ const twoCopies =
 
 const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const { caller, engine, fiber, placement, options } = request
+  caller?.live.context.headStart?.giveUp("begins a fan-out")
   const prefix = placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
   const faults = new Faults()
   const composite = compositeOf(caller)
@@ -122,7 +123,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const run = new Run(program, resumption?.opening(opening, program) ?? opening)
   const isNew = stored === undefined && resumption === undefined
   const tracer = tracerOf(fiber)
-  const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer)
+  const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer, context)
   const recorder = new Recorder(
     {
       journal: telemetry === undefined ? context.journal : telemetry.around(context.journal),

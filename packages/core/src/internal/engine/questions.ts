@@ -45,6 +45,7 @@ export const ask = (caller: Caller, options: QuestionOptions<any>): Effect.Effec
     if (!mayWait && forbidsSuspension(caller, options)) return violated("asks")
     if (fiber.getRef(IsAtGate)) return violated("asksAtGate")
     if (attempt.hasEnded) return violated("hasEnded")
+    live.context.headStart?.giveUp("asks a question")
     const ordinal = caller.questions++
     const asked = () => askAt(caller, ordinal, options, suspends)
     return live.engine.storage?.turnsOf(caller).request(`${placeOfAttempt(caller)}?${ordinal}`, asked) ?? asked()

@@ -48,6 +48,7 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   }
   const cleanup = answer?.cleanup
   if (cleanup !== undefined) event.cleanup = cleanup
+  if (attempt.early !== undefined) event.early = attempt.early
   const charged = charge(live, attempt, end)
   if (charged !== undefined) event.charged = charged
   live.member?.end(node, charged)

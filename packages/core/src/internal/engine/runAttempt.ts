@@ -94,14 +94,30 @@ const begin = Effect.withFiber((fiber) => {
   attempt.fiber = fiber
   if (live.isPutOff(attempt) || !live.mayPass(attempt)) return Effect.interrupt
   attempt.begin()
+  live.context.headStart?.hasBegun(attempt)
   if (live.engine.storage !== undefined) newTimeSlice(fiber)
-  const handler = attempt.spec.tool.handler as Effect.Effect<Handler>
   const facts = live.earlier && live.callOf(attempt)
   const unsafe =
     facts && (unsafeEffect(live, facts, facts.history.repeats === attempt.number) ?? unsafeInside(live, facts))
-  const handled = unsafe ? notRepeated(unsafe.key) : Effect.flatMapEager(handler, (handler) => call(attempt, handler))
+  const handled = unsafe ? notRepeated(unsafe.key) : (adopted(caller) ?? handle(attempt))
   return Effect.onExitPrimitive(handled, (exit) => answered(caller, exit))
 })
+
+const handle = (attempt: Attempt): Effect.Effect<unknown, unknown> =>
+  Effect.flatMapEager(attempt.spec.tool.handler as Effect.Effect<Handler>, (handler) => call(attempt, handler))
+
+/** Stands for the head start of this call, if it has one. */
+const adopted = (caller: InHandler): Effect.Effect<unknown, unknown> | undefined => {
+  const { live, own } = caller
+  const headStart = live.context.headStarts?.get(own.spec.id)
+  if (headStart?.fits(caller) !== true) return undefined
+  const leave = () => live.engine.limit(own, live.engine.running(), () => leaveBehind(live, own))
+  return headStart.adopt(
+    caller,
+    Effect.suspend(() => handle(own)),
+    leave
+  )
+}
 
 /** Fixes the answer of a handler ("The answer comes first"). Returns the cleanup, if there is any. */
 const answered = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> | undefined => {
@@ -312,6 +328,7 @@ export const isBusy = (live: LiveRun): boolean =>
 /** Called once for each attempt, whenever its fiber ends. Must never throw ("Nobody joins"). */
 const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown>): void => {
   offerUndo(live, attempt)
+  live.context.headStart?.hasEnded(attempt, exit)
   if (attempt.phase === "leftBehind") return endedLate(live, attempt)
   if (attempt.phase === "ended") return
   const { answer, spec } = attempt
@@ -537,7 +554,9 @@ class InHandler implements Caller {
       const { live, own } = this
       if (own.isOver) return
       showLife(live, own)
-      live.recorder.progress(own.spec.id, own.number, { done, ...defined({ total, message }) })
+      const progress = { done, ...defined({ total, message }) }
+      live.recorder.progress(own.spec.id, own.number, progress)
+      live.context.headStart?.progress(progress)
     }
   }
 

@@ -150,7 +150,9 @@ const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
     const { index: node, terms } = attempt.spec
     const limit =
       totalAt < silentAt ? { isTotal: true as const, millis: terms.totalTimeout } : { millis: terms.timeout }
-    live.push({ type: "timeout", node, ...defined(limit) })
+    const timeout = { type: "timeout", node, ...defined(limit) } as const
+    live.push(timeout)
+    live.context.headStart?.timedOut(timeout)
   })
 }
 

@@ -213,7 +213,11 @@ export class Recorder implements Trace, Builder {
     this.writeUsual(usual.started, spec.index, attempt)
   }
 
-  over({ charged, end, isOrphan, probed, refusal, type }: Over, { spec, stop }: CallFacts, attempt: number): void {
+  over(
+    { charged, early, end, isOrphan, probed, refusal, type }: Over,
+    { spec, stop }: CallFacts,
+    attempt: number
+  ): void {
     const isRefused = end._tag === "refused" && refusal !== undefined
     if (isRefused) this.write({ type: "attempt.refused", call: spec.id, attempt, reason: refusal })
     else if (probed !== undefined)
@@ -221,9 +225,9 @@ export class Recorder implements Trace, Builder {
     if (charged !== undefined) this.write({ type: "budget.settled", call: spec.id, attempt, amounts: charged })
     // nobody saw the end of an orphan
     if (isOrphan === true || isRefused) return
-    if (type === "leftBehind") this.write({ type: "attempt.leftBehind", call: spec.id, attempt })
-    else if (end._tag === "success") this.writeUsual(usual.succeeded, spec.index, attempt)
-    else this.write(attemptEnded(spec.id, attempt, end, stop))
+    if (type === "leftBehind") this.write({ type: "attempt.leftBehind", call: spec.id, attempt, ...defined({ early }) })
+    else if (end._tag === "success" && early === undefined) this.writeUsual(usual.succeeded, spec.index, attempt)
+    else this.write({ ...attemptEnded(spec.id, attempt, end, stop), ...defined({ early }) })
   }
 
   /** Progress is shown but not stored: it could flood the journal, and no guarantee depends on it. */
@@ -345,7 +349,7 @@ export const attemptEnded = (
   attempt: number,
   end: AttemptEnd,
   stop: CallFacts["stop"]
-): Fields<Draft> => {
+): Extract<Fields<Draft>, { readonly type: "attempt.ended" }> => {
   const induced = stop !== undefined && isInduced(end)
   // report the handler's own error, even if it ignored a timeout
   const error = induced || !("error" in end) ? undefined : messageOf(end.error)

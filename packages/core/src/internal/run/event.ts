@@ -59,6 +59,12 @@ export interface EffectFact {
   readonly hasFixedKey?: true
 }
 
+/** When the handler of a head start began and ended, in milliseconds since 1970: see `engine/headStart.ts`. */
+export interface Early {
+  readonly startedAt: number
+  readonly endedAt?: number
+}
+
 /** The end of an attempt, or of a call that will not start. `leftBehind`: the attempt had not ended at its bound. */
 export interface Over {
   readonly type: "ended" | "leftBehind"
@@ -83,6 +89,7 @@ export interface Over {
   readonly charged?: Amounts
   /** The amounts that the handler has counted beside any budget: see `engine/tally.ts`. */
   readonly tally?: Amounts
+  readonly early?: Early
   /** Effects so far of child runs that are still open. */
   readonly inside?: ReadonlyArray<EffectFact>
   /** The attempt's process died. The next attempt repeats it, and does not count as a retry. */

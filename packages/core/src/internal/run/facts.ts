@@ -190,6 +190,7 @@ export class CallFacts {
     const { attempt, cleanup, effect, end, inside, refusal, shortage } = event
     // an attempt that did not begin after all
     if (end._tag === "refused" && attempt === this.attempts && --this.attempts === 0) this.startedAt = undefined
+    if (event.early !== undefined) this.startedAt = { ...this.startedAt!, time: event.early.startedAt }
     this.isRunning = false
     this.end = end
     if (shortage !== undefined) this.writable.shortage = shortage

@@ -87,6 +87,10 @@ export const Report = Schema.Struct({
   journalRefused: Schema.optionalKey(Schema.String)
 }) satisfies Schema.Codec<Format.Report>
 
+const early = Schema.optionalKey(
+  Schema.Struct({ startedAt: Schema.Number, endedAt: Schema.optionalKey(Schema.Number) })
+)
+
 const common = {
   toolscope: Schema.Literal(1),
   session: Schema.String,
@@ -141,8 +145,8 @@ export const Event = Schema.Union([
   event("call.settled", { call, outcome: Schema.String, verdict: Schema.String }),
   event("attempt.started", { call, attempt, key: Schema.String }),
   event("attempt.refused", { call, attempt, reason: Schema.String }),
-  event("attempt.ended", { call, attempt, result: AttemptResult, error: Schema.optionalKey(Schema.String) }),
-  event("attempt.leftBehind", { call, attempt }),
+  event("attempt.ended", { call, attempt, result: AttemptResult, error: Schema.optionalKey(Schema.String), early }),
+  event("attempt.leftBehind", { call, attempt, early }),
   event("attempt.paused", { call, attempt }),
   // only for observers, with the number of the event before it
   event("attempt.progress", {

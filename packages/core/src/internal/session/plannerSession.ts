@@ -56,6 +56,7 @@ import { callReport } from "../report/summary.ts"
 import { SessionSpan } from "../telemetry/sessionSpan.ts"
 import { missBookmark, noBookmark, takeBookmark } from "./bookmark.ts"
 import { type SessionFanout, Fanouts, stop } from "./fanouts.ts"
+import { nextOf } from "./headStarts.ts"
 import { Loops } from "./planners.ts"
 import type { Checked } from "./settings.ts"
 import type { Begun, Bookmark, FanoutOptions, Message, Session, Settled } from "./types.ts"
@@ -128,6 +129,11 @@ export class PlannerSession {
       }),
       reports: () => [...this.reports]
     }
+    nextOf.set(this.session, () => {
+      const epoch = this.epoch + 1
+      const isHindered = this.hindrance(shared.quarantine.list().filter(({ mayAct }) => mayAct)) !== undefined
+      return { shared, engine, loops, epoch, runId: this.runId(epoch), isHindered }
+    })
   }
 
   opened(fiber: Fiber.Fiber<unknown, unknown>): void {

@@ -5,6 +5,7 @@
  * - **Tracing only observes.** A tracer that throws loses spans, and changes nothing else.
  * - **A stop is not an error.** A stopped attempt or an interrupted session does not fail its span.
  * - **Content is opt-in.** Spans carry arguments and results only with `RecordContent`.
+ * - **One span for a call.** A head start opens the span of its call, and the real run continues it.
  */
 import type { Clock } from "effect/Clock"
 import * as Context from "effect/Context"
@@ -28,9 +29,17 @@ import {
 } from "./metrics.ts"
 import { failWith, parentIn, shorten, startSpan } from "./tracer.ts"
 
+type Started = Extract<Draft, { readonly type: "attempt.started" }>
+
 interface OpenCall {
   readonly span: Tracer.Span
   readonly facts: CallFacts
+}
+
+/** Whether a run is a head start, and the head starts of its calls. */
+interface Ahead {
+  readonly headStart: object | undefined
+  readonly headStarts: ReadonlyMap<string, { readonly telemetry: Telemetry | undefined }> | undefined
 }
 
 export class Telemetry {
@@ -41,6 +50,7 @@ export class Telemetry {
   /** Guards every attribute that holds arguments or results ("Content is opt-in"). */
   private readonly recordsContent: boolean
   private readonly describe: ((call: string) => CallSpan) | undefined
+  private readonly ahead: Ahead
   private root: Tracer.Span | undefined
   private readonly calls = new Map<string, OpenCall>()
   /** The running attempt of each call. */
@@ -51,8 +61,9 @@ export class Telemetry {
   private facts: ReadonlyMap<string, CallFacts> | undefined
   private isBroken = false
 
-  constructor(fiber: Fiber.Fiber<unknown, unknown>, run: Run, clock: Clock, tracer: Tracer.Tracer) {
+  constructor(fiber: Fiber.Fiber<unknown, unknown>, run: Run, clock: Clock, tracer: Tracer.Tracer, ahead: Ahead) {
     this.run = run
+    this.ahead = ahead
     this.clock = clock
     this.services = fiber.context
     this.tracer = tracer
@@ -68,14 +79,26 @@ export class Telemetry {
       ...journal,
       write: (draft) => {
         journal.write(draft)
-        if (this.isBroken) return
-        try {
-          this.note(draft)
-        } catch {
-          this.isBroken = true
-        }
+        this.observing(() => (this.ahead.headStart === undefined ? this.note(draft) : this.noteAhead(draft)))
       }
     }
+  }
+
+  private observing(change: () => void): void {
+    if (this.isBroken) return
+    try {
+      change()
+    } catch {
+      this.isBroken = true
+    }
+  }
+
+  /** Ends the span of a head start that has closed, unless the real run has taken it. */
+  settleAhead(): void {
+    this.observing(() => {
+      for (const [call, { facts }] of this.calls) this.settle(call, facts.conclusion!.outcome._tag, "none")
+      this.calls.clear()
+    })
   }
 
   /** Spans that the handler makes become children of its attempt. */
@@ -84,6 +107,14 @@ export class Telemetry {
     // the description is for the calls of this run, not for those of its child runs
     const own = this.describe === undefined ? services : Context.add(services, DescribeCall, undefined)
     return span === undefined ? own : Context.add(own, Tracer.ParentSpan, span)
+  }
+
+  /** The real run records and counts everything else. */
+  private noteAhead(event: Draft): void {
+    if (event.type === "fanout.opened") this.readFacts()
+    if (event.type === "attempt.started") this.startAttempt(this.openCall(event.call), event)
+    if (event.type === "attempt.ended") this.end(event.call, event.result, event.error)
+    if (event.type === "attempt.leftBehind") this.end(event.call, "leftBehind", "did not end in time")
   }
 
   private note(event: Draft): void {
@@ -153,6 +184,10 @@ export class Telemetry {
       [attributes.session]: session,
       [attributes.policy]: compiled.nodes[0]!.policy
     })
+    this.readFacts()
+  }
+
+  private readFacts(): void {
     this.facts = new Map([...this.run.calls.values()].map((facts) => [facts.spec.id, facts]))
   }
 
@@ -174,7 +209,7 @@ export class Telemetry {
     const described: CallSpan | undefined = this.isStep(call) ? { name: spans.step(name) } : this.describe?.(call)
     const isTool = this.isTool(call)
     const kind = isTool ? operation : described?.operation
-    const span = this.span(described?.name ?? spans.call(kind!, name), this.root, {
+    const span = this.span(described?.name ?? spans.call(kind!, name), this.root ?? parentIn(this.services), {
       ...(kind !== undefined && { [attributes.operation]: kind }),
       ...(isTool && { [attributes.tool]: name, [attributes.toolType]: "function", [attributes.call]: call }),
       [attributes.path]: call,
@@ -192,11 +227,20 @@ export class Telemetry {
     return this.calls.get(call) ?? (hasStarted ? this.openCall(call) : undefined)
   }
 
-  private start({ attempt, call, key, time }: Extract<Draft, { readonly type: "attempt.started" }>): void {
-    const known = this.calls.get(call) ?? this.openCall(call)
+  private start(event: Started): void {
+    const { call, time } = event
     countQueued(time - (this.queued.get(call) ?? time), this.services)
+    const ahead = this.ahead.headStarts?.get(call)?.telemetry?.calls
+    const span = ahead?.get(call)?.span
+    if (span === undefined) return this.startAttempt(this.calls.get(call) ?? this.openCall(call), event)
+    // the head start has the span of this attempt ("One span for a call")
+    ahead!.delete(call)
+    this.calls.set(call, { span, facts: this.facts!.get(call)! })
+  }
+
+  private startAttempt({ span }: OpenCall, { attempt, call, key }: Started): void {
     const values = { [attributes.attempt]: attempt, [attributes.fence]: key }
-    this.attempts.set(call, this.span(spans.attempt(attempt), known.span, values))
+    this.attempts.set(call, this.span(spans.attempt(attempt), span, values))
   }
 
   private end(call: string, result: string, error: string | undefined): void {

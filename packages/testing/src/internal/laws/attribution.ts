@@ -412,7 +412,8 @@ const compareWithJournal = (
   }
   const starts = started.map(({ started }) => started[0])
   differs("attempts", reported.attempts, started.length, starts)
-  differs("startedAt", reported.startedAt, starts[0]?.time, [starts[0]])
+  const early = [...(started[0]?.ended ?? []), ...(started[0]?.leftBehind ?? [])][0]?.early
+  differs("startedAt", reported.startedAt, early?.startedAt ?? starts[0]?.time, [starts[0]])
   if (reported.outcome !== "Suspended") differs("settledAt", reported.settledAt, call.settled[0]?.time, call.settled)
   const written = expectedEffects(run, call)
   const events = call.effects.flatMap(({ events }) => events)

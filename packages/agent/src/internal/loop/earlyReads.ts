@@ -1,0 +1,182 @@
+/**
+ * `EarlyReads` owns the reads of one turn that start while the model still writes (the option `early`). The core decides
+ * whether a budget, a limit or a person has a say, and lets the turn's fan-out adopt them.
+ *
+ * - **No read overtakes a write.** Nothing starts behind a call that may change something.
+ * - **Within `concurrency`.** The turn starts its calls in the order of the answer, so each earlier call keeps a permit
+ *   until it has succeeded.
+ * - **The whole answer decides.** A read is stopped and awaited if the answer fails, or does not have that very call.
+ */
+import { type Attempt, ExactJson, type Report, type Tool } from "@toolscope/core"
+import {
+  concurrencyIn,
+  type HeadStart,
+  headStartsKey,
+  startAhead,
+  type WithHeadStarts
+} from "@toolscope/core/internal/shared/headStarts"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type { Detail } from "../../Event.ts"
+import { withCallIds } from "../model/spans.ts"
+import * as Ai from "../provider/ai.ts"
+import { Incoming, type IncomingCall } from "../provider/incoming.ts"
+import { fanoutName } from "../provider/names.ts"
+import type { Watch } from "../provider/request.ts"
+import { currentRules } from "../rules.ts"
+import { CallIds } from "../tools/toolkit.ts"
+import { keyOf, readTurn } from "../turn/readTurn.ts"
+import type { Run, State } from "./runState.ts"
+
+interface Started {
+  readonly call: Ai.ModelCall
+  readonly path: string
+  readonly headStart: HeadStart
+}
+
+/** One request to the provider, and its reads. */
+interface Request {
+  readonly incoming: Incoming
+  /** The ids of the calls in the plan, in the order of the answer. */
+  readonly keys: Array<string>
+  readonly takenKeys: Set<string>
+  /** `undefined` for a call that waits for the turn. */
+  readonly decided: Map<IncomingCall, Started | undefined>
+}
+
+const because = (reason: string): Report.StopReason => ({ source: "parent", reason })
+const answerFailed = because("the answer of the model did not arrive")
+const notWanted = because("the turn does not run this call")
+
+export class EarlyReads {
+  private readonly run: Run
+  private readonly state: State
+  private readonly turn: number
+  private readonly concurrency: number
+  private readonly news = Latch.makeUnsafe()
+  private readonly started = new Set<Started>()
+  /** The request whose answer is arriving. */
+  private request: Request | undefined
+  /** Whether the turn has the reads that are left, and so has its own events for them. */
+  private isCalled = false
+
+  constructor(run: Run, state: State) {
+    this.run = run
+    this.state = state
+    this.turn = state.turns + 1
+    this.concurrency = concurrencyIn(run.session, run.options.fanout ?? {})
+  }
+
+  /** Starts reads while `asked` calls the model. They get the services of this fiber, not those of the model's attempt. */
+  during<A, E, R>(asked: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const next = Effect.andThen(this.news.await, Effect.andThen(this.news.close, this.advance()))
+    return Effect.scoped(Effect.andThen(Effect.forkScoped(Effect.forever(next)), asked)) as Effect.Effect<A, E, R>
+  }
+
+  readonly watch: Watch = (ask) =>
+    Effect.flatMap(this.drop(answerFailed), () => {
+      const incoming = new Incoming(this.state.history, this.run.tools.names)
+      const request = (this.request = { incoming, keys: [], takenKeys: new Set(), decided: new Map() })
+      const asked = ask((part) => {
+        if (incoming.add(part, (name) => this.toolOf(name)?.contract.effect === "none")) this.news.openUnsafe()
+      })
+      return Effect.onExit(asked, (exit) =>
+        Effect.sync(() => {
+          if (this.request !== request) return
+          this.request = undefined
+          // the drain must not hold up the model's attempt, so its owner waits for it
+          if (exit._tag === "Failure") for (const { headStart } of this.started) headStart.drop(answerFailed)
+        })
+      )
+    })
+
+  /** Keeps the reads that are among `calls`, up to the first write ("The whole answer decides"). */
+  keep(calls: ReadonlyArray<Ai.ModelCall>): Effect.Effect<void> {
+    const firstWrite = calls.findIndex(({ name }) => this.mayWrite(name))
+    const keys = new Set<string>()
+    const wanted = new Map(
+      calls.slice(0, firstWrite === -1 ? undefined : firstWrite).map((call) => [`/${keyOf(call, keys)}`, textOf(call)])
+    )
+    const isUnwanted = ({ call, headStart, path }: Started) => headStart.isGivenUp || wanted.get(path) !== textOf(call)
+    return Effect.map(this.drop(notWanted, isUnwanted), () => void (this.isCalled = true))
+  }
+
+  /** The options with which the fan-out of the turn adopts the reads. */
+  get options(): WithHeadStarts {
+    return { [headStartsKey]: new Map(Array.from(this.started, ({ headStart, path }) => [path, headStart])) }
+  }
+
+  /** Stops and awaits the reads that no call has adopted. */
+  readonly end: Effect.Effect<void> = Effect.suspend(() => this.drop(this.isCalled ? notWanted : answerFailed))
+
+  private drop(reason: Report.StopReason, which = (_: Started) => true): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const unwanted = [...this.started].filter(which)
+      for (const { headStart } of unwanted) headStart.drop(reason)
+      return Effect.forEach(unwanted, ({ headStart }) => headStart.drained, { discard: true })
+    })
+  }
+
+  private emit(detail: Detail): void {
+    this.run.emit?.(this.turn, detail)
+  }
+
+  private toolOf(name: string): Tool.Any | undefined {
+    const tool = this.run.tools.byName.get(name)
+    return tool && (this.run.link?.direct(tool) ?? tool)
+  }
+
+  /** A plan that the model writes may hold any call. */
+  private mayWrite(name: string): boolean {
+    if (this.run.tools.hasFanout && name === fanoutName) return true
+    return (this.toolOf(name)?.contract.effect ?? "none") !== "none"
+  }
+
+  /** Starts the reads that may start now. */
+  private advance(): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      const { request } = this
+      let permits = this.concurrency
+      for (const [i, call] of request?.incoming.calls.entries() ?? []) {
+        if (permits === 0 || call.isProviders || this.mayWrite(call.name)) return
+        const { decided, keys, takenKeys } = request!
+        const key = (keys[i] ??= keyOf(call, takenKeys))
+        if (call.whole !== undefined && !decided.has(call))
+          decided.set(call, yield* this.start(request!, call.whole, key))
+        if (decided.get(call)?.headStart.report?.verdict !== "succeeded") permits--
+      }
+    })
+  }
+
+  private start(request: Request, call: Ai.ModelCall, key: string): Effect.Effect<Started | undefined> {
+    const { options, session, tools } = this.run
+    return Effect.gen({ self: this }, function* () {
+      const [planned] = (yield* readTurn(tools, [call], currentRules)).planned
+      // the rule of a toolkit may read the conversation, which lacks this answer
+      const isRuled = Ai.isToolkit(options.tools) && typeof planned?.tool?.approval === "function"
+      if (planned === undefined || isRuled || this.request !== request) return undefined
+      const path = `/${key}`
+      const place = { id: call.id, call: path, tool: call.name }
+      const ids = new Map([[path, call.id]])
+      let started: Started | undefined
+      const observer = {
+        started: (headStart: HeadStart) => {
+          this.started.add((started = { call, path, headStart }))
+          this.emit({ _tag: "Started", ...place, attempt: 1 })
+        },
+        progress: (progress: Attempt.Progress) => this.emit({ _tag: "Progress", ...place, progress }),
+        closed: () => void this.news.openUnsafe(),
+        dropped: (report: Report.CallReport) => {
+          this.started.delete(started!)
+          if (!this.isCalled) this.emit({ _tag: "Settled", id: call.id, call: report })
+        }
+      }
+      const ahead = startAhead(session, key, planned.plan, options.fanout ?? {}, observer)
+      yield* Effect.provideService(withCallIds(ids, ahead), CallIds, ids)
+      return started
+    })
+  }
+}
+
+const textOf = ({ exact, id, name, params, rounded }: Ai.ModelCall): string =>
+  ExactJson.stringify([id, name, exact ?? params, rounded ?? null])

@@ -21,6 +21,12 @@ import { printable } from "./internal/terminal/text.ts"
 export interface Options {
   /** Receives the report of a run. The text that it returns is printed before the table, but not with `--json`. */
   readonly onReport?: (report: Report.Json) => string | undefined
+  /**
+   * Set `false` to leave the value of the run out of the text, if your program presents it. Default: `true`.
+   *
+   * @since 0.3.0
+   */
+  readonly showValue?: boolean
 }
 
 /**

@@ -4,6 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Report } from "@toolscope/core"
 import { join } from "node:path"
+import { accountOf } from "../src/demo/account.ts"
 import { answerOf } from "../src/demo/answer.ts"
 import { effectFolder } from "../src/demo/guides.ts"
 
@@ -76,5 +77,19 @@ describe("the answer", () => {
       assert.isUndefined(answerOf(report({ answer: { guides: [hit] } }, status)))
     }
     assert.isUndefined(answerOf(report(undefined)))
+  })
+})
+
+describe("the account", () => {
+  it("does not say that a call has stopped if it was left behind, or that it changed nothing if that is unknown", () => {
+    const calls = [
+      { tool: "search", outcome: "Failed", leftBehind: false, effects: [] },
+      { tool: "note", outcome: "Unknown", leftBehind: false, effects: [] },
+      { tool: "forum", outcome: "Cancelled", leftBehind: true, effects: [] }
+    ]
+    assert.strictEqual(
+      accountOf({ ...report({}), calls: calls as never }),
+      "0 of 3 calls succeeded.\nsearch failed.\nnote may have made a change.\nforum may still be running."
+    )
   })
 })

@@ -1,11 +1,13 @@
 /**
- * The demo runs `toolscope run` with its own plan, tools and MCP server, and prints the answer above the command's table. It accepts the flags
+ * The demo runs `toolscope run` with its own plan, tools and MCP server, and ends with the answer and an account of the calls. It accepts the flags
  * of `run` (`npm run demo -- --json`) and works from any folder.
  */
+import type { Report } from "@toolscope/core"
 import { resolve } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { main } from "toolscope/main"
+import { accountOf } from "./account.ts"
 import { answerOf } from "./answer.ts"
 
 /** The demo's files contain paths relative to the top folder of the repository. */
@@ -23,4 +25,10 @@ const withPaths = (flags: ReadonlyArray<string>, from: string): ReadonlyArray<st
 
 const flags = withPaths(process.argv.slice(2), process.cwd())
 process.chdir(root)
-process.exit(await main([...base, ...flags], { onReport: answerOf }))
+let ending = ""
+const onReport = (report: Report.Json): undefined => {
+  const answer = answerOf(report)
+  if (answer !== undefined) ending = `\n${answer}\n\n${accountOf(report)}\n`
+}
+const code = await main([...base, ...flags], { onReport, showValue: false })
+process.stdout.write(ending, () => process.exit(code))

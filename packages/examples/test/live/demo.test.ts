@@ -110,7 +110,7 @@ describe("the demo", () => {
     assert.isFalse(validate({ ...JSON.parse(json.stdout), calls: [{}] }))
   })
 
-  it("prints the answer, its source, and how each call ended, from any folder", async () => {
+  it("prints how each call ended, then the answer with its source and an account, from any folder", async () => {
     const folder = mkdtempSync(join(tmpdir(), "toolscope-test-"))
     try {
       const { code, stdout } = await node(demo, ["--journal", "journal.ndjson"], folder)
@@ -120,9 +120,10 @@ describe("the demo", () => {
       assert.include(stdout, "Schedule.exponential(")
       assert.match(stdout, /node_modules\/effect\/ai-docs\/src\/06_schedule\/10_schedules\.ts:\d+/)
       for (const id of ["/answer/guides", "/answer/files", "/title/each", "/note", "/forum"]) assert.include(stdout, id)
-      assert.isBelow(stdout.indexOf("Working with"), stdout.indexOf("/answer/guides"))
-      const answer = stdout.slice(0, stdout.indexOf("\ncall "))
-      assert.isNotEmpty(answer)
+      assert.notInclude(stdout, "\nvalue\n")
+      const answer = stdout.slice(stdout.indexOf("How do I retry"))
+      assert.notInclude(answer, "/answer/guides")
+      assert.match(answer, /ask_forum, and waited[^]*\nnote_question made a change\.\nNothing is still running\.\n$/)
       for (const line of answer.split("\n")) assert.isAtMost(line.length, 100, line)
       for (const line of stdout.split("\n")) assert.notMatch(line, /\p{Cc}/u)
       assert.isAbove(readFileSync(join(folder, "journal.ndjson"), "utf8").split("\n").length, 20)

@@ -33,6 +33,7 @@ import type { Foreign } from "./uncaughtErrors.ts"
 
 export interface Options {
   readonly onReport?: (report: Report.Json) => string | undefined
+  readonly showValue?: boolean
 }
 
 /** How long layers and servers may take to close. */
@@ -300,7 +301,7 @@ const report = async (
       if (!flags.json) {
         const own = options.onReport?.(json)
         if (own !== undefined) await output.write(`${printable(own).trimEnd()}\n\n`)
-        await output.write(reportText(json, paintFor(process.stdout), process.stdout.columns))
+        await output.write(reportText(json, paintFor(process.stdout), process.stdout.columns, options.showValue))
       }
       if (result.journal !== undefined) {
         const cause = oneLine(result.journal).replace(/^the journal refused a record: /, "")

@@ -14,7 +14,7 @@ const maxReason = 100
 const maxValue = 4_000
 
 /** `columns`: the width of the terminal, if there is one. */
-export const reportText = (whole: Report.Json, paint: Paint, columns?: number): string => {
+export const reportText = (whole: Report.Json, paint: Paint, columns?: number, showValue = true): string => {
   const program = programIn(whole)
   const report = program === undefined ? whole : withCallsOf(program, whole)
   const { calls, nodes } = report
@@ -50,7 +50,7 @@ export const reportText = (whole: Report.Json, paint: Paint, columns?: number): 
   }
   for (const [title, text] of program === undefined ? [] : sectionsOf(program))
     parts.push(`${paint("dim", title)}\n${preview(text)}\n`)
-  if ("value" in report) parts.push(`${paint("dim", "value")}\n${preview(report.value)}\n`)
+  if (showValue && "value" in report) parts.push(`${paint("dim", "value")}\n${preview(report.value)}\n`)
   parts.push(`${verdict(report, paint)}\n`)
   return parts.join("\n")
 }

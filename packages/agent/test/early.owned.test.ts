@@ -317,5 +317,5 @@ it.effect("an early read has one span from its real start, whether the turn uses
       timed.map(({ state }) => (state as { count: number }).count),
       [1]
     )
-  })
+  }).pipe(Effect.provideService(Metric.MetricRegistry, new Map()))
 )

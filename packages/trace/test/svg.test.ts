@@ -32,6 +32,22 @@ it("draws the same log in the same way, whatever the clock and the language of t
 })
 
 describe("shows", () => {
+  it("the real times of a read that an agent has started early", async () => {
+    const events = await searches()
+    const ended = events.find((event) => event.type === "attempt.ended" && event.result === "success")!
+    const early = { startedAt: events[0]!.time - 700, endedAt: events[0]!.time - 450 }
+    const [trace] = Trace.make(events.map((event) => (event === ended ? { ...event, early } : event)))
+    const [fanout] = trace!.fanouts
+    const lane = fanout!.rows.find(
+      (row) => row.kind === "call" && "call" in ended && row.path === ended.call
+    ) as Trace.Lane
+    assert.deepStrictEqual(
+      [fanout!.startedAt, lane.endedAt, ...lane.spans.map(({ from, to }) => [from, to])],
+      [early.startedAt, early.endedAt, [early.startedAt, early.endedAt]]
+    )
+    assert.include(Svg.render(trace!), "started while the model was writing")
+  })
+
   it("that a journal ends before its run", async () => {
     const events = await searches()
     const cut = events.slice(

@@ -54,6 +54,39 @@ describe("sending", () => {
     assert.deepStrictEqual([seen.length, app.posts.length], [0, 1])
   })
 
+  it.each(["goes on", "is stopped"])(
+    "with early, starts a read while the answer is written, which then %s",
+    async (how) => {
+      const [rest, did] = [gate(), [] as Array<string>]
+      const look = tool({
+        inputSchema: z.object({}),
+        execute: (_, { abortSignal }) =>
+          new Promise((resolve, reject) => {
+            did.push("started")
+            abortSignal!.addEventListener("abort", () => (did.push("aborted"), reject(abortSignal!.reason)))
+            void rest.then(() => resolve("ok"))
+          })
+      })
+      const app = await open([[{ call: "look" }, rest]], {
+        tools: { look },
+        contracts: { look: contract.readOnly },
+        early: true
+      })
+      const chat = app.useChat()
+      void chat.sendMessage({ text: "Hi" })
+      await until(() => did.length > 0 && partsIn(chat, "look").length > 0)
+      if (how === "goes on") {
+        rest.open()
+        await shows(app, chat, ["user: Hi", 'tool-look output-available "ok"', "assistant: Done."])
+      } else {
+        await app.post("/7/stop", {})
+        await until(() => chat.status === "ready")
+        rest.open()
+      }
+      assert.deepStrictEqual(did, how === "goes on" ? ["started"] : ["started", "aborted"])
+    }
+  )
+
   it("passes a file to the model, and lists it in the history", async () => {
     const app = await open([])
     const chat = app.useChat()

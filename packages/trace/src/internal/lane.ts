@@ -19,6 +19,8 @@ export class LaneBuilder {
   leftBehind = false
   outcome: string | undefined
   endedAt: number | undefined
+  /** The real end of the last attempt, if that was before the fan-out took it over. */
+  private endedEarly: number | undefined
   private stopReason: string | undefined
   private open: Draft | undefined
   /** The stretches of the running attempt, which get its result when it ends. */
@@ -42,6 +44,7 @@ export class LaneBuilder {
         this.isRunning = true
         this.isStopping = false
         this.running = []
+        this.endedEarly = undefined
         this.begin("attempt", time, `attempt ${event.attempt}`, event.attempt)
         return
       case "attempt.refused":
@@ -86,7 +89,7 @@ export class LaneBuilder {
       case "call.settled":
         if (this.open?.kind !== "leftBehind") this.close(time)
         this.outcome = event.outcome
-        this.endedAt = time
+        this.endedAt = this.endedEarly ?? time
         return
       default:
         this.addEffect(event)
@@ -178,7 +181,7 @@ export class LaneBuilder {
 
   private end(time: number, result: NonNullable<Span["result"]>, error?: string, early?: Early): void {
     this.close(time)
-    if (early !== undefined) this.moveBack(early)
+    if (early !== undefined) this.moveBack(early, time)
     const reason = error ?? (result === "stopped" ? this.stopReason : undefined)
     const words = reason === undefined ? endings[result] : `${endings[result]}: ${reason}`
     for (const span of this.running) {
@@ -190,12 +193,13 @@ export class LaneBuilder {
   }
 
   /** Gives the attempt the times at which it really ran, while the model was still writing. */
-  private moveBack({ endedAt = Infinity, startedAt }: Early): void {
+  private moveBack({ endedAt = Infinity, startedAt }: Early, now: number): void {
     const [first] = this.running
     if (first === undefined) return
     // the call never waited for a permit
     this.spans.splice(0, this.spans.indexOf(first))
     for (const span of this.running) [span.from, span.to] = [Math.min(span.from, endedAt), Math.min(span.to, endedAt)]
+    if (endedAt < now) this.endedEarly = endedAt
     first.from = startedAt
     first.text += ", started while the model was writing"
   }

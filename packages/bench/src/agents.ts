@@ -1,51 +1,48 @@
 /**
- * Measures the agent beside other frameworks. These are installed in `packages/eval/peers`, so the measurement runs there.
+ * Runs all measurements of the agent, and formats them.
  */
-import { execFileSync } from "node:child_process"
-import { fileURLToPath } from "node:url"
+import { type ChatRow, type GrowthRow, measureChats, measureGrowth } from "./agentGrowth.ts"
+import { times } from "./programs.ts"
+import { measureSteps, measureWaits, type StepRow, type WaitRow } from "./steps.ts"
 
-/** All times are milliseconds of CPU. */
 export interface Agents {
-  readonly steps: ReadonlyArray<{
-    readonly calls: number
-    readonly ours: number
-    readonly peers: Readonly<Record<string, number>>
-  }>
-  readonly growth: ReadonlyArray<{ readonly calls: number; readonly ours: number }>
-  readonly chats: ReadonlyArray<{ readonly message: number; readonly ours: number }>
+  readonly steps: ReadonlyArray<StepRow>
+  readonly waits: ReadonlyArray<WaitRow>
+  readonly growth: ReadonlyArray<GrowthRow>
+  readonly chats: ReadonlyArray<ChatRow>
 }
 
-const script = fileURLToPath(new URL("../../eval/peers/agentSteps.ts", import.meta.url))
+export const measureAgents = async (isQuick: boolean): Promise<Agents> => ({
+  steps: await measureSteps(isQuick),
+  waits: await measureWaits(isQuick),
+  growth: await measureGrowth(isQuick),
+  chats: await measureChats(isQuick)
+})
 
-export const measureAgents = (isQuick: boolean): Agents => {
-  const args = [...process.execArgv, script, ...(isQuick ? ["--quick"] : [])]
-  return JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8", stdio: ["ignore", "pipe", 2] })) as Agents
-}
+const table = (heads: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<string>>): string =>
+  [heads, heads.map(() => "---:"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n")
 
-const table = (heads: ReadonlyArray<string>, rows: ReadonlyArray<readonly [number, ...Array<number>]>): string =>
-  [
-    heads,
-    heads.map(() => "---:"),
-    ...rows.map(([size, ...rest]) => [size.toLocaleString("en"), ...rest.map((cell) => cell.toFixed(2))])
-  ]
-    .map((cells) => `| ${cells.join(" | ")} |`)
-    .join("\n")
+const whole = (number: number): string => Math.round(number).toLocaleString("en")
 
-export const tableOfAgents = ({ chats, growth, steps }: Agents): string =>
+export const tableOfAgents = ({ chats, growth, steps, waits }: Agents): string =>
   [
     table(
-      ["calls in a step", "Toolscope, ms", ...Object.keys(steps[0]!.peers), "ratio to the fastest (aim: 1)"],
-      steps.map(({ calls, ours, peers }) => {
-        const others = Object.values(peers)
-        return [calls, ours, ...others, ours / Math.min(...others)]
+      ["calls", "`streamText`, ms of CPU", "`Agent.run`, ms of CPU", "ratio"],
+      steps.map(({ agent, calls, ratio, sdk }) => [whole(calls), sdk.toFixed(1), agent.toFixed(1), times(ratio)])
+    ),
+    table(
+      ["order of the reads", "`streamText`, ms", "`Agent.run`, ms", "with `early: true`, ms", "ratio to `streamText`"],
+      waits.map(({ agent, early, order, sdk }) => [order, ...[sdk, agent, early].map(whole), (early / sdk).toFixed(2)])
+    ),
+    table(
+      ["calls in a scripted step", "ms of CPU", "ratio per call"],
+      growth.map(({ calls, ours }) => {
+        const ratio = ours / calls / (growth[0]!.ours / growth[0]!.calls)
+        return [whole(calls), ours.toFixed(1), ratio.toFixed(2)]
       })
     ),
     table(
-      ["calls in a step", "Toolscope, ms", "ratio per call (aim: 1)"],
-      growth.map(({ calls, ours }) => [calls, ours, ours / calls / (growth[0]!.ours / growth[0]!.calls)])
-    ),
-    table(
-      ["message of a chat", "Toolscope, ms", "ratio (aim: 2)"],
-      chats.map(({ message, ours }) => [message, ours, ours / chats[0]!.ours])
+      ["message of a chat", "ms of CPU", "ratio"],
+      chats.map(({ message, ours }) => [whole(message), ours.toFixed(1), (ours / chats[0]!.ours).toFixed(2)])
     )
   ].join("\n\n")

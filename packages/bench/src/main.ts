@@ -38,6 +38,8 @@ const measureSize = (children: ReadonlyMap<Name, ChildProcess>, calls: number): 
 }
 
 const isAll = !flags.programs && !flags.agents
+// the figures of agents are only reported
+const agents = isAll || flags.agents ? await measureAgents(flags.quick) : undefined
 const rows: Array<Row> = []
 const memory: Array<Memory> = []
 for (const kind of isAll ? kinds : []) {
@@ -55,8 +57,6 @@ for (const name of isAll ? names : []) {
   child.kill()
 }
 const programs = isAll || flags.programs ? await measurePrograms(flags.quick) : undefined
-// the aims for agents are only reported
-const agents = isAll || flags.agents ? measureAgents(flags.quick) : undefined
 const result: Result = {
   rows,
   memory,
@@ -64,8 +64,8 @@ const result: Result = {
 }
 const json = JSON.stringify({ node: process.version, ...result, programs, agents }, null, 2)
 const tables = [
-  programs && tableOfPrograms(programs),
   agents && tableOfAgents(agents),
+  programs && tableOfPrograms(programs),
   (isAll || flags.programs) && tableOf(result)
 ]
 console.log(flags.json ? json : tables.filter(Boolean).join("\n\n"))

@@ -69,7 +69,8 @@ export const checksOfPrograms = (rows: ReadonlyArray<ProgramRow>): ReadonlyArray
 
 const millis = (micros: number): string =>
   micros < 100_000 ? (micros / 1_000).toFixed(1) : Math.round(micros / 1_000).toLocaleString("en")
-const times = ({ high, low, median }: Spread): string => `${median.toFixed(2)} (${low.toFixed(2)}-${high.toFixed(2)})`
+export const times = ({ high, low, median }: Spread): string =>
+  `${median.toFixed(2)} (${low.toFixed(2)}-${high.toFixed(2)})`
 
 export const tableOfPrograms = (rows: ReadonlyArray<ProgramRow>): string =>
   [

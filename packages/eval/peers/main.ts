@@ -24,7 +24,6 @@ const helpers = [
   "install.ts",
   "overhead.ts",
   "frameworkSteps.ts",
-  "agentSteps.ts",
   "resolve.ts",
   "toolscope-langchain-shared.ts",
   "toolscope-shared.ts"

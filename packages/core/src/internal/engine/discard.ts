@@ -20,11 +20,12 @@ import type { KnownEffect } from "../run/effects.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { type AtomicScope, mayHaveChanges, newsForCaller, noteTogether } from "./atomic.ts"
 import { suspension } from "./attempt.ts"
-import type { Caller, Engine, LiveRun, Undoing } from "./liveRun.ts"
+import type { Caller, Engine, LiveRun } from "./liveRun.ts"
 import { addDiscard, timeToUndo } from "./overtime.ts"
 import { blockWrites } from "./strays.ts"
 import { bounded } from "./timers.ts"
 import { preventRetries, undoLate } from "./undo.ts"
+import type { Undoing } from "./undoing.ts"
 
 interface Item {
   readonly live: LiveRun

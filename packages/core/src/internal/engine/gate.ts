@@ -29,10 +29,11 @@ import { atomicOf } from "./atomic.ts"
 import { type Attempt, suspension } from "./attempt.ts"
 import { hadUndo } from "./contracts.ts"
 import { closeByLateAnswer } from "./lateWork.ts"
-import { type BoundUndo, type Caller, type LiveRun, placeOfAttempt } from "./liveRun.ts"
+import { type Caller, type LiveRun, placeOfAttempt } from "./liveRun.ts"
 import { IsAtGate } from "./questions.ts"
 import { compensateOf, withServices } from "./recordEnd.ts"
 import { preventRetries, undoOrphan } from "./undo.ts"
+import type { BoundUndo } from "./undoing.ts"
 import { hold, quiet, watchHold } from "./waiting.ts"
 
 type AnyOptions = CommitOptions<any, any, any>

@@ -17,20 +17,10 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type { Progress } from "../../Attempt.ts"
 import type { CallReport, StopReason } from "../../Report.ts"
-import type { Event } from "../run/event.ts"
 import { type Answer, type Attempt, suspension } from "./attempt.ts"
+import type { Adoptable, Ahead, Timeout } from "./headStartHooks.ts"
 import type { Caller, LiveRun, SessionContext } from "./liveRun.ts"
 import { timeBefore } from "./overtime.ts"
-
-export const headStartKey: unique symbol = Symbol.for("@toolscope/core/headStart")
-export const headStartsKey: unique symbol = Symbol.for("@toolscope/core/headStarts")
-
-export interface WithHeadStarts {
-  /** The head start that this run is. */
-  readonly [headStartKey]?: HeadStart
-  /** The head starts that the calls of this run may adopt, by their paths. */
-  readonly [headStartsKey]?: ReadonlyMap<string, HeadStart>
-}
 
 export interface Observer {
   /** Called just before the handler begins. */
@@ -42,14 +32,12 @@ export interface Observer {
   readonly dropped: (report: CallReport) => void
 }
 
-type Timeout = Extract<Event, { readonly type: "timeout" }>
-
 interface End {
   readonly answer: Answer
   readonly time: number
 }
 
-export class HeadStart {
+export class HeadStart implements Ahead, Adoptable<Caller> {
   private state: { readonly _tag: "ahead" | "dropped" } | { readonly _tag: "adopted"; readonly by: Caller } = {
     _tag: "ahead"
   }
@@ -112,7 +100,6 @@ export class HeadStart {
     if (this.state._tag === "adopted") this.passOnTimeout(this.state.by)
   }
 
-  /** The handler has asked for something that only the real call may do ("It only reads"). */
   giveUp(what: string): void {
     if (this.attempt?.signal.reason !== undefined || this.own.live.stopping !== undefined) return
     this.isGivenUp = true
@@ -165,16 +152,11 @@ export class HeadStart {
     }
   }
 
-  /** Whether the attempt of the real call may stand for this one. */
   fits({ live, own: { number, spec } }: Caller): boolean {
     const isAsked = live.run.opening.approvals.has(spec.index)
     return this.state._tag === "ahead" && number === 1 && !isAsked && spec.tool === this.attempt?.spec.tool
   }
 
-  /**
-   * The Effect that the real attempt runs in place of its `handler`. `leave` leaves that attempt behind at once, because
-   * the head start has used up its drain.
-   */
   adopt(caller: Caller, handler: Effect.Effect<unknown, unknown>, leave: () => void): Effect.Effect<unknown, unknown> {
     const { own } = caller
     const { giveBack, startedAt } = this.own

@@ -8,7 +8,8 @@ import type * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
 import { isSamePlan } from "../log/encode.ts"
 import type { Compiled, Identity } from "../plan/node.ts"
-import { type Caller, callerOf, IsInRun, placeOfAttempt, type Request } from "./liveRun.ts"
+import { IsInRun } from "./enclosing.ts"
+import { type Caller, callerOf, placeOfAttempt, type Request } from "./liveRun.ts"
 import { CurrentProgram, type StoredProgram } from "./places.ts"
 
 /** The program or part whose own code this fiber runs. */

@@ -16,11 +16,8 @@ import { Clock } from "effect/Clock"
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
-import type * as Option from "effect/Option"
-import type { Scope } from "effect/Scope"
 import { Current } from "../../Attempt.ts"
 import type { Acted } from "../../Decision.ts"
-import type { ContractData } from "../../Format.ts"
 import * as Journal from "../../Journal.ts"
 import * as Quarantine from "../../Quarantine.ts"
 import type { Reason as QuestionReason } from "../../QuestionError.ts"
@@ -49,23 +46,13 @@ import type { Running } from "../tool/running.ts"
 import type { Answering } from "./answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
 import { Board } from "./board.ts"
-import { outsideAtomic } from "./enclosing.ts"
+import type { EarlierContracts } from "./earlierContracts.ts"
+import { IsInRun, outsideAtomic } from "./enclosing.ts"
 import { flatFor } from "./flatContext.ts"
-import { type HeadStart, headStartKey, headStartsKey, type WithHeadStarts } from "./headStart.ts"
+import { type Adoptable, type Ahead, headStartKey, type HeadStartOptions, headStartsKey } from "./headStartHooks.ts"
 import type { ProgramHost } from "./programHost.ts"
 import type { Closed, Owner, RunState } from "./runLifecycle.ts"
-
-/** The stored contracts that differ from the current ones. */
-export interface EarlierContracts {
-  /** By call: the contract under which its last stored attempt began. */
-  readonly ofCalls: ReadonlyMap<number, ContractData>
-  /** By order: the contract under which an effect began. */
-  readonly ofEffects: ReadonlyMap<number, ContractData>
-  /** The keys of the effects that old handlers made in child runs. Includes only handlers that are unsafe to repeat. */
-  readonly unsafeKeys: Set<string>
-  /** The current contracts, if they differ from the last stored ones. */
-  readonly changedTo: Readonly<Record<string, ContractData>> | undefined
-}
+import type { BoundUndo, Undoing } from "./undoing.ts"
 
 /** The state that the runs of a session or a stored program share. */
 export interface SessionContext {
@@ -96,7 +83,7 @@ export interface Request {
   readonly engine: Engine
   readonly placement: Placement | undefined
   readonly caller: Caller | undefined
-  readonly options: RunOptions & Resuming & Guarded & WithHeadStarts
+  readonly options: RunOptions & Resuming & Guarded & HeadStartOptions<Caller>
   readonly hasHandle: boolean
 }
 
@@ -160,27 +147,6 @@ export interface Engine {
   readonly closed: () => void
 }
 
-/** Undoes an effect; everything it needs is provided. */
-export type BoundUndo = (value: Option.Option<unknown>) => Effect.Effect<unknown, unknown, Scope>
-
-/** An undo that runs, or has run, in this process. */
-export interface Undoing {
-  readonly isOver: boolean
-  readonly fiber: Fiber.Fiber<unknown, unknown> | undefined
-  /** Limits the undo to `millis` from now. */
-  readonly limit: (millis: number) => void
-  readonly leave: () => void
-}
-
-/**
- * Set for all code that a stored run calls: handlers, undos, probes and question callbacks. A replay may skip that code,
- * so it must not use up the program's places. This is a service of its own, because such code may bring services that it
- * has captured in the program.
- */
-export const IsInRun: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/core/internal/IsInRun", {
-  defaultValue: () => false
-})
-
 /**
  * The environment of a run. A run inherits most of it from its session or its parent run. Any other run gets its own
  * board and admission when it first needs them; most never do.
@@ -204,8 +170,8 @@ export class RunContext {
   /** Present if a model has made these calls, or a call around them. */
   readonly watch: Watch | undefined
   /** Present if this run is a head start, and if its calls may adopt some. */
-  readonly headStart: HeadStart | undefined
-  readonly headStarts: ReadonlyMap<string, HeadStart> | undefined
+  readonly headStart: Ahead | undefined
+  readonly headStarts: ReadonlyMap<string, Adoptable<Caller>> | undefined
   /** The place of the outermost run, which may be this one. */
   readonly top: string
   readonly services: Context.Context<never>

@@ -22,9 +22,10 @@ import { forbidsRetry, markedOnce } from "../run/repeats.ts"
 import * as Retry from "../run/retrySchedule.ts"
 import type { Answer, Attempt } from "./attempt.ts"
 import { chooseRetry, isOpen } from "./decideRetry.ts"
-import type { BoundUndo, LiveRun } from "./liveRun.ts"
+import type { LiveRun } from "./liveRun.ts"
 import { countInRuns } from "./tally.ts"
 import { preventRetries } from "./undo.ts"
+import type { BoundUndo } from "./undoing.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 

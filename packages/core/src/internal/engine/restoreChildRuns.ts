@@ -18,10 +18,11 @@ import { asSeen, type CallFacts } from "../run/facts.ts"
 import { markedOnce } from "../run/repeats.ts"
 import type { Run } from "../run/runState.ts"
 import { addUnsafeKeys, earlierContracts, hadUndo, judgedBy } from "./contracts.ts"
-import type { BoundUndo, LiveRun } from "./liveRun.ts"
+import type { LiveRun } from "./liveRun.ts"
 import type { Past } from "./programHost.ts"
 import { compensateOf, undoByContract } from "./recordEnd.ts"
 import { forCaller, lostUndo } from "./undo.ts"
+import type { BoundUndo } from "./undoing.ts"
 
 /** Stands in for an undo that this process lacks, so that a discarded scope reports the effect as `compensationFailed`. */
 const lost: BoundUndo = () => Effect.fail(lostUndo)

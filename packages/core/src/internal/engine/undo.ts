@@ -25,10 +25,11 @@ import { markedOnce } from "../run/repeats.ts"
 import type { Run } from "../run/runState.ts"
 import { Attempt } from "./attempt.ts"
 import { allContracts } from "./contracts.ts"
-import type { BoundUndo, LiveRun, Undoing } from "./liveRun.ts"
+import type { LiveRun } from "./liveRun.ts"
 import { overtimeIn } from "./overtime.ts"
 import type { Late } from "./programHost.ts"
 import { blockWrites } from "./strays.ts"
+import type { BoundUndo, Undoing } from "./undoing.ts"
 
 interface Item {
   readonly call: CallFacts

@@ -1,5 +1,5 @@
-// `npm run build`: compiles all packages, only the folders that are named, or with `--published` what users install.
-// Then removes the output of sources that no longer exist, because `npm pack` would publish it.
+// `npm run build`: TypeScript checks the types and writes the declarations, and rolldown writes all JavaScript.
+// TypeScript takes all packages, only the folders that are named, or with `--published` what users install.
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import { published } from "./workspaces.mjs"
@@ -7,9 +7,12 @@ import { published } from "./workspaces.mjs"
 const folders = process.argv[2] === "--published" ? published.map(({ folder }) => folder) : process.argv.slice(2)
 const tsc = ["node_modules/ts7/bin/tsc", "-b", ...folders]
 const { status } = spawnSync(process.execPath, tsc, { stdio: "inherit" })
-for (const file of fs.globSync("packages/*/dist/**/*.{js,ts,map}")) {
-  const source = file.replace(/([\\/])dist([\\/])/, "$1src$2").replace(/(\.d\.ts|\.js)(\.map)?$/, ".ts")
+// `npm pack` would publish the declarations of sources that no longer exist
+for (const file of fs.globSync("packages/*/dist/**/*.d.ts{,.map}")) {
+  const source = file.replace(/([\\/])dist([\\/])/, "$1src$2").replace(/\.d\.ts(\.map)?$/, ".ts")
   if (!fs.existsSync(source)) fs.rmSync(file)
 }
-if (status === 0) await import("./commonjs.mjs")
-process.exitCode = status ?? 1
+if (status !== 0) process.exit(status ?? 1)
+
+const { bundle } = await import("./bundle/bundle.mjs")
+for (const workspace of published) await bundle(workspace)

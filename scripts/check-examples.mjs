@@ -8,6 +8,7 @@ const programs = write("types", [...pages, ...comments])
 const folder = dirname(programs[0].file)
 const compilerOptions = {
   noEmit: true,
+  emitDeclarationOnly: false,
   composite: false,
   incremental: false,
   declarationMap: false,

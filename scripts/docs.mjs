@@ -68,7 +68,14 @@ const entries = new Map(
     return isPrivate ? [] : [...(main === undefined ? [] : [[main, name]]), ...others]
   })
 )
-const compilerOptions = { noEmit: true, composite: false, incremental: false, declarationMap: false, rootDir: "../.." }
+const compilerOptions = {
+  noEmit: true,
+  emitDeclarationOnly: false,
+  composite: false,
+  incremental: false,
+  declarationMap: false,
+  rootDir: "../.."
+}
 writeFileSync(
   `${scratch}/tsconfig.json`,
   JSON.stringify({

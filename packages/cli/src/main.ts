@@ -8,9 +8,11 @@
  */
 import type { Report } from "@toolscope/core"
 import { version } from "@toolscope/support/version"
+import { isDeepStrictEqual } from "node:util"
 import type { Invocation } from "./internal/args/arguments.ts"
+import { storedHelp } from "./internal/args/storedHelp.ts"
 import { exitCodes } from "./internal/exitCodes.ts"
-import { describe } from "./internal/refusal.ts"
+import { describe } from "./internal/describe.ts"
 import { type Foreign, watch } from "./internal/run/uncaughtErrors.ts"
 import { make, type Output } from "./internal/terminal/output.ts"
 import { printable } from "./internal/terminal/text.ts"
@@ -78,6 +80,11 @@ const dispatch = async (
   foreign: Foreign,
   options: Options
 ): Promise<number> => {
+  const stored = storedHelp.find(([known]) => isDeepStrictEqual(known, argv))
+  if (stored !== undefined) {
+    await output.write(stored[1])
+    return exitCodes.succeeded
+  }
   const { parse, wantsJson } = await import("./internal/args/arguments.ts")
   const invocation: Invocation = await parse(argv, version)
   // each command loads only what it needs

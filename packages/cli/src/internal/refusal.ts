@@ -32,12 +32,3 @@ export class Refusal extends Data.TaggedError("Refusal")<{ readonly faults: Read
 
 /** Makes a fault that has no place in the plan. */
 export const fault = (message: string, _tag: FaultTag): Fault => ({ pointer: "", _tag, message })
-
-/** Describes anything that was thrown. */
-export const describe = (u: unknown): string => {
-  try {
-    return u instanceof Error ? u.message || u.name : String(u)
-  } catch {
-    return Object.prototype.toString.call(u)
-  }
-}

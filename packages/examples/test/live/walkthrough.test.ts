@@ -14,6 +14,7 @@ it("the walkthrough's agent refunds once, after an approval in another process",
   const { folder, node } = save("walkthrough")
   const compilerOptions = {
     noEmit: true,
+    emitDeclarationOnly: false,
     composite: false,
     incremental: false,
     declarationMap: false,

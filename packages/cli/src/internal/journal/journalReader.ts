@@ -7,7 +7,7 @@
 import { ExactJson, type Journal, TextFile } from "@toolscope/core"
 import { isObject } from "effect/Predicate"
 import { existsSync, statSync } from "node:fs"
-import { describe } from "../refusal.ts"
+import { describe } from "../describe.ts"
 import { oneLine } from "../terminal/text.ts"
 import { type Line, readLines } from "./lines.ts"
 

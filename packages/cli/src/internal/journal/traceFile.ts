@@ -8,7 +8,8 @@ import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { access, constants, writeFile } from "node:fs/promises"
 import { dirname, extname } from "node:path"
-import { describe, fault } from "../refusal.ts"
+import { describe } from "../describe.ts"
+import { fault } from "../refusal.ts"
 import type { Step } from "../tools/sources.ts"
 
 const renderers: { readonly [extension: string]: (trace: Trace.Trace) => string } = {

@@ -6,7 +6,8 @@ import { Snapshot } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeSync } from "node:fs"
 import { hostname } from "node:os"
-import { describe, fault, Refusal } from "../refusal.ts"
+import { describe } from "../describe.ts"
+import { fault, Refusal } from "../refusal.ts"
 import { claimPath, type SnapshotFile, writeBeside } from "./snapshotFile.ts"
 
 interface Record {

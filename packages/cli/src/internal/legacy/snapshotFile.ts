@@ -22,7 +22,8 @@ import {
 } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { tmpdir } from "node:os"
-import { describe, type Fault, fault } from "../refusal.ts"
+import { describe } from "../describe.ts"
+import { type Fault, fault } from "../refusal.ts"
 import type { Step } from "../tools/sources.ts"
 
 export interface SnapshotFile {

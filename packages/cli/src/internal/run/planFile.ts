@@ -8,7 +8,8 @@ import { type Plan, PlanDocument, type PlanError, TextFile, type Tool } from "@t
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { createReadStream } from "node:fs"
-import { describe, type Fault, fault } from "../refusal.ts"
+import { describe } from "../describe.ts"
+import { type Fault, fault } from "../refusal.ts"
 
 /** Whether the command continues a session that began under rules 1. Without a plan: whether it may. */
 export type IsEarlier = (plan: Plan.Any | undefined) => Effect.Effect<boolean>

@@ -1,7 +1,7 @@
 /**
  * Catches errors that tools throw outside their calls, for example in a timer, so that we can still print the report.
  */
-import { describe } from "../refusal.ts"
+import { describe } from "../describe.ts"
 import type { Output } from "../terminal/output.ts"
 import { oneLine } from "../terminal/text.ts"
 

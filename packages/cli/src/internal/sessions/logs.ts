@@ -8,7 +8,8 @@ import type * as Scope from "effect/Scope"
 import { closeSync, mkdirSync, openSync } from "node:fs"
 import { homedir } from "node:os"
 import { dirname, isAbsolute, join } from "node:path"
-import { describe, fault, Refusal } from "../refusal.ts"
+import { describe } from "../describe.ts"
+import { fault, Refusal } from "../refusal.ts"
 
 /** The log of a user: `TOOLSCOPE_LOG`, or a file in the folder where the platform keeps the state of programs. */
 export const defaultLog = (): string => process.env["TOOLSCOPE_LOG"] ?? join(stateFolder(), "toolscope", "sessions.db")

@@ -14,7 +14,8 @@ import * as Scope from "effect/Scope"
 import { existsSync } from "node:fs"
 import { resolve } from "node:path"
 import { pathToFileURL } from "node:url"
-import { describe, type Fault, fault } from "../refusal.ts"
+import { describe } from "../describe.ts"
+import { type Fault, fault } from "../refusal.ts"
 
 export interface ToolModule {
   readonly path: string

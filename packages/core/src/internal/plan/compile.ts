@@ -243,14 +243,14 @@ const checkSuccess = (call: CallSpec, faults: Faults): void => {
   }
 }
 
-const { commit, effect, failure, interruption, repeat } = Contract.Data.fields
+const fields = Contract.Data.fields
 const choices = Object.entries<ReadonlyArray<unknown>>({
-  effect: effect.literals,
-  repeat: repeat.schema.literals,
-  commit: commit.schema.literals,
-  interruption: interruption.schema.literals
+  effect: fields.effect.literals,
+  repeat: fields.repeat.schema.literals,
+  commit: fields.commit.schema.literals,
+  interruption: fields.interruption.schema.literals
 })
-const isMeaning = Schema.is(failure.schema)
+const isMeaning = Schema.is(fields.failure.schema)
 
 /** A wrong value could allow a repetition, or hide an effect. */
 const wrongContract = (contract: unknown): string | undefined => {

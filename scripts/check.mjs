@@ -1,14 +1,16 @@
 // Checks types, manifests, compatibility, lint rules, format and layers. Runs all checks before it fails.
-import { spawnSync } from "node:child_process"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
 import "./check-node.mjs"
 
 const bin = (name) => `node_modules/.bin/${name}`
-const steps = [
-  ["types", "node", ["node_modules/ts7/bin/tsc", "-b"]],
+/** Lint takes as long as the others together, and reads only sources. So it runs beside them. */
+const lint = ["lint", bin("eslint"), [".", "--max-warnings", "0"]]
+const others = [
+  ["types and build", "node", ["scripts/build.mjs"]],
   ["types of the documentation's examples", "node", ["scripts/check-examples.mjs"]],
   ["manifests", "node", ["scripts/manifests.mjs", "--check"]],
   ["compatibility", "node", ["packages/compat/src/check.ts"]],
-  ["lint", bin("eslint"), [".", "--max-warnings", "0"]],
   ["format", bin("prettier"), ["--check", "--log-level", "warn", "."]],
   [
     "layers",
@@ -17,11 +19,18 @@ const steps = [
   ]
 ]
 
-let failed = 0
-for (const [name, command, args] of steps) {
-  const started = performance.now()
-  const { status } = spawnSync(command, args, { stdio: "inherit" })
-  if (status !== 0) failed++
-  console.log(`${status === 0 ? "ok  " : "FAIL"} ${name} (${((performance.now() - started) / 1000).toFixed(1)} s)`)
+/** Prints the output of each step when it has ended, so that two steps do not mix their lines. */
+const inTurn = async (...steps) => {
+  for (const [name, command, args] of steps) {
+    const started = performance.now()
+    const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] })
+    const output = []
+    for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => output.push(chunk))
+    const [status] = await once(child, "close").catch((error) => (output.push(Buffer.from(`${error}\n`)), [1]))
+    if (status !== 0) process.exitCode = 1
+    process.stdout.write(Buffer.concat(output))
+    console.log(`${status === 0 ? "ok  " : "FAIL"} ${name} (${((performance.now() - started) / 1000).toFixed(1)} s)`)
+  }
 }
-process.exit(failed === 0 ? 0 : 1)
+
+await Promise.all([inTurn(lint), inTurn(...others)])

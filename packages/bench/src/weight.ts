@@ -1,9 +1,10 @@
 /**
- * `npm run bench:weight`: what `@toolscope/promise` adds to the start of a process, and to a bundle.
+ * `npm run bench:weight`: what `@toolscope/promise` adds to the start of a process, and to a bundle, and how long
+ * the command takes to start.
  *
- * Import times are CPU times of new processes that take turns, so their ratio holds on a busy machine.
+ * All times are CPU times of new processes that take turns, so their ratio holds on a busy machine.
  */
-import { execFileSync, execSync } from "node:child_process"
+import { execFileSync, execSync, spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { gzipSync } from "node:zlib"
@@ -17,11 +18,42 @@ const importMillis = (module: string): number => {
   return Number(execFileSync(process.execPath, ["--input-type=module", "--eval", script], { cwd, encoding: "utf8" }))
 }
 
-const modules = ["ai", "effect/Schema", "@toolscope/promise"]
-const samples = Array.from({ length: rounds }, () => modules.map(importMillis))
-const medians = modules.map((_, i) => samples.map((round) => round[i]!).toSorted((a, b) => a - b)[rounds >> 1]!)
-for (const [i, module] of modules.entries())
-  console.log(`import ${module}: ${medians[i]!.toFixed(0)} ms, ${(medians[i]! / medians[0]!).toFixed(1)} times ai`)
+/** The whole process, from its start to its exit. */
+const processMillis = (args: ReadonlyArray<string>): number => {
+  const atExit = `process.on("exit", () => { const { system, user } = process.cpuUsage()
+    process.getBuiltinModule("fs").writeSync(3, String((system + user) / 1000)) })`
+  const hook = `--import=data:text/javascript,${encodeURIComponent(atExit)}`
+  const { output, status } = spawnSync(process.execPath, [hook, ...args], {
+    cwd,
+    stdio: ["ignore", "ignore", "inherit", "pipe"]
+  })
+  if (status !== 0) throw new Error(`node ${args.join(" ")} failed`)
+  return Number(output[3])
+}
+
+const median = (values: ReadonlyArray<number>): number => values.toSorted((a, b) => a - b)[values.length >> 1]!
+
+/** Prints each time, and its ratio to the first time of the same round. One round before warms the caches. */
+const compare = (unit: string, contenders: ReadonlyArray<readonly [name: string, measure: () => number]>): void => {
+  const [, ...samples] = Array.from({ length: rounds + 1 }, () => contenders.map(([, measure]) => measure()))
+  for (const [i, [name]] of contenders.entries()) {
+    const millis = median(samples.map((round) => round[i]!))
+    const ratio = median(samples.map((round) => round[i]! / round[0]!))
+    console.log(`${name}: ${millis.toFixed(0)} ms, ${ratio.toFixed(1)} times ${unit}`)
+  }
+}
+
+compare(
+  "ai",
+  ["ai", "effect/Schema", "@toolscope/promise"].map((module) => [`import ${module}`, () => importMillis(module)])
+)
+compare("an empty Node", [
+  ["an empty Node", () => processMillis(["--eval", ""])],
+  ...["--help", "schema plan"].map(
+    (line) =>
+      [`toolscope ${line}`, () => processMillis(["packages/cli/bin/toolscope.mjs", ...line.split(" ")])] as const
+  )
+])
 
 const [, input] = /^```ts\n([\s\S]*?)^```/m.exec(readFileSync(join(cwd, "README.md"), "utf8"))!
 const bundle = execSync("npx --yes esbuild@0.28.2 --bundle --minify --format=esm --platform=node", { cwd, input })

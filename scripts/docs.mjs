@@ -1,5 +1,5 @@
-// `npm run docs` generates the API reference from the docstrings into .cache/api, with the flags of the command from its `--help`. It also
-// rewrites the tables of the laws and the hostile tools in docs/reference. Exits with 1 if the sources do not compile or a link is broken.
+// `npm run docs` generates the API reference from the docstrings into .cache/api, with the flags of the command from its `--help`, and the
+// tables of the laws and the hostile tools from their definitions. Exits with 1 if the sources do not compile or a link is broken.
 import { Laws, Zoo } from "@toolscope/testing"
 import { execFileSync } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
@@ -11,25 +11,6 @@ import { purposes } from "./docs.purposes.mjs"
 const out = ".cache/api"
 const scratch = ".cache/api-input"
 mkdirSync(scratch, { recursive: true })
-
-/** Replaces the rows of the table with this head. */
-const rewrite = (page, head, rows) => {
-  const lines = readFileSync(page, "utf8").split("\n")
-  const first = lines.indexOf(head) + 2
-  if (first === 1) throw new Error(`${page} has no table that begins with ${head}`)
-  lines.splice(first, lines.indexOf("", first) - first, ...rows.map((cells) => `| ${cells.join(" | ")} |`))
-  writeFileSync(page, lines.join("\n"))
-}
-rewrite(
-  "docs/reference/laws.md",
-  "| id | name | statement |",
-  Laws.all.map(({ id, name, statement }) => [id, name, statement])
-)
-rewrite(
-  "docs/reference/zoo.md",
-  "| animal | tool | what the tool does |",
-  Object.entries(Zoo.animals).map(([name, { shows, tool }]) => [`\`${name}\``, `\`${tool}\``, shows])
-)
 
 /** The help of a command, followed by that of its subcommands. */
 const helpOf = (...command) => {
@@ -163,6 +144,21 @@ for (const reference of project.getReflectionsByKind(ReflectionKind.Reference)) 
   const target = reference.getTargetReflectionDeep()
   reference.comment = new Comment((target.comment ?? target.signatures?.[0]?.comment)?.summary)
 }
+/** Appends a table to the description of an export of `@toolscope/testing`. */
+const addTable = (path, head, rows) => {
+  const text = [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n")
+  project.getChildByName(["@toolscope/testing", ...path]).comment.summary.push({ kind: "text", text: `\n\n${text}` })
+}
+addTable(
+  ["Laws", "all"],
+  ["id", "name", "statement"],
+  Laws.all.map(({ id, name, statement }) => [id, name, statement])
+)
+addTable(
+  ["Zoo", "animals"],
+  ["animal", "tool", "what the tool does"],
+  Object.entries(Zoo.animals).map(([name, { shows, tool }]) => [`\`${name}\``, `\`${tool}\``, shows])
+)
 app.validate(project)
 await app.generateDocs(project, out)
 console.log(`open ${out}/index.html`)

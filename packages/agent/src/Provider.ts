@@ -1,6 +1,44 @@
 /**
  * Helps an agent to see what its provider says.
  *
+ * ## Messages
+ *
+ * An agent adapts each request. Its history, its events and its log keep what really happened.
+ *
+ * | the conversation has | the provider gets |
+ * | --- | --- |
+ * | half a character, such as a cut emoji | U+FFFD in its place |
+ * | a blank text, or an answer of nothing but thinking | nothing; `(empty message)` or `(no output)` if a user message or a result would be empty |
+ * | a result whose call `shorten` removed | that call too, from the whole history |
+ * | a call whose result `shorten` removed | a result that says only whether the call succeeded |
+ * | a call without a result | a result that says that the outcome is unknown |
+ * | a result without a call | nothing |
+ * | an image in a result, through `@effect/ai-openai-compat` | a note in its place |
+ * | no user message at the start | a note that earlier messages are not shown |
+ * | a call id that is repeated, or is not 1 to 40 letters, digits, `_` and `-` | a valid id of its own |
+ * | a tool name that is not 1 to 64 such characters, or starts with a digit or `-` | an alias: `users.list` becomes `users_list`, with a suffix if that is taken |
+ *
+ * ## Refusals
+ *
+ * If the provider refuses a request, the agent changes it and asks again:
+ *
+ * | the provider refuses | the agent asks again with |
+ * | --- | --- |
+ * | the order of roles, as Mistral and many chat templates do | one speaker's messages joined, and a short answer between results and a user's message |
+ * | a second system message, or any | one system message, or its text in the user's first message |
+ * | a call id, as Mistral does | ids of nine letters and digits |
+ * | a pattern, as llama.cpp does without `^` and `$` | patterns in the descriptions |
+ * | a long description, as Azure OpenAI does | that description in the system message |
+ * | a schema, such as one that is too complex for Anthropic | no strict tool. Parameters with names such as `$filter` move into the description |
+ * | a request with files | a note in place of some: new files of unusual types, up to four new files one at a time, then all new, all earlier, and all files |
+ * | a request that is too long, if you pass `shorten` | its result, up to four times. `Agent.summarize` halves its limit each time |
+ * | a request that is still too long, or that its content filter stops | a note in place of the messages or results that the model has never answered. This waits for the user's next message, so the first refusal is reported |
+ *
+ * ## Parameters
+ *
+ * The agent reads `"80"` as 80 where the schema allows the number and not the text. It reads `"null"` as `null` where
+ * both are allowed, unless the call shows that the server can deliver a real one.
+ *
  * @since 0.2.0
  */
 import type * as HttpClient from "effect/http/HttpClient"

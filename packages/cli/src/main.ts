@@ -38,6 +38,13 @@ export interface Options {
  * but a call that was left behind may still change something · 70 internal error, or a file or standard output could not
  * be written · 129, 130, 131 or 143 interrupted by SIGHUP, SIGINT, SIGQUIT or SIGTERM.
  *
+ * The command prints the file and line of a bug in a handler. A rejection counts as a bug if it is a `TypeError`,
+ * `ReferenceError`, `RangeError` or `SyntaxError`.
+ *
+ * In a pipe or with `TERM=dumb`, the live view prints one line per event; above 100 calls, only for what goes wrong.
+ * `--quiet` turns it off. Narrowing a terminal that cuts long lines, such as xterm, may erase some lines above the
+ * view.
+ *
  * @since 0.1.0
  */
 export const main = async (argv: ReadonlyArray<string>, options: Options = {}): Promise<number> => {

@@ -1,6 +1,9 @@
 /**
  * The **console** as a `fetch` handler: the page of `toolscope ui`, behind the login of your application.
  *
+ * A filter by owner, tool, state or outcome reads sessions for two seconds, and then offers to continue. A long turn
+ * shows its first 100 calls and 100 more that did not succeed, and all of them on request.
+ *
  * @since 0.3.0
  */
 import type { SqlLog } from "@toolscope/durable"

@@ -28,6 +28,17 @@ import { Runner } from "./Runner.ts"
 /**
  * A program by name. Its input, its result and its errors travel between machines, so each has a schema.
  *
+ * When `stop` returns, the request is stored, but undos may still run; if the runner dies, the next one finishes them.
+ * A stop has no effect on a suspended session. While runners come and go, an answer can get lost, so `run` checks once
+ * per lease whether the session still runs, and otherwise asks again.
+ *
+ * On PostgreSQL, the session id of a `Program` may have 255 characters, and its name 150. Longer ones fail at once as
+ * `InvalidId`. A runner holds up to 10,000 sessions at a time (environment variable `MAX_RESIDENT_ENTITIES`); one that
+ * has ended or is suspended gives up its place within about six seconds.
+ *
+ * To delete a session, call `log.remove(id)` with the `log` of `Runner`. Pending requests fail as `Deleted` once the
+ * program next uses its log, which may be after a long sleep. A later request waits for that, then starts a new session.
+ *
  * @since 0.1.0
  */
 export interface Program<in out I, in out A, in out E> {

@@ -1,6 +1,8 @@
 /**
  * The server behind `toolscope serve`, which runs plans for clients over HTTP.
  *
+ * Stopping a deleted session that still runs also stops a later request with its id.
+ *
  * @since 0.1.0
  */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"

@@ -2,6 +2,16 @@
  * **Code mode** lets a model write a small TypeScript program instead of a list of tool calls. The program runs in a sandbox, and
  * each of its calls is a Toolscope call. Its `Promise.all` and `Promise.race` stop their losers and wait for them.
  *
+ * A program may use the names of the built-in helpers for its own variables. It has no imports, files, network or
+ * environment, and cannot turn text into code. Its result is what it returns, or the value of its last expression. A
+ * syntax error, an unknown tool, `for await`, an async generator, an `enum`, or work in a function that is never called
+ * is refused with its line before anything runs. A promise that is turned into text or JSON throws. The sandbox has no
+ * `Intl` or `URL`: a format with options, or for another locale than `en-US`, throws, and `localeCompare` is exact only
+ * for Latin letters and digits.
+ *
+ * Bytes in a result arrive as a `Uint8Array`, and reach a tool as a list of numbers. The text of an MCP tool stays
+ * text, even if it is JSON.
+ *
  * @since 0.2.0
  */
 import { Fanout, type FanoutError, type PlanError, Tool } from "@toolscope/core"
@@ -24,11 +34,19 @@ export interface Limits {
   readonly time?: Duration.Input
   /** The most bytes that the sandbox may allocate, and the most characters of all parameters together. Default 64 MiB. */
   readonly memory?: number
-  /** The most bytes of stack, up to 512 KiB. A deeper recursion throws a `RangeError` in the program. Default 512 KiB. */
+  /**
+   * The most bytes of stack, up to 512 KiB. A deeper recursion throws a `RangeError` in the program. Default 512 KiB.
+   *
+   * That is enough for some hundreds of nested async calls.
+   */
   readonly stack?: number
   /** The most characters of the source. Default 100,000. */
   readonly source?: number
-  /** The most characters of the returned value, as JSON. Default 1,000,000. */
+  /**
+   * The most characters of the returned value, as JSON. Default 1,000,000.
+   *
+   * Levels below the 200th are replaced by a note.
+   */
   readonly output?: number
   /** The most characters that `console` keeps. A note marks where the rest was dropped. Default 50,000. */
   readonly logs?: number

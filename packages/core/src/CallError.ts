@@ -156,6 +156,16 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
  * The call did not start, because a model has repeated a call that may have changed something, and gave no answer. After
  * the next message of a person, the model may repeat it once.
  *
+ * - Only a message between two answers counts: not a sub-agent's task, and not a background result. The gateway asks
+ *   the host's user, or refuses the first repeat if the host cannot ask.
+ * - Other JSON that gives the handler the same parameters, such as a default that is written out, is held back too, but
+ *   gets neither the earlier key nor a probe.
+ * - A tool made of tools is held back as a whole if running it again would repeat its other changes.
+ * - A tool without a contract is held back only after a call that gave no answer at all.
+ * - Every approval of a model's call also lists the other loose ends of its tool, and equal calls that succeeded.
+ * - `holdRepeats: false`, or `toolscope mcp --allow-repeats`, switches the rule off, except within one program. Plans
+ *   that your own code runs outside a model's call are never held back.
+ *
  * @since 0.3.0
  */
 export class RepeatRefused extends Data.TaggedClass("RepeatRefused")<{
@@ -209,6 +219,9 @@ export class Denied extends Data.TaggedClass("Denied")<{
  * After a resume, the handler came to an effect that may already have happened, and its contract forbids repeating it.
  * Look the effect up by its key.
  *
+ * If the call can be undone, Toolscope then stops its child runs and undoes it. Further commits die with this error. The
+ * call fails even if the handler catches that, and is not retried.
+ *
  * @since 0.1.0
  */
 export class NotRepeated extends Data.TaggedClass("NotRepeated")<{ readonly key: string }> {
@@ -238,6 +251,16 @@ export class ProcessEnded extends Data.TaggedClass("ProcessEnded") {
  *
  * A guard fails with this reason. A handler may also use it, if it vouches that nothing happened: wrap it in a
  * `CallError`, and use `Effect.die`, or `throw` in a promise tool.
+ *
+ * For an attempt that a guard has held back:
+ *
+ * - It counts in a budget's `attempts`, costs nothing else, and does not count towards a loop.
+ * - A retry may follow if the contract allows retries at all. The retry waits for `retryAfterMillis`, unless that is
+ *   too long.
+ * - A handover leaves a waiting attempt to the next owner. After a crash, the attempt counts as running, because the
+ *   log does not record the wait.
+ * - A handler that runs again must pass its guards again. If one refuses, the call fails, or is `Unknown` if it had
+ *   committed. So do not use `onExceeded: "fail"` for a tool that asks questions.
  *
  * @since 0.1.0
  */

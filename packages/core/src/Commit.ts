@@ -31,6 +31,18 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * journal refuses (`JournalRefused`), if `effect` exceeds its `timeout` (`TimedOut`), or if its value does not fit
  * `success` (`MalformedResult`). Dies outside of a handler.
  *
+ * The `rule` of a `ContractViolation` says what the handler did. With `hasEnded`, the outcome of the call is already
+ * final. A violation in a finalizer appears as `cleanup` in the report, and one in a detached fiber only in the
+ * journal.
+ *
+ * A probe passed to `Commit.run` is not called after a crash. An undo passed there is recovered only if the handler
+ * runs again and reaches that commit before a stop; otherwise the report says `compensationFailed`.
+ *
+ * A handler that runs again must make the same commits in the same order. Toolscope notices only some mistakes. If a
+ * handler omits a stored commit or question, later results wait as long as the first run took to get there, plus up to
+ * ten seconds; that counts towards `totalTimeout`, but not `timeout`. Another commit in its place is refused as
+ * `anotherPath`, and another step or child run fails with `Diverged`.
+ *
  * @example
  * ```ts
  * import { Commit, Contract, Fanout, Plan } from "@toolscope/core"

@@ -34,6 +34,13 @@ export interface Done<out A = unknown, out P = unknown> {
  * Undoes one effect, by its key. It must work if nothing had happened, and if it runs again after a crash. If it fails,
  * the report says `compensationFailed`.
  *
+ * The undo of a call in a child run uses the services and references, such as the `ConfigProvider`, that the handler
+ * provided to that run. After a restart, it may have only those of the outer fan-out.
+ *
+ * A call that was left behind is undone once it has ended. If another process has continued its durable program
+ * meanwhile, that process undoes the change without waiting, and the first process repeats the undo when the call ends.
+ * If the first process dies before that, check the calls with `leftBehind: true` yourself.
+ *
  * @since 0.1.0
  */
 export type Compensate = (done: Done) => Effect.Effect<unknown, unknown>
@@ -50,6 +57,17 @@ interface Common {
   /**
    * The thing that the tool uses, for example a file: a name, or a function that returns the name for the parameters of
    * a call. Calls that change the same resource run one after the other. A session can set another limit.
+   *
+   * Within a plan, calls on one resource keep their order if one of them changes it:
+   *
+   * - Adjacent readers run together. A writer runs alone.
+   * - A call keeps its place through its approval and its retries, until it ends or its handler waits for a person or a
+   *   child run.
+   * - Calls behind it take no permit, and ask for their approvals at once. Their deadline pauses while only approvals
+   *   hold them back.
+   * - A call that `stagger` holds back takes its place when it is needed, behind the others.
+   * - A call that was left behind gives up its place, and may still act. Its outcome is `Unknown`.
+   * - A resource in `limits.resources` has only that limit, and no order.
    */
   readonly resource?: string | ((params: any) => string | undefined)
   /** Whether the tool reaches outside systems. Toolscope only shows it. */
@@ -89,11 +107,23 @@ export interface Acting extends Common {
    * once it has passed the gate, because the handler changes the world only inside `Commit.run`.
    */
   readonly commit: "atStart" | "marked"
-  /** The meaning of a typed error for the effect. Default `"maybe"`. */
+  /**
+   * The meaning of a typed error for the effect. Default `"maybe"`.
+   *
+   * Parallel branches and finalizers can make a handler fail with several errors. Toolscope then assumes that the call
+   * may have changed something, unless `failure` says "nothing" for every error. The report shows one error, preferably
+   * one that may have changed something.
+   */
   readonly failure: FailureMeaning
   /**
    * Where a stop may interrupt the handler: `"anywhere"`; `"beforeCommit"` (default), until it has passed its gate; or
    * `"never"`, in which case the handler learns of the stop and Toolscope waits for it.
+   *
+   * - A handler that is `Effect.uninterruptible` as a whole keeps its value. If more steps follow that region, as in
+   *   every toolkit of `effect/ai`, Effect interrupts the handler between them. To keep the value there, declare
+   *   `interruption: "never"`.
+   * - Finalizers get the time `drain`, counted from the end of the handler. If they take longer, the attempt is left
+   *   behind, but its answer counts.
    */
   readonly interruption: "anywhere" | "beforeCommit" | "never"
   /** Undoes one effect of the tool. `"atCommit"`: each `Commit.run` brings its own undo. Default: effects stay. */

@@ -4,6 +4,9 @@
  *
  * This module needs neither `JSON.rawJSON` nor the source text of a reviver, which some runtimes lack.
  *
+ * A number with an exponent or a fraction, such as `6.02e23`, is approximate, and is read as `JSON.parse` reads it. An
+ * integer may have 10,000 digits.
+ *
  * @since 0.2.0
  */
 import { fromPath } from "./internal/data/json.ts"

@@ -131,8 +131,8 @@ export const start = <A, E, R, O>(
  * match it. {@link reportOf} finds the report, which says what the other calls did.
  *
  * Only errors that the tool declares are unwrapped. The `FanoutError` stays if the call timed out, died or was denied,
- * if a stop, a deadline or the budget ended the fan-out, and if an undo has failed. `Report.deciderOf` says which call
- * counts if several failed.
+ * if a stop, a deadline or the budget ended the fan-out, and if an undo has failed. If several calls failed, the last
+ * alternative counts, or the first essential call: see `Report.deciderOf`.
  *
  * An `AtomicError` is replaced by the error of its effect, but only if everything was undone.
  *
@@ -233,6 +233,16 @@ export interface AtomicOptions {
  *
  * Fails with an `AtomicError`, whose `reason` is the effect's own error, and which lists the changes that were `undone`
  * and those `remaining`. A defect stays a defect. Dies if `undo` is not a finite duration.
+ *
+ * The log stores how a scope ended. A scope that has succeeded is not undone by stopping its replay. A scope that was
+ * undone starts nothing new, even if the cause of its failure is gone: retry it as a new scope, with `Effect.retry`
+ * around `Fanout.atomic`.
+ *
+ * Put the scope inside `Session.run`, not around it. Inside a scope, a part stores no result, because the scope must
+ * see its fan-outs again.
+ *
+ * A defect and an interruption pass through as they are, so only the journal and the report of an enclosing tool say
+ * what became of their changes.
  *
  * @example
  * ```ts

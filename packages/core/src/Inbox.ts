@@ -99,6 +99,28 @@ type Needs<T> = T extends Tool.Tool<string, never, unknown, unknown, infer R> ? 
  * share the log, run it once for each, with the `prefix` of their session ids. An entry passes to a person if its tool
  * is missing, its contract has changed, or its program or a handler provided services of its own.
  *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Inbox, Log, Session, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * let probes = 0
+ * const Pay = Tool.make("pay", {
+ *   contract: Contract.irreversible,
+ *   timeout: "10 millis",
+ *   handler: () => Effect.never,
+ *   probe: () => (++probes === 1 ? Effect.fail("the bank is down") : Effect.succeed(true))
+ * })
+ *
+ * await Effect.gen(function* () {
+ *   const log = Log.memory()
+ *   yield* Effect.ignore(Session.run(Fanout.call(Pay, {}), { id: "order-7", log }))
+ *   yield* Effect.forkChild(Inbox.work(log, [Pay], { onPerson: ({ id }) => Effect.logError(`please check ${id}`) }))
+ *   while ((yield* Inbox.list(log)).items.length > 0) yield* Effect.sleep("100 millis")
+ *   console.log((yield* Inbox.list(log, { closed: true })).items[0]?.closed?.as) // => happened
+ * }).pipe(Effect.runPromise)
+ * ```
+ *
  * @since 0.3.0
  */
 export const work = <T extends Tool.Any, R = never>(

@@ -196,6 +196,9 @@ export interface CallOptions<E> {
   /**
    * How long one attempt may take without progress, such as `Attempt.progress`. Default: the timeout of the tool, then that
    * of the fan-out (30 seconds).
+   *
+   * An answer in the same instant as the timeout still counts; a later one is not used. The call is then retried if
+   * `retry` and its contract allow, and otherwise reports the late value.
    */
   readonly timeout?: Duration.Input
   /**
@@ -206,6 +209,20 @@ export interface CallOptions<E> {
   /**
    * Allows further attempts. Refused if the contract can never allow one. Default: the retry of the tool, otherwise
    * none.
+   *
+   * A handler is not retried while an undo in one of its child runs may still land, because the retry would use the
+   * same keys. This applies:
+   *
+   * - while such an undo is pending, or runs past its time limit;
+   * - if the handler was left behind while a child run still had changes to undo;
+   * - if a restart hides when a call that was left behind ends;
+   * - if the program crashed or moved while a child run was undoing a change, or making one that the new process undid.
+   *   The log cannot tell a dead process from a frozen one.
+   *
+   * A retry runs the child runs again under the same keys. If it undoes a repeated change, the caller reports
+   * `compensated` for a `keyed` tool, and the earlier state for a `natural` one. A `keyed` change that was undone gets
+   * a new key, `r/flight#0.2` after `r/flight#0`, because a service may answer the old key with the old success. No
+   * retry follows if that undo failed, or if its call sets its own `idempotencyKey`.
    */
   readonly retry?: Tool.Retry<E>
   /** The key that all attempts of the call share. Default: a new key in every fan-out. */
@@ -418,6 +435,9 @@ export const firstSuccess = <const C extends Children<Any>>(
      * duration elapses or a child fails. `"infinity"` starts the next child only when the last one has failed, has
      * ended and was undone. Children that may run at the same time must only read, or have a `compensate` in their
      * contract.
+     *
+     * A fallback gives up when a failed child may have made a change that cannot be undone, or whose undo failed. A
+     * read-only child never holds it up, even if it was left behind.
      */
     readonly stagger?: Duration.Input | "infinity"
   }
@@ -452,6 +472,10 @@ export const settled = <A, E, R, O>(self: Plan<A, E, R, O>): Plan<O, never, R, O
  * `undo` says. An inner `atomic` that succeeded is undone too if the outer one fails. Refused if a call below changes
  * something and its contract has no `compensate`.
  *
+ * The changes stay once the fan-out has ended, and its result may reach you a moment later: after a slow journal or log
+ * has stored it, or, in a child run, after the handler has its permit again. If you are interrupted in that moment, the
+ * changes stay although you never see the result.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Plan } from "@toolscope/core"
@@ -479,6 +503,8 @@ export const atomic = <A, E, R, O>(self: Plan<A, E, R, O>): Plan<A, E, R, O> =>
  *
  * When the time is up, calls that still run are stopped and count as failed, and calls that have not started are
  * skipped. Then each policy below decides by its own rule.
+ *
+ * If two nested deadlines elapse together, the outer one stops the calls.
  *
  * @example
  * ```ts

@@ -96,6 +96,9 @@ export const askResult = <S extends AnySchema>(
  *
  * The schema of the tool has the last word, when the program reads the answer.
  *
+ * An answer may have fields of your own, such as `comment`. If the tool has a parameter named `comment`, that field
+ * could be an edit. Write your remark as `reason`, or send `params` with it.
+ *
  * @since 0.2.0
  */
 export const checkAnswer = (

@@ -107,6 +107,9 @@ export const deferred: Layer.Layer<never> = Layer.succeed(Current, {
  * Sends each question to your own function, which answers or denies it. The fan-out waits for questions that the
  * function leaves open. If the function fails, the question is denied, and the error is the reason.
  *
+ * After a restart, the function's answer waits until the handler asks again, so a question with `expires` may expire
+ * meanwhile.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Plan, Question, Questions } from "@toolscope/core"

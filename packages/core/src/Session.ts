@@ -57,6 +57,9 @@ export class Current extends Context.Service<Current, Session>()("@toolscope/cor
  *
  * A session inside a handler belongs to that handler: it stops with the handler, and uses its budget and permits.
  *
+ * A session inside a handler gets new keys in each attempt, because a planner may choose other calls the second time. So a
+ * `keyed` change in it prevents a retry of the handler, unless its call sets `idempotencyKey`.
+ *
  * @example
  * ```ts
  * import { Contract, Plan, Session } from "@toolscope/core"
@@ -99,6 +102,17 @@ export const layer = (options: Options = {}): Layer.Layer<Current, PlanError> =>
  *
  * The program runs again from the top each time, so it must run the same plans and steps in the same order. Use
  * {@link step} for anything that can differ between runs.
+ *
+ * `Session.run` inside a program or a handler opens a separate session. The outer budget and permits do not apply
+ * there, and the outer session neither reports nor undoes its changes. So if the nested program has side effects, do
+ * not declare its handler read-only or `commit: "marked"`.
+ *
+ * - Do not catch its `Suspended`: a replay may get another result. Like any error, `Suspended` stops parallel branches
+ *   for good, so run nothing beside a nested program that may ask.
+ * - Do not race it against `session.receive`. If it loses, the replay may end with a defect.
+ * - It gets no handover. While its parent drains it keeps working, and then ends as in a crash, except that its timers
+ *   keep their remaining time.
+ * - Stopping its parent may leave it unfinished, so stop that session too.
  *
  * @example
  * ```ts
@@ -163,6 +177,8 @@ export const step = <A, E, R>(
  * the handler's `timeout`. In a commit, or in a tool that commits at start, a pause does delay the suspension, because
  * that code cannot run again. Outside a handler, this is `Effect.sleep`. Dies if `duration` is not a duration.
  *
+ * A pause counts towards a `deadline`.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
@@ -212,6 +228,9 @@ export const busy = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, 
  * is unknown or no longer open. If the answer does not match the question's schema, the question stays open and the
  * session is suspended again. An overdue question refuses every reply, although {@link questions} lists it as open until
  * the program runs again.
+ *
+ * This function has no tools, so it checks an approval's edit against the question's JSON Schema. If the tool's own
+ * schema refuses the edit later, the program logs a warning and is suspended again.
  *
  * @since 0.1.0
  */

@@ -4,6 +4,20 @@
  *
  * A snapshot holds parameters, results and answers, including secrets. With a {@link Key} it is signed, but not encrypted.
  *
+ * A handler that waits for an answer runs again from its top. Without a log, its child runs would run again too. So
+ * these snapshots fail with `BadSnapshot` and the reason, before they are claimed and before anything runs:
+ *
+ * - a call is suspended **inside a child run**, such as a sub-agent that waits for an approval;
+ * - a call that waits has **made changes in a child run**. Child runs that only read simply run again.
+ *
+ * Finish such a run with the old release before you upgrade; `Snapshot.obstaclesOf` finds them. This release takes a
+ * snapshot of every suspended run without a log, and also refuses to resume one if:
+ *
+ * - a result, or the value of a commit of a call that waits, is not JSON (a date without a schema returns as text);
+ * - a change may still have to be undone, but its call was left behind, or its undo is not in its own contract;
+ * - the run was suspended inside `Fanout.atomic`;
+ * - you resume it under `Session.run`.
+ *
  * @deprecated Store the run in a log: see `Session.run`. A log also survives a crash, and continues child runs.
  * @since 0.1.0
  */

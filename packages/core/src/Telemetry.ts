@@ -5,6 +5,23 @@
  * A session is a span around its fan-outs, which are spans too. Below a fan-out, each call is a span `execute_tool NAME` with one span per attempt, and
  * below that are the spans of its handler. Without a tracer, Toolscope makes none of this.
  *
+ * | span | parent | attributes and events |
+ * | --- | --- | --- |
+ * | `invoke_agent`, `invoke_agent NAME` | the span in which you ran the agent | `gen_ai.agent.name` (the option `name`, or that of a sub-agent), and its end as `toolscope.agent.end` |
+ * | `session` | the span in which you opened it | `toolscope.session.id`, and `toolscope.status`: `closed`, or `suspended` while a durable program waits for answers; an event for each `replan` |
+ * | `fanout` | its session, or a span that you have opened since | `toolscope.policy`, `toolscope.status`, whether everything drained; an event for each decision |
+ * | `execute_tool NAME` | its fan-out | `gen_ai.tool.call.id`, `toolscope.call.path`, `toolscope.outcome`; events for stops, changes and undos |
+ * | `chat`, `chat MODEL` | its fan-out | an agent's call of its model. It has the model's name if the layer is a `Model` of `effect/ai`. The provider's span below it has the tokens |
+ * | `step NAME` | its fan-out | a `Session.step` of a durable program |
+ * | `attempt N` | its call | how the attempt ended. The spans of the handler are below it |
+ * | `late answer` | its call | the call ended after it had been left behind |
+ * | `late effect` | its call | a change or an undo happened after the call had been left behind. The span records it as an event |
+ *
+ * In an agent, `gen_ai.tool.call.id` is the id that the provider gave to the call; the calls of a plan that the model
+ * wrote share the id of that plan. Elsewhere it is the call's path, unless you provide `Telemetry.DescribeCall`. A call
+ * that never started has no span, but the metrics count it. After a restart, each unfinished call gets a new span.
+ * Errors are cut at 4,096 characters.
+ *
  * @since 0.1.0
  */
 import * as Context from "effect/Context"

@@ -38,6 +38,9 @@ const algorithm = "aes-256-gcm"
  * Encrypts rows with the first key, and decrypts them with whichever key wrote them. To replace a key, put the new one in front, and remove the old
  * one when its last session is deleted.
  *
+ * A log refuses a wrong key. Opening fails as `Unreadable` if your keys decrypt none of the sampled rows, which include
+ * the ten newest. An empty log accepts any key.
+ *
  * @example
  * ```ts
  * import { Encryption } from "@toolscope/durable"

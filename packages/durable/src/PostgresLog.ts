@@ -26,6 +26,9 @@ const maxMessageSize = 2 ** 30
  *
  * For other settings than those in the URL, pass a `PgClient` of your own to `SqlLog.make`.
  *
+ * Stricter values of `synchronous_commit`, such as `remote_apply`, stay. Under `repeatable read` or `serializable`, a
+ * statement is also retried after a deadlock, for up to 15 seconds. All this holds with a `PgClient` of your own too.
+ *
  * @since 0.1.0
  */
 export const make = (

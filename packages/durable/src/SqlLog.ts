@@ -57,6 +57,10 @@ export type Process = Pick<StoredSession, "host" | "pid">
 /**
  * A log that can list and delete its sessions.
  *
+ * A session id must not have a NUL character or half of a surrogate pair, nor more than 2,000 bytes in PostgreSQL. The
+ * `LogError` (`InvalidId`) comes before the program starts. A session that is already stored under such an id still
+ * opens.
+ *
  * @since 0.1.0
  */
 export interface SqlLog extends Log {

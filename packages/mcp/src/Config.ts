@@ -50,10 +50,16 @@ export interface Own {
   /**
    * Applies to a stopped call that has not answered at its bound. `"fence"` (default): leave the call behind. `"restart"`: kill the server with everything
    * that it started, and start it again for the next call. All other calls of that server lose their answer, too. Not available over HTTP.
+   *
+   * The kill comes a quarter of `drain` before its end, at most one second, so choose a `drain` of half a second or
+   * more. The killed call is still `Unknown`.
    */
   readonly unresponsive?: "fence" | "restart"
   /**
    * Applies when the server, or its session, has ended by itself. `"restart"` (default): start it again for the next call. `"stay"`: later calls fail.
+   *
+   * The first restart comes at once, and further ones after 100, 200, 400 and 800 ms (over HTTP: 0.5, 1, 2 and 4 s), at
+   * most five a minute. Calls wait meanwhile, under their timeout; one that is stopped then is `Cancelled`.
    */
   readonly ended?: "restart" | "stay"
   /** The largest answer that we read, in bytes. Default 33,554,432 (32 MiB), at least 1,024. */
@@ -99,6 +105,12 @@ export interface Stdio extends Filter {
 
 /**
  * A server that we reach over HTTP.
+ *
+ * - Without a `type`, Toolscope tries streamable HTTP, and then SSE if the server answers 400, 404 or 405.
+ * - Toolscope resumes a broken stream after 250 ms, 500 ms, 1 s and 2 s, but never sends its call again. Node's `fetch`
+ *   gives up after five minutes of silence, and the answer is then lost.
+ * - After `Retry-After`, calls to that server wait up to 10 seconds. A longer pause fails them with `McpServerGone`;
+ *   `CallError.retryAfterMillis(error)` says when to try again.
  *
  * @since 0.1.0
  */
@@ -165,6 +177,13 @@ const respelled = (own: unknown): unknown => {
 
 /**
  * A configuration from JSON.
+ *
+ * Unknown keys are refused, because an ignored filter could offer a forbidden tool; a few harmless ones of other
+ * clients, such as `description`, `autoApprove` and `timeout`, are ignored. Filters that Toolscope cannot apply are
+ * refused too: an excluded pattern such as `delete_*`, or a filter for the whole file.
+ *
+ * `serverUrl` and `httpUrl` mean the same as `url`, and the types `streamable-http` and `streamableHttp` the same as
+ * `http`. `enabledTools` and `tools` are aliases of `includeTools`, and `disabledTools` of `excludeTools`.
  *
  * @example
  * ```ts

@@ -158,6 +158,38 @@ export class GatewayError extends Data.TaggedError("GatewayError")<{ readonly re
  *
  * All fan-outs write into the current journal (`Journal.Current`), if there is one.
  *
+ * The gateway greets the host at once, in any protocol version from 2024-11-05 to 2026-07-28, and starts servers after
+ * its first request (at once on a terminal or with `--http`). The first list of tools waits up to five seconds for
+ * them. The description of `fanout` names those that still start or need a login; calls wait up to 30 seconds, and the
+ * host is notified of every change. A server that cannot start is left out, and tried again after 1, 2, 4, 8, 16 and 32
+ * seconds, then every minute.
+ *
+ * | from your servers | at the host |
+ * | --- | --- |
+ * | resources and their templates | all of them, under their own URI. If several servers have the same URI, it belongs to the first one in your configuration, and the others become `toolscope://SERVER/URI` |
+ * | changes of resources | for resources to which the host has subscribed |
+ * | prompts | `SERVER__PROMPT` |
+ * | completions | for arguments of prompts and of resource templates |
+ * | log messages | with the name of the server. The host chooses the level |
+ * | `instructions` | in the description of `fanout`, because the handshake with the host ends before the servers start |
+ * | icons and `_meta` of tools | unchanged |
+ *
+ * A URI that no server lists is tried at each in turn. An answer above 8 MiB becomes an error, and a log message above
+ * 4 MiB is cut.
+ *
+ * A result above 4 MiB is cut. If the cut result no longer fits its output schema, it is marked as an error that says
+ * that the call succeeded.
+ *
+ * If no form fits a question, the user types JSON and has three tries. A host of version 2026-07-28 cannot cancel while
+ * it waits for the user, so the gateway stops the calls after an hour.
+ *
+ * A list of choices becomes a multi-select field, or JSON for hosts before 2025-11-25, which have no such field. A host
+ * of 2026-07-28 gets a server's question under the server's key. If the request has used that key before, the gateway
+ * adds `-2`, `-3` and so on, so that a late answer cannot reach another question.
+ *
+ * A server may also ask before it returns a prompt or a resource. That form goes straight to the host, and the journal
+ * does not record it. If the host cannot ask, the server learns that its question was cancelled.
+ *
  * @example
  * ```ts
  * import { Client } from "@modelcontextprotocol/client"
@@ -231,6 +263,15 @@ export const serve = (transport: Transport, options: Options): Effect.Effect<Gat
  * connections. Check who has sent a request before you pass it to `fetch`, and abort its `signal` when the host closes the connection.
  *
  * A message of more than 16 MiB gets the status 413.
+ *
+ * A session ends after a day without a request, unless its host answers a ping. If the connection breaks during a
+ * request:
+ *
+ * | protocol version of the host | its calls | the answer |
+ * | --- | --- | --- |
+ * | 2025-11-25 | continue | arrives when the host resumes the stream |
+ * | older, over streamable HTTP | continue | arrives in the same way, if the host had already received a progress message. Otherwise only the journal has it: look there before you repeat the call. A plan with an `atomic` is then stopped and undone |
+ * | 2026-07-28, or any version over the older SSE transport | stop, because the connection is the request | only the journal has the outcome |
  *
  * @since 0.1.0
  */

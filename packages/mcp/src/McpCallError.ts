@@ -8,6 +8,26 @@
  * - {@link McpServerGone}, {@link McpUnauthorized} and {@link McpToolChanged} mean that the call never reached its tool: nothing happened. Each is
  *   the `error` of a `CallError` (`NotReached`).
  *
+ * | what came back | error | may the tool have acted? |
+ * | --- | --- | --- |
+ * | nothing, because Toolscope did not send the call: the server is down, or the tool has changed | `McpServerGone`, `McpToolChanged` | no |
+ * | a refused connection; HTTP 401, 403 or 429 | `McpServerGone`, `McpUnauthorized` | no |
+ * | HTTP 404 or 400 for an unknown session | none: Toolscope sends the call again in a new session | no |
+ * | a result with `isError` | `McpToolError` | as the contract's `failure` says |
+ * | a JSON-RPC error that refuses the request: -32600 invalid request, -32601 method not found, -32602 invalid params, -32042 open a URL first | `McpRequestError` | as `failure` says |
+ * | any other HTTP 3xx or 4xx | `McpRequestError` | as `failure` says |
+ * | one of the three above, but its text suggests a lost answer: `timed out`, `timeout`, `deadline exceeded`, `connection closed`, `Output validation error`, `Invalid tools/call result`, … | `McpAnswerLost` | yes |
+ * | any other JSON-RPC error: -32001 timeout, -32000 connection closed, -32603 internal error, -32700 parse error, codes of the server | `McpAnswerLost` | yes |
+ * | any refusal after the tool has asked a question; more than 20 rounds of questions | `McpAnswerLost` | yes |
+ * | HTTP 408 or 5xx; a broken connection; a server that ended | `McpAnswerLost` | yes |
+ * | an answer that Toolscope cannot read: invalid JSON-RPC, not a result of a tool, nested more than 500 levels deep | `McpAnswerLost` | yes |
+ * | an answer of more than `maxMessageBytes` | `McpResultTooLarge` | yes |
+ * | a result that does not fit the output schema | `MalformedResult` | yes |
+ * | nothing until the call timed out | `TimedOut` | yes |
+ *
+ * If a server ends during a call, all its calls fail at once with its exit code and its last line of standard error.
+ * Other servers continue. A protocol field that is `null` counts as absent; in a tool's data, `null` stays.
+ *
  * @since 0.1.0
  */
 import * as Schema from "effect/Schema"

@@ -16,6 +16,10 @@
  *
  * **Changes.** When a server changes its list of tools, we read it again. A call is not sent if its tool has gone or changed since the plan was decoded.
  *
+ * **Questions.** Before 2026-07-28, a question does not name its call. Toolscope assigns it to the latest call that it
+ * has not cancelled, and moves it to the previous one if that call ends. Only the assigned call's timeout pauses, so
+ * the one that really asked can time out.
+ *
  * @since 0.1.0
  */
 import { Toolset } from "@toolscope/core"
@@ -125,6 +129,19 @@ const maxNotices = 1_000
 
 /**
  * Starts all servers of a configuration in parallel and lists their tools.
+ *
+ * At the end, Toolscope closes each server's input, sends SIGTERM after one second, and kills it after another. Then it
+ * kills everything that the server started, including daemons and a browser for a login, which it finds by the variable
+ * `TOOLSCOPE_MCP_SERVER`. Without `/proc`, it kills the process group, and on Windows the process tree. If Toolscope
+ * itself is killed, a small watchdog process ends the servers within two seconds.
+ *
+ * The secrets of a configuration are replaced in everything that a server says. Values under four characters (eight in
+ * protocol messages) stay, and so does the value of a successful call.
+ *
+ * | may be secret | replaced in |
+ * | --- | --- |
+ * | values of `env` and `headers`; in a `url`, everything except the origin; values of `${VAR}` | all texts, also in the form that JSON and URLs use |
+ * | values in `args` | standard error and messages about the start. Tools may name them, because an argument can be a folder that a call is about |
  *
  * @since 0.1.0
  */

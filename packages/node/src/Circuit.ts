@@ -14,6 +14,9 @@
  * By default, each process has its own state. To share it, provide a `CircuitBreakerStore` of Effect to the fan-out:
  * `Effect.provide(CircuitBreaker.layerStoreRedis())`, with Effect's Redis.
  *
+ * Other attempts are refused until the test has ended, even if it waits for a person. A denial does not count, and a
+ * malformed answer counts as a success, because the service did answer.
+ *
  * @since 0.1.0
  */
 import { Attempt, CallError, type Tool } from "@toolscope/core"

@@ -6,6 +6,22 @@
  *
  * Both name the request, and their `reason` says what went wrong.
  *
+ * | what happened | `reason` | error | retried by `Http.retryAfter` |
+ * | --- | --- | --- | --- |
+ * | `request` threw, or returned no valid request | `InvalidRequest` | `HttpNotDone` | no |
+ * | no connection: refused, unknown host, untrusted certificate | `NotConnected` | `HttpNotDone` | yes |
+ * | stopped before there was a connection | `StoppedBefore` | `HttpNotDone` | no |
+ * | the connection broke later | `AnswerLost` | `HttpMaybeDone` | yes |
+ * | 307, 308 | `Redirected` | `HttpNotDone` | no |
+ * | another 3xx | `Redirected` | `HttpMaybeDone` | no |
+ * | 409 with a key: a request with the same key is still running | `StillRunning` | `HttpMaybeDone` | yes |
+ * | 422 with a key: the key belongs to another request, or the server does not accept it | `KeyReused` | `HttpNotDone` | no |
+ * | 408: the request did not arrive in time | `Refused` | `HttpNotDone` | yes |
+ * | 429 | `TooManyRequests` | `HttpNotDone` | yes |
+ * | any other 4xx | `Refused` | `HttpNotDone` | no |
+ * | 5xx | `ServerFailed` | `HttpMaybeDone` | yes |
+ * | 2xx with a body that is not JSON, or larger than `maxBytes` | `NotJson`, `TooLarge` | `HttpMaybeDone` | no |
+ *
  * @since 0.1.0
  */
 import * as Data from "effect/Data"

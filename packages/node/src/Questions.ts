@@ -42,6 +42,11 @@ export interface TerminalOptions {
  * wants text. If an answer is invalid, the terminal says why and asks again. Ctrl-D leaves a question open. When only such
  * questions remain, the fan-out is suspended.
  *
+ * Beyond 10,000 characters, long texts and lists are shortened, with a note that says by how much. Secret answers stay
+ * hidden while you type, if both input and output are a terminal. A withdrawn question disappears with what you had
+ * typed. Input is ignored for 50 ms after a question appears, or 500 ms if it replaces a withdrawn one, so that a late
+ * `y` cannot approve the wrong call.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Plan, Question } from "@toolscope/core"

@@ -27,7 +27,7 @@ export type {
    */
   Check,
   /**
-   * The names of the checks. `docs/guide/contract-tests.md` explains each.
+   * The names of the checks. `check` explains each.
    *
    * @since 0.1.0
    */
@@ -118,6 +118,28 @@ type Requires<R, Provides, RW> = Exclude<Exclude<R, Provides> | RW, Scope.Scope>
  *
  * Succeeds with a {@link Result} even if checks have failed. Fails with {@link ContractTestError} if the test itself
  * cannot run.
+ *
+ * Only the checks that apply to the contract run:
+ *
+ * | check | for contracts with | passes if |
+ * | --- | --- | --- |
+ * | `success` | any | the tool succeeds in a fresh world. Otherwise, the other checks cannot run |
+ * | `fresh` | any | each run starts with the same world. Otherwise, the other checks mean nothing |
+ * | `reads` | `effect: "none"` | the tool changes nothing, wherever it is stopped |
+ * | `gate` | `commit: "marked"` | the tool changes something only at its gate |
+ * | `truth` | any other effect | the report tells the truth about changes, after each stop |
+ * | `failure` | errors that mean `"nothing"` | nothing has changed after these errors. `failures` says how to cause them |
+ * | `repeat` | `repeat: "natural"` or `"keyed"` | two runs change no more than a single run does, even if the first was stopped |
+ * | `interruption` | any | the tool ends in time after a stop |
+ * | `aftermath` | any | nothing changes after the end of the tool |
+ * | `undo` | `compensate` | the undo restores the world, wherever the tool was stopped |
+ * | `undoOfNothing` | `compensate` | an undo succeeds and changes nothing if nothing had happened |
+ * | `undoFirst` | `compensate`, and a world with `refusesAfterUndo` | a change that arrives after its own undo is refused |
+ * | `probe` | `probe` | the probe tells the truth, wherever the tool was stopped. After each error in `failures`, the `truth` check also tests the probes, including any passed to `Commit.run` |
+ * | `cleanup` | any | no finalizer fails or hangs |
+ *
+ * With `compensate: "atCommit"`, `undoOfNothing` needs an error in `failures` that ends the commit before anything
+ * changes.
  *
  * @example
  * ```ts

@@ -4,6 +4,46 @@
  *
  * The laws use no code of the runtime: they read the plan from the journal and derive every decision again.
  *
+ * ## After a crash
+ *
+ * A journal holds only what its own process saw. If a session has crashed or was handed over, check the journal that
+ * `Session.journal` reads from its log.
+ *
+ * The laws treat an orphan, an attempt that was running when its process ended, as over once its fan-out is resumed. A
+ * restart changes these rules:
+ *
+ * | law | after a restart |
+ * | --- | --- |
+ * | G2, Z16 | `drain` and `undo` start again, once recovery has probed and undone the orphans |
+ * | G9 | the attempt that repeats an orphan uses the orphan's reservation. `wallClock` is no longer checked, because the journal does not say how much time was left |
+ * | L18 | a child run stays open if its handler does not run again |
+ * | Z15 | an orphan runs again only if its contract allows it, or its probe finds that it did not act. A tool that uses the gate runs again, but skips the effects that it has already committed (G10) |
+ * | Z16 | an interrupted undo starts again. If an orphan has an `unknown` effect and is not safe to repeat, Toolscope may undo it, even outside an `atomic`. Toolscope undoes the orphan first, even if other calls acted after it |
+ * | Z17 | Toolscope must undo such an orphan if its contract has a `compensate` function. If the restart interrupted an undo that a handler had passed to `Commit.run`, the effect may stay `unknown` |
+ *
+ * If a deployment has changed a contract, `fanout.resumed` lists the new contracts. The laws judge each attempt by the
+ * contract under which it began.
+ *
+ * ## What the laws cannot tell
+ *
+ * In these cases the laws check only what is certain:
+ *
+ * - The order in which two effects passed the gate at the same time
+ * - Which run a record in the ledger belongs to, if several runs use the same `runId`
+ * - When a call that waited for an answer has its permit again
+ * - How much budget is still reserved when a run closes, if a call was left behind while its child run was open (G9)
+ * - How a fan-out inside a handler ended, if the handler was left behind while the run was suspended
+ * - Which state an effect without a gate should have, if a deployment changed `commit` or made the tool read-only after
+ *   the call started (G6)
+ * - Whether recovery may undo a call's effects, and in which order, after such a deployment, or after one that changed
+ *   `repeat` (Z16)
+ * - Whether an effect must be undone, if a deployment changed `repeat`, or added or removed `compensate`, after the
+ *   call started (Z17)
+ * - In a journal from `Session.journal`: whether a session stayed within its own budget and permits, and respected its
+ *   quarantine. The log does not store these settings. The laws still check each fan-out's budget
+ * - In a journal from `Session.journal`: whether a child run undid a call that it had left behind. The process may have
+ *   ended before it could
+ *
  * @since 0.1.0
  */
 import type { Journal } from "@toolscope/core"
@@ -50,7 +90,8 @@ export type {
 
 /**
  * All laws. `G` laws are the guarantees, `L` laws hold in other systems of structured concurrency too, `Z` laws only
- * here, and `C1` is about the tools.
+ * here, and `C1` is about the tools. Each has its `statement`, in which "by the ledger" marks what is checked only if
+ * there is a ledger.
  *
  * @since 0.1.0
  */
@@ -99,9 +140,19 @@ export const all: ReadonlyArray<Law> = [
 export interface Options {
   /** The ledger of the tools, or its records. Records of other runs are ignored. */
   readonly ledger?: Pick<Ledger, "records"> | ReadonlyArray<Record>
-  /** The tolerance for times, in milliseconds. Default 0, which is right for virtual time. Real clocks need about 50. */
+  /**
+   * The tolerance for times, in milliseconds. Default 0, which is right for virtual time. Real clocks need about 50.
+   *
+   * Time limits pause while a process is frozen or its log stalls, but the journal does not record the pause. G2 and
+   * Z16 may then reject a correct run as too slow: raise the tolerance.
+   */
   readonly tolerance?: number
-  /** Accepts runs that have not closed yet. Default `false`. */
+  /**
+   * Accepts runs that have not closed yet. Default `false`.
+   *
+   * Pass it for a session that no process has finished yet, and for a nested `Session.run` that never finished because
+   * its parent was stopped.
+   */
   readonly incomplete?: boolean
   /** Checks only these laws, by id. Default: {@link all}. */
   readonly laws?: ReadonlyArray<string>
@@ -185,7 +236,9 @@ const whole = law(
 /**
  * Returns the violations in a journal, run by run, in the order of {@link all}.
  *
- * If events of a run are missing, the only violation is that of G11.
+ * A journal may contain several runs, and sessions with all their fan-outs. If events of a run are missing, the only
+ * violation is that of G11. Runs that share a `runId` such as `order` are named `order`, `order[2]`, and so on. The laws
+ * cannot tell them apart if they overlap, or if an earlier one left a call behind: both cases also violate G11.
  *
  * @example
  * ```ts

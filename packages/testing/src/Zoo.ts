@@ -36,6 +36,25 @@ import * as undoing from "./internal/zoo/undo.ts"
  * - `undo`: how its effects are undone: after a delay, `end`, `fail`, `die` or `never` end; `deaf` succeeds but cannot be interrupted. `probe`:
  *   what the probe answers: after a delay, `tell` the truth (default), `yes`, `no`, `fail`, `die` or `never` answer
  *
+ * | `then` | the tool |
+ * | --- | --- |
+ * | `answer` | answers with `value`. Default: its path and attempt, such as `"/a#1"` |
+ * | `refuse` | fails with `Refused`: nothing happened |
+ * | `fail` | fails with `Broken`, which leaves open what happened |
+ * | `die` | dies; a promise rejects |
+ * | `throw` | throws; without `after`, before the handler has returned |
+ * | `interrupt` | interrupts itself; a promise rejects with an `AbortError` |
+ * | `malformed` | answers with a value that its schema forbids |
+ * | `twice` | answers twice |
+ * | `flood` | answers with `items` texts (default 10,000) |
+ * | `never` | hangs |
+ * | `commit` | changes something: it records that in the ledger |
+ * | `gate` | runs the step `does` at the gate. Default: `commit`. `timeout` limits it |
+ * | `ask` | asks a person for a number: `times` questions at once, each with the time limit `expires`. After a denial the tool continues, or ends if `must` is `true` |
+ * | `beside` | runs the steps `does` and `next` in parallel |
+ * | `detach` | starts the step `does`, or a commit after `for`, and does not wait for it |
+ * | `block` | blocks the event loop `for` some real time |
+ *
  * @example
  * ```ts
  * import { Zoo } from "@toolscope/testing"
@@ -159,7 +178,7 @@ export type AgentScript = subagent.AgentScript
 
 /**
  * Creates a sub-agent, whose handler runs a plan as `does` says: `fanout` waits for it, `letsGo` does not wait, and `session` runs it in a
- * session of its own and then replans. `replan` asks the session `around` it for another fan-out, which must be refused, and `cancel` asks that
+ * session of its own and replans after 10 ms. `replan` asks the session `around` it for another fan-out, which must be refused, and `cancel` asks that
  * session to stop everything. With `strict`, the sub-agent fails if its plan does. Plans are documents that call `tools`.
  *
  * @example
@@ -199,6 +218,9 @@ export const agent = <const Name extends string>(
 /**
  * Creates a tool made of `tools`, which follows the same script as {@link agent}. With `atomic`, it runs its `plan` and then the `second` one in
  * an atomic scope. `regrets` runs them in parallel and then fails the scope, and `races` lets two scopes race.
+ *
+ * In a stored session, set `ordered: true`, so that a hostile scheduler cannot swap parallel branches on replay.
+ * `regrets` runs the second plan in a nested scope, and the scopes of `races` run the plans in opposite orders.
  *
  * @example
  * ```ts
@@ -297,7 +319,7 @@ export const tools: { readonly [Name in catalogue.Keeper]: ZooTool<Name> } = {
 export interface Animal extends catalogue.Animal {}
 
 /**
- * All animals. `docs/reference/zoo.md` describes each.
+ * Typical behaviours by name, for {@link call} and {@link node}. `shows` describes each.
  *
  * @since 0.1.0
  */

@@ -138,16 +138,6 @@ describe("the animals of the zoo", () => {
     assert.deepStrictEqual(Object.keys(expected).sort(), [...names].sort())
   })
 
-  it("are described in docs/reference/zoo.md in the same words", () => {
-    const page = readFileSync(new URL("../../../docs/reference/zoo.md", import.meta.url), "utf8")
-    const rows = page.split("\n").map((line) => line.split("|").map((cell) => cell.trim()))
-    for (const [name, { shows, tool }] of Object.entries(Zoo.animals))
-      assert.isTrue(
-        rows.some((row) => row[1] === `\`${name}\`` && row[2] === `\`${tool}\`` && row[3] === shows),
-        name
-      )
-  })
-
   for (const name of names) {
     it.effect(`${name}: ${Zoo.animals[name].shows}`, () =>
       Effect.gen(function* () {

@@ -14,6 +14,30 @@ const gap = 16
  * Draws the fan-outs of a session below each other. The picture follows the light or dark theme of the reader, and refers to
  * nothing outside of itself.
  *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Journal, Plan } from "@toolscope/core"
+ * import { Svg, Trace } from "@toolscope/trace"
+ * import * as Effect from "effect/Effect"
+ *
+ * const search = (millis: number) => Plan.effect(Effect.sleep(millis), Contract.readOnly, { name: "search" })
+ * const plan = Plan.quorum(2, { web: search(10), news: search(30), books: search(60_000) })
+ *
+ * const journal = Journal.memory()
+ * await Effect.runPromise(Fanout.run(plan).pipe(Effect.provideService(Journal.Current, journal)))
+ *
+ * const [trace] = Trace.make(journal.events)
+ * console.log(Svg.render(trace!).slice(0, 39))
+ * for (const row of trace!.fanouts[0]!.rows) if (row.kind === "call") console.log(row.path, row.outcome)
+ * ```
+ *
+ * ```text
+ * <svg xmlns="http://www.w3.org/2000/svg"
+ * /web Succeeded
+ * /news Succeeded
+ * /books Cancelled
+ * ```
+ *
  * @since 0.1.0
  */
 export const render = ({ fanouts }: Trace): string => {

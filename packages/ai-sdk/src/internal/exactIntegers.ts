@@ -124,6 +124,9 @@ const quoted = <Part extends { readonly type: string }>(part: Part): Part => {
  *
  * Without this middleware, Toolscope refuses such a call, and asks the model to write the integer as a string.
  *
+ * That refusal includes round numbers such as 10^18, because its neighbours are rounded to it. As a string, such a
+ * number reaches a `z.number()` as a number.
+ *
  * @example
  * ```ts
  * import { exactIntegers, toolscope } from "@toolscope/ai-sdk"

@@ -29,6 +29,15 @@ const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEv
  *
  * The promise rejects with a `TypeError` if an option is misspelt or wrong.
  *
+ * Other differences from the AI SDK alone, and limits:
+ *
+ * - An `outputSchema` checks each answer, but neither strips nor transforms what the model reads.
+ * - `execute` always gets an `abortSignal` of its own, and does not start if the generation has been aborted.
+ * - Tests need a new id for each approval. Fake timers must leave `setImmediate` alone, and advance by `gather`.
+ * - A bare `jsonSchema(…)` without `validate` is not checked.
+ * - Tools that run at the provider or in the client are left alone.
+ * - Without `node:async_hooks`, the calls that a tool makes itself wait for that tool, until its `timeout`.
+ *
  * @example
  * ```ts
  * import { toolscope } from "@toolscope/ai-sdk"

@@ -143,6 +143,11 @@ export interface Turn {
  * The response to an approval, with an edit. `params` replace the whole input of the call. Write them as the model does, before the defaults and
  * transforms of the `inputSchema`. Needs the option `allowEdits`.
  *
+ * Show the person the `input` of the call, which has its defaults and transforms. Base an edit on the
+ * `inputSchemaInput` of the request, if it has one. The tool's `inputSchema` checks an edit, but `toolApproval`,
+ * `refineToolInput` and the approval's signature cover only the model's input. So if messages come from a browser, pass
+ * a function as `allowEdits`, and check the new input there.
+ *
  * @since 0.2.0
  */
 export type ApprovalResponse = ToolApprovalResponse & { readonly params?: unknown }
@@ -201,6 +206,13 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
    *
    * The AI SDK's `toolApproval` sees only `run_code`. A tool's own `needsApproval` asks through `onQuestion`, and always if it is asynchronous.
    *
+   * - Your tools get the `context` of `run_code`. No program starts unless every `contextSchema` accepts it.
+   * - A program gets the output of a tool's `toModelOutput`, except from an MCP tool.
+   * - `toolscope(…)` refuses the option `plan`, and a tool with `deferLoading`, with `providerOptions`, or with both
+   *   `toModelOutput` and a `compensate` function.
+   * - An asynchronous `inputSchema` is checked after the call has started. The tool does not run with invalid input,
+   *   but the call counts as failed instead of refused.
+   *
    * @since 0.2.0
    */
   readonly code?: Code
@@ -216,7 +228,16 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
   readonly timeout?: Duration
   /** Return `true` to start a turn even though these calls were left behind and may still act. Default: such a turn is refused. */
   readonly despite?: (leftBehind: ReadonlyArray<LeftBehind>, calls: ReadonlyArray<Call<TOOLS>>) => boolean
-  /** Default: each approval can be used once in this process. */
+  /**
+   * Records approvals in your database, so that each works once in all processes. Default: once in this process.
+   *
+   * Sent again, an approval returns the earlier result. The process keeps the newest 1,000 results; an older approval
+   * fails without running. If the call did not start, the approval stays valid.
+   *
+   * Toolscope cannot release a claim, so with `claim`, a call that did not start needs a new approval. If `claim` fails, that
+   * call does not start; with a `plan`, none of its turn does. Send the same approvals again: the process reuses the
+   * claims that succeeded. Do not release them in your store, or their calls may run twice.
+   */
   readonly claim?: Claim
   /**
    * Whether a person may approve a call with other `params`: see {@link ApprovalResponse}. The tool's `inputSchema` checks them, but your
@@ -237,6 +258,8 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
   /**
    * How many milliseconds a turn waits for calls that the model has made but the AI SDK has not started yet, because they wait for an
    * approval or their `onToolExecutionStart` is slow. Default 100.
+   *
+   * The time counts from the last arrival. Calls that come later run as a further fan-out.
    */
   readonly gather?: number
   /**
@@ -257,6 +280,11 @@ export interface Toolscope<TOOLS extends ToolSet> extends AsyncDisposable {
   /**
    * The tools to pass to `generateText`, `streamText` or an agent. Their types are unchanged. One more tool, `toolscope_read_more`, reads what was
    * left out of long results.
+   *
+   * An unused call whose tool has a `compensate` gives an error, because the plan may have undone it.
+   *
+   * The messages of a user interface store only values, so they lose the warnings that a model reads beside a value. To
+   * keep the limits on long results for such messages, pass `ts.tools` to `convertToModelMessages` too.
    */
   readonly tools: TOOLS
   /**

@@ -43,6 +43,11 @@ export interface Middleware {
  *
  * Throws a `TypeError` if an option is misspelt or wrong, and an `Error` if the installed LangGraph is not supported.
  *
+ * Only middleware that supplies a tool of its own goes before it, so that a plan can stop that tool. The model reads
+ * every error that the others pass on: to let it end the run, as `toolErrorMiddleware` or `onFailure: "error"` of
+ * `toolRetryMiddleware` may intend, pass `handleToolErrors: false`. With any `wrapToolCall` middleware, and so with
+ * this one, `createAgent` no longer refuses a tool that `wrapModelCall` adds.
+ *
  * @example
  * ```ts
  * import { toolscopeMiddleware } from "@toolscope/langgraph"

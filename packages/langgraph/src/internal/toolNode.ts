@@ -45,6 +45,11 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
  *
  * The constructor throws a `TypeError` if an option is misspelt or wrong, and an `Error` if the installed LangGraph is not supported.
  *
+ * With a checkpointer, each of several calls of a `ToolNode` becomes a task of LangGraph. A task adds a chunk with empty
+ * `messages` to the `updates` stream, and appears under the name of its node in `tasks`, `debug` and `streamEvents`.
+ * Its result and answers belong to the name and arguments of its call: a call that has changed since runs anew, and
+ * asks again.
+ *
  * @example
  * ```ts
  * import { AIMessage } from "@langchain/core/messages"

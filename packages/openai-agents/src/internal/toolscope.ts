@@ -67,6 +67,13 @@ const joining = new WeakSet<object>()
  *
  * Throws a `TypeError` if an option is misspelt or wrong.
  *
+ * `timeoutBehavior`, `timeoutErrorFunction` and `errorFunction: null` work as before. In place of the SDK's default
+ * text for a timeout, the model reads what really happened, with the value if the tool still answered. `timeoutMs` does
+ * not limit the `errorFunction`.
+ *
+ * The adapter checks an `outputSchema` before the SDK does, so that a plan sees the failure; its refinements run twice.
+ * `execute` always gets `details` with a `signal`.
+ *
  * @example
  * ```ts
  * import { Agent, Runner } from "@openai/agents"

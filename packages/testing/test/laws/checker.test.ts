@@ -4,7 +4,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Laws from "@toolscope/testing/Laws"
 import * as Effect from "effect/Effect"
-import { readFileSync } from "node:fs"
 import { bases } from "./bases.ts"
 import {
   alter,
@@ -119,16 +118,6 @@ describe("the checker of the laws", () => {
       )
     })
   )
-
-  it("is documented in docs/reference/laws.md, law by law, in the same words", () => {
-    const page = readFileSync(new URL("../../../../docs/reference/laws.md", import.meta.url), "utf8")
-    const rows = page.split("\n").map((line) => line.split("|").map((cell) => cell.trim()))
-    for (const { id, name, statement } of Laws.all)
-      assert.isTrue(
-        rows.some((row) => row[1] === id && row[2] === name && row[3] === statement),
-        id
-      )
-  })
 
   it("selects laws by name, and says so if there is none of that name", () => {
     assert.throws(() => Laws.check([], { laws: ["G1", "G99"] }), /there is no law G99; choose from G1, G2/)

@@ -167,6 +167,49 @@ type Fields = {
  * Something that happened in a run or a session, as its journal records it. Paths lead to calls, JSON Pointers to other
  * nodes of the plan.
  *
+ * | `type` | written when |
+ * | --- | --- |
+ * | `fanout.opened` | first. Code in the plan appears as `"custom"`. `inside` names the attempt whose handler runs the plan |
+ * | `fanout.resumed` | another process, or a later run of the program, continues the fan-out. An attempt that had not ended by then gets no `attempt.ended`. `contracts` is present if a deployment has changed them. A child run names its `tools` by path |
+ * | `fanout.abandoned` | the owner has left. Nobody gets the result, so every `atomic` is undone |
+ * | `fanout.discarded` | the atomic scope around the fan-out has failed, so its effects are undone. Comes after `fanout.closed` |
+ * | `call.queued` | the call waits for a permit |
+ * | `attempt.started` | the handler is about to start |
+ * | `attempt.refused` | the attempt did not start |
+ * | `attempt.ended` | the attempt has ended, including its cleanup |
+ * | `attempt.leftBehind` | the attempt did not end in time |
+ * | `attempt.paused` | the handler begins a pause. A journal that is read from a log omits this |
+ * | `attempt.progress` | the handler reports progress. Only observers see this |
+ * | `effect.intended` | the handler is at the gate |
+ * | `effect.refused` | nothing happened. The gate stayed shut (`stop`, `journal`, `contract`), or the error or the probe says so (`failure`, `probe`) |
+ * | `effect.probed` | the probe has answered |
+ * | `effect.committed`, `effect.unknown` | the change happened, or may have happened |
+ * | `effect.compensating`, `effect.compensated` | the undo starts, and has succeeded |
+ * | `effect.compensationFailed` | the undo has failed |
+ * | `question.asked` | a handler asks, or a call needs approval (`attempt` 0) |
+ * | `question.answered` | the question is closed |
+ * | `question.withdrawn` | the call that asked was stopped, or has ended |
+ * | `call.suspended` | the fan-out is suspended, and the call waits for these answers |
+ * | `budget.reserved`, `budget.settled` | what the attempt may cost, and what it did cost |
+ * | `call.settled` | the outcome is final |
+ * | `policy.decided` | a policy has decided |
+ * | `stop.requested` | the call has to end |
+ * | `stop.delivered` | the running attempt has been told |
+ * | `stop.observed` | the handler has ended after the stop, and its finalizers still run |
+ * | `response.late` | an attempt that was left behind has ended, or its undo has. This changes nothing |
+ * | `fanout.drained` | everything has ended or was left behind |
+ * | `fanout.closed` | last. Only what was left behind may follow |
+ * | `session.opened` | first event of a session. Its `run` is the id of the session. A handler or program that runs again opens its sessions again. With `program: true`, `Session.run` runs a program, which may have several fan-outs at the same time. With `fromLog: true`, `Session.journal` has read the events from a log: `budget` and `limits` are empty, and no other session event follows |
+ * | `session.replanned` | the current calls are stopped for another plan |
+ * | `session.failuresForgotten` | the counts of loops start again, after a message or `forgetFailures` |
+ * | `session.overridden` | a plan starts although these calls may still change something |
+ * | `session.closed` | last event of a session: how many fan-outs it ran, and what they used |
+ * | `journal.dropped` | an observer was too slow and missed this many events |
+ *
+ * The `reason` of `attempt.refused` is `stop`, `journal`, `budget`, `overloaded` or `denied`. The `result` of an
+ * attempt is `success`, `failure` (a declared error), `malformed`, `noAnswer` (the handler died or threw), `timeout`,
+ * `stopped`, `notReached` (held back) or `refused`.
+ *
  * @since 0.1.0
  */
 export type RunEvent = { [T in keyof Fields]: Common & { readonly type: T } & Fields[T] }[keyof Fields]

@@ -10,6 +10,17 @@ export const resourcePermit = (name: string): string => `resource:${name}`
 /**
  * Limits how many attempts run at the same time.
  *
+ * `Fanout.run` accepts `limits` too, and refuses names that its plan does not use. A session checks names only if you
+ * pass its `tools`.
+ *
+ * A handler releases its session permits and its resource while it waits for a person or a child run, so that a tree of
+ * runs never waits for itself. Read the resource again after such a wait. During a child run, the handler still counts
+ * towards the `concurrency` of its own fan-out.
+ *
+ * Essential calls leave the queue before optional ones. Time in the queue counts towards a `deadline`, but not towards
+ * a `timeout`. A caller's `timeout` does not expire while its child run waits only for permits; its `totalTimeout`
+ * does. The queue never refuses an attempt that has already begun, even after a restart.
+ *
  * @since 0.1.0
  */
 export interface PermitLimits {

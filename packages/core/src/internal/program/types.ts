@@ -11,7 +11,16 @@ import type * as Tool from "../../Tool.ts"
  * @since 0.1.0
  */
 export interface ProgramOptions {
-  /** Names the session in its log. */
+  /**
+   * Names the session in its log.
+   *
+   * Toolscope uses the id as you give it. Generated idempotency keys also contain a random string from the log, so a
+   * session that reuses the id of a deleted one gets new keys. If a service must recognise requests even after you lose
+   * the log, set `runId` or `idempotencyKey`.
+   *
+   * Question ids lack that string, so a late approval could reach the new session. Do not reuse the id of a session
+   * that asked questions.
+   */
   readonly id: string
   /** Default: a log in memory, which ends with this call. */
   readonly log?: Log
@@ -22,6 +31,18 @@ export interface ProgramOptions {
    * - `"handOver"` ends the work in this process. Whoever runs the session next continues it, as after a crash.
    *
    * A function is asked at the interruption. If it throws, the calls are stopped.
+   *
+   * A handover at once interrupts a handler that tries to start a step, a child run or a commit, or that waits only for
+   * calls that have not started. Its call becomes `Unknown` if the tool has no gate and cannot be repeated. After
+   * `drain`, a handover waits for promise tools up to their fan-out's `drain`.
+   *
+   * If you run a stopped session again, its stopped fan-outs fail as `Stopped`, and the program decides what follows. A
+   * stop during a step or a pause ends the replay with a defect. Do not rerun a stopped session if its error handling
+   * would repeat a call, or if its finalizers ran plans, which a replay may reach in another order.
+   *
+   * A stop during a replay first lets the replay catch up, without starting a call, because only then can it reach the
+   * runs that need an undo. If that takes longer than `drain`, the session stays open for its next owner. A stop during
+   * a suspension may replay the program too.
    */
   readonly onInterrupt?: "stop" | "handOver" | (() => "stop" | "handOver")
   /**

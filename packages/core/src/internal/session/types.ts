@@ -33,6 +33,9 @@ export type { Message } from "../log/mailbox.ts"
 export interface Options {
   /**
    * Names the session, for example after the chat that it serves. The session adds a unique part. Default: `"session"`.
+   *
+   * So two sessions with one name never share an idempotency key or a question id. Read ids from the session and its
+   * questions instead of predicting them.
    */
   readonly id?: string
   /** The budget that all fan-outs of the session share. Default: no limit. */
@@ -48,11 +51,17 @@ export interface Options {
    * How often the same call may fail in the same way, without a success in between, before the session refuses plans
    * that contain it. Two calls are the same if tool and parameters are equal. Default 3. `Infinity` switches this off.
    * All counts start again after a successful call that changed something, after a new message, and after `forgetFailures`.
+   *
+   * Agents, the AI SDK adapter and `receive` notice messages themselves. Failures are the same if error and message are
+   * equal. `Plan.effect` never counts, and neither do calls that were stopped or held back by a guard.
    */
   readonly loop?: number
   /**
    * How many further attempts a tool may make per call, on average, plus 10 at the start. A call that has failed and is
    * planned again counts as a further attempt. Default: no limit.
+   *
+   * With none left, a failed call is not retried, and a call that is planned again is `Skipped`. A replay counts
+   * earlier retries again, except in the runs that it skips.
    */
   readonly retryRatio?: number
   /** How many reports of past fan-outs the session keeps. Default 100. */
@@ -74,6 +83,8 @@ export interface FanoutOptions
   /**
    * Stops the fan-out for a message that somebody has sent with `Session.send`, if this function returns a reason. If the
    * message waits already, no call starts. If the function throws, the fan-out stops too, and the reason quotes the error.
+   *
+   * The stop comes at once, or within a second if another process sent the message.
    */
   readonly stopFor?: (message: Schema.Json) => string | undefined
 }
@@ -145,6 +156,8 @@ export interface Session extends Questions {
    * plan's costs are checked after the stop, because the stop may free some budget. If several callers wait, only
    * the last plan runs; the others fail as `Superseded`. Fails as `NotDrained` if a call was left behind that may
    * still change something. An interruption ends the wait, not the stop.
+   *
+   * A `cancel` supersedes all callers that wait. The first stop keeps its reason and its time limit.
    */
   readonly replan: <A, E, R, O>(
     plan: Plan.Plan<A, E, R, O>,
@@ -180,6 +193,8 @@ export interface Session extends Questions {
    * Takes the messages that were sent to the program with `Session.send`, in order. It does not wait for any. Only a
    * session under `Session.run` gets messages. Let one session at a time take them. Do not race this or give it a
    * timeout: an interrupted `receive` loses the messages that it has already taken.
+   *
+   * On replay it may return later, so let no result depend on whether it beats another branch.
    */
   readonly receive: Effect.Effect<ReadonlyArray<Message>>
   /**
@@ -193,6 +208,10 @@ export interface Session extends Questions {
    *
    * While a part runs, only that part may use this session. The part may use no other session, except those that it
    * opens. A request that breaks either rule dies. The part has its own scope, so its fibers and handles end with it.
+   *
+   * A replay cannot continue what a finished part left running. So a part has its own scope, whose end stops its fibers
+   * and fan-outs. Plans that a detached fiber starts later are not stored. If a call that was left behind still needs
+   * its undo when the process dies, that undo never runs, and the effect stays `unknown`.
    */
   readonly once: <A, E, R>(
     part: Effect.Effect<A, E, R>,
@@ -206,6 +225,43 @@ export interface Session extends Questions {
    * Take the bookmark before any other use of the session. `key` identifies the type of the value: a program that passes
    * another key, or takes no bookmark, is interrupted and starts again. Only a session that the program itself has opened
    * can skip, and only if the program has stored nothing else since that session's first request.
+   *
+   * A bookmark is only a cache: nothing is stored, and a run replays in full if the log no longer matches. The
+   * bookmarks of one log cover at most 32 million characters of messages and results; the least recently moved make
+   * room. A `Log` of your own is still read whole, unless its `open` and `read` have the optional property `without`.
+   *
+   * @example
+   * ```ts
+   * import { Log, Session } from "@toolscope/core"
+   * import * as Effect from "effect/Effect"
+   * import * as Schema from "effect/Schema"
+   *
+   * const sumKey = Symbol("sum")
+   * const adder = Effect.gen(function* () {
+   *   const session = yield* Session.make()
+   *   const bookmark = yield* session.bookmark<number>(sumKey)
+   *   let sum = bookmark.value ?? 0
+   *   for (;;) {
+   *     const messages = yield* session.receive
+   *     if (messages.length === 0) return `${sum}, continued from ${bookmark.value ?? "the start"}`
+   *     const added = Effect.sync(() => messages.reduce((all, { content }) => all + Number(content), 0))
+   *     sum += yield* session.once(added, { success: Schema.Number })
+   *     bookmark.move(() => sum)
+   *   }
+   * }).pipe(Effect.scoped)
+   *
+   * const log = Log.memory()
+   * for (const n of [1, 10, 100]) {
+   *   await Effect.runPromise(Session.send(log, "sum", n))
+   *   console.log(await Effect.runPromise(Session.run(adder, { id: "sum", log })))
+   * }
+   * ```
+   *
+   * ```text
+   * 1, continued from the start
+   * 11, continued from the start
+   * 111, continued from 1
+   * ```
    */
   readonly bookmark: <A>(key: symbol) => Effect.Effect<Bookmark<A>>
   /**
@@ -217,7 +273,12 @@ export interface Session extends Questions {
    * tool may have the same name as an unrelated outer one.
    */
   readonly begun: (plan?: Plan.Any, tools?: ReadonlyArray<Tool.Any>) => Begun | undefined
-  /** Streams each call as it settles, from now on, so that a planner can react before the fan-out ends. */
+  /**
+   * Streams each call as it settles, from now on, so that a planner can react before the fan-out ends.
+   *
+   * The stream buffers everything for a slow reader, and ends with the session. A call in an `atomic` that changed
+   * something settles only when it can no longer be undone. The calls of child runs appear only in the journal.
+   */
   readonly outcomes: Effect.Effect<Stream.Stream<Settled>, never, Scope.Scope>
   /** The reports of past fan-outs, oldest first, including those that a `replan` has replaced. */
   readonly reports: () => ReadonlyArray<Report>

@@ -37,6 +37,12 @@ const StepAnswer = Schema.Struct({ value: Schema.optionalKey(Schema.Json) })
  * differ into `step`. Inside a step, a tool, an undo, a probe or `onQuestion`, `run` and `step` reject with a
  * `TypeError`, because a replay would skip them.
  *
+ * Toolscope recognises nested calls with `AsyncLocalStorage`. If a queue or a pool runs your callback in another task's
+ * context, wrap it in `AsyncResource.bind`.
+ *
+ * A step that fails during a handover runs again in the next process, so you may pass the signal to its work. Do not
+ * call `signal.throwIfAborted()` between steps: a replay that throws during a stop leaves the session open.
+ *
  * @example
  * ```ts
  * import { call, contract, openLog, runSession, type SessionContext, tool } from "@toolscope/promise"

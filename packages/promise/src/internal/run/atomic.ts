@@ -104,6 +104,8 @@ export const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
  * In a tool, use the `atomic` of its context instead. In `runSession`, use that of the session, which also survives a crash. Rejects with
  * a `TypeError` if an option is wrong.
  *
+ * Once a scope has failed, the other branches of its function start no further fan-out.
+ *
  * @example
  * ```ts
  * import { AtomicError, runAtomic, runCall, tool } from "@toolscope/promise"

@@ -48,6 +48,12 @@ interface Launch {
  *
  * The promise rejects with a `TypeError` if an option is missing, misspelt or wrong.
  *
+ * - A `signal` passed to `fanout` or `replan` stops the fan-out. Passed to another method, it only ends the wait.
+ * - The `tools` of a fan-out are added to those of the session.
+ * - A rejection that you do not await never ends your program, unless it is a `TypeError`.
+ * - A session cannot tell that a request comes from its own handler: `fanout` is refused as `Busy`, and `replan` stops
+ *   that handler. Use a child run. If a handler opens a session, it must close it too.
+ *
  * @example
  * ```ts
  * import { setTimeout as sleep } from "node:timers/promises"

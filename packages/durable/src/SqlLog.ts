@@ -29,6 +29,7 @@ import { randomInt } from "node:crypto"
 import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
 import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
+import { afterOthers, makeGathering, type Writer } from "./internal/gathering.ts"
 import { mailKey, withCheckedIds } from "./internal/ids.ts"
 import { makeIndex, mayHaveEntries, readOnlyIndex, sessionIds, withLooseEndsNamed } from "./internal/inboxIndex.ts"
 import { prepareInbox } from "./internal/inboxSchema.ts"
@@ -146,7 +147,7 @@ export interface PagedLog extends SqlLog {
 const thisProcess = (): Process => ({ host: hostname(), pid: process.pid })
 
 /** One owner of a session: the process that opened it with this token. */
-interface Owner {
+interface Owner extends Writer {
   readonly session: string
   readonly token: number
   isReplaced: boolean
@@ -241,6 +242,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const hasIndex = yield* prepareInbox(isReadOnly)
     const turn = Semaphore.makeUnsafe(1)
     let waiting: Array<Row> = []
+    const gathering = makeGathering()
     // SQLite has one writer at a time. PostgreSQL has to lock the rows that the statement relies on.
     const lock = sql.onDialectOrElse({ pg: () => sql`FOR SHARE OF toolscope_sessions`, orElse: () => sql`` })
 
@@ -306,7 +308,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     /** A connection that has gone silent must not hold up every session of this process. */
     const storeInTime: (rows: ReadonlyArray<Row>) => Effect.Effect<void, unknown> = sql.onDialectOrElse({
       pg: () => (rows: ReadonlyArray<Row>) => Effect.timeout(Effect.interruptible(store(rows)), "30 seconds"),
-      orElse: () => store
+      orElse: () => (rows: ReadonlyArray<Row>) => gathering.watch(rows, store(rows))
     })
 
     /** Stores the waiting ticks, or only those of one owner. If that fails, they keep waiting for the next flush. */
@@ -323,6 +325,14 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       })
 
     const flushAll = turn.withPermits(1)(storeWaiting())
+
+    const flushTogether = (owner: Owner) =>
+      Effect.suspend(() => {
+        if (waiting.length === 0 || !gathering.pays(owner)) return flushAll
+        // if another session has stored our ticks meanwhile, those that wait now belong to the next group
+        const rest = Effect.suspend(() => (waiting.some((row) => row.owner === owner) ? storeWaiting() : Effect.void))
+        return afterOthers(turn.withPermits(1)(rest))
+      })
 
     const flushAlone = (owner: Owner) =>
       Effect.tapError(persist(turn.withPermits(1)(storeWaiting(owner))), (error) =>
@@ -418,7 +428,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
           INSERT INTO toolscope_sessions ${newSession(session)}
           ON CONFLICT (id) DO UPDATE SET owner = toolscope_sessions.owner + 1, host = excluded.host, pid = excluded.pid
           RETURNING owner, ${durably(sql)}`)
-        const owner: Owner = { session, token: taken!.owner, isReplaced: false, checkedAt: -Infinity }
+        const owner: Owner = { session, clock, token: taken!.owner, isReplaced: false, checkedAt: -Infinity }
         yield* (yield* AfterOpen)(session)
         const ticks = yield* read(session, gap)
         let seq = yield* lengthOf(session, ticks.length, gap)
@@ -434,7 +444,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
           flush: use(
             Effect.andThen(
               Effect.catchIf(
-                persist(flushAll),
+                persist(flushTogether(owner)),
                 (error) => !mayPass(error),
                 () => flushAlone(owner)
               ),

@@ -102,8 +102,8 @@ try {
   const median = (numbers: ReadonlyArray<number>) => [...numbers].sort((a, b) => a - b)[numbers.length >> 1]!
   const rows = transactions.flat()
 
-  /** Sessions of five calls, a hundred at a time. */
-  const sessionsPerSecond = (open: ReturnType<typeof SqliteLog.make>, sessions: number) =>
+  /** Sessions of five calls, `concurrency` at a time. */
+  const sessionsPerSecond = (open: ReturnType<typeof SqliteLog.make>, sessions: number, concurrency: number) =>
     Effect.runPromise(
       Effect.scoped(
         Effect.flatMap(open, (log) =>
@@ -112,13 +112,20 @@ try {
             const many = Effect.forEach(
               Array.from({ length: sessions }, (_, id) => id),
               one,
-              { concurrency: 100 }
+              { concurrency }
             )
             return sessions / ((await timeOf(() => Effect.runPromise(many))) / 1_000)
           })
         )
       )
     )
+  const rates = []
+  for (const atOnce of [1, 32, 100]) {
+    const sessions = atOnce === 1 ? 500 : 2_000
+    const sqlite = await sessionsPerSecond(SqliteLog.make(join(folder, `many-${atOnce}.db`)), sessions, atOnce)
+    const server = await sessionsPerSecond(PostgresLog.make(postgres.newDatabase()), sessions, atOnce)
+    rates.push({ atOnce, sqlite, postgres: server })
+  }
   const result = {
     call: {
       millis: median(times),
@@ -128,21 +135,22 @@ try {
       bytes: rows.reduce((sum, row) => sum + row.length, 0) / calls,
       bytesInFile: statSync(file).size / calls / (rounds + warmUps)
     },
-    sessionsPerSecond: {
-      sqlite: await sessionsPerSecond(SqliteLog.make(join(folder, "many.db")), 2_000),
-      postgres: await sessionsPerSecond(PostgresLog.make(postgres.newDatabase()), 2_000)
-    },
+    sessionsPerSecond: rates,
     inboxPageMillis: await inboxPages(folder, postgres)
   }
   const pages = ({ few, many }: { readonly few: number; readonly many: number }) =>
     `${few.toFixed(2)} and ${many.toFixed(2)} ms`
-  const { call, inboxPageMillis: inbox, sessionsPerSecond: many } = result
+  const { call, inboxPageMillis: inbox } = result
+  const many = rates.map(
+    ({ atOnce, postgres, sqlite }) =>
+      `sessions of 5 calls each second, ${atOnce} at a time: ${Math.round(sqlite)} on SQLite, ${Math.round(postgres)} on PostgreSQL`
+  )
   console.log(
     flags.json
       ? JSON.stringify(result, null, 2)
       : `a stored call takes ${call.millis.toFixed(2)} ms, ${call.besideBare.toFixed(2)} times a bare transaction of its rows (at most ${limit})
 it writes ${call.rows.toFixed(1)} rows in ${call.transactions.toFixed(1)} transactions: ${Math.round(call.bytes)} bytes, ${Math.round(call.bytesInFile)} in the file
-sessions of 5 calls each second, 100 at a time: ${Math.round(many.sqlite)} on SQLite, ${Math.round(many.postgres)} on PostgreSQL
+${many.join("\n")}
 a page of the inbox among 100 and 100,000 sessions: ${pages(inbox.sqlite)} on SQLite, ${pages(inbox.postgres)} on PostgreSQL`
   )
   if (flags.check && call.besideBare > limit) process.exitCode = 1

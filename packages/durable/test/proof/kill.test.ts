@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url"
 import { startPostgres } from "../postgres.ts"
 
 const trip = fileURLToPath(new URL("../fixtures/trip.ts", import.meta.url))
+const crowd = fileURLToPath(new URL("../fixtures/crowd.ts", import.meta.url))
 
 interface Outcome {
   readonly _tag: string
@@ -18,9 +19,9 @@ interface Ended {
   readonly wasKilled: boolean
 }
 
-const run = (...args: ReadonlyArray<string>) =>
+const run = (script: string, ...args: ReadonlyArray<string>) =>
   new Promise<{ readonly signal: string | undefined; readonly output: string; readonly errors: string }>((resolve) => {
-    execFile(process.execPath, ["--conditions=@toolscope/source", trip, ...args], (error, output, errors) => {
+    execFile(process.execPath, ["--conditions=@toolscope/source", script, ...args], (error, output, errors) => {
       resolve({ signal: error?.signal ?? undefined, output, errors })
     })
   })
@@ -30,9 +31,9 @@ const killAt = async (boundary: string, databaseIn: (folder: string) => string):
   const folder = mkdtempSync(join(tmpdir(), "toolscope-kill-"))
   try {
     const [database, ledger] = [databaseIn(folder), join(folder, "ledger")]
-    const first = await run(database, ledger, boundary)
+    const first = await run(trip, database, ledger, boundary)
     const wasKilled = first.signal === "SIGKILL"
-    const { errors, output } = wasKilled ? await run(database, ledger) : first
+    const { errors, output } = wasKilled ? await run(trip, database, ledger) : first
     assert.notStrictEqual(output, "", `killed at ${boundary}: ${errors}`)
     const { booked, found, journal, paid } = JSON.parse(output)
     // the tolerance is so large that a busy machine cannot break a law about time
@@ -87,4 +88,26 @@ describe("a program killed with SIGKILL at any boundary of its log", () => {
     await using server = await startPostgres()
     await killAtEach(() => server.newDatabase())
   })
+})
+
+describe("sessions killed with SIGKILL at a transaction that they share in SQLite", () => {
+  it.for(["1-", "1+", "2-", "2+", "3-", "3+"])(
+    "repeat no effect and report no false status (%s)",
+    async (boundary, { onTestFinished }) => {
+      const folder = mkdtempSync(join(tmpdir(), "toolscope-kill-"))
+      onTestFinished(() => rmSync(folder, { recursive: true }))
+      const [database, ledger] = [join(folder, "log.db"), join(folder, "ledger")]
+      assert.strictEqual((await run(crowd, database, ledger, boundary)).signal, "SIGKILL")
+      const { errors, output } = await run(crowd, database, ledger)
+      assert.notStrictEqual(output, "", errors)
+      const outcomes = Object.entries<string>(JSON.parse(output))
+      const sent = readFileSync(ledger, "utf8").trim().split("\n")
+      assert.lengthOf(outcomes, 8)
+      assert.deepStrictEqual(sent, [...new Set(sent)])
+      for (const [mail, outcome] of outcomes)
+        assert.include(sent.includes(mail) ? ["Succeeded", "Unknown"] : ["Unknown"], outcome, mail)
+      // a crash leaves at most the current call of each session in doubt
+      assert.isAtLeast(outcomes.filter(([, outcome]) => outcome === "Succeeded").length, 4)
+    }
+  )
 })

@@ -101,11 +101,11 @@ const parts = [
       "packages/testing/src/internal/explorer/*.ts",
       "packages/core/test/decision/*.ts"
     ],
-    // the cheapest judge comes first
-    judge: async (cwd) => {
+    // The cheapest judge comes first. The dearest skips a survivor that we have explained, which can only lower the score.
+    judge: async (cwd, isExplained = false) => {
       const first = explored(await run(cwd, explorer("small")))
       const second = first === "survived" ? tested(await run(cwd, tests("--maxWorkers", "1", "decision"))) : first
-      return second === "survived" ? explored(await run(cwd, explorer("quick"), 1_800_000)) : second
+      return second === "survived" && !isExplained ? explored(await run(cwd, explorer("quick"), 1_800_000)) : second
     }
   },
   {
@@ -125,6 +125,9 @@ const tested = (result) => (result === "passed" ? "survived" : result === "timeo
 const explored = (result) => (result === "failed" ? "explorer" : tested(result))
 
 const idOf = ({ code, file, original, replacement }) => JSON.stringify([file, code, original, replacement])
+
+const explanations = JSON.parse(readFileSync(join(root, "packages/proof/mutants/survivors.json"), "utf8"))
+const explained = new Map(explanations.map((one) => [idOf(one), one.why]))
 
 const main = async () => {
   const all = []
@@ -157,7 +160,7 @@ const main = async () => {
         if (verdict === undefined) {
           const original = readFileSync(join(path, mutant.file), "utf8")
           writeFileSync(join(path, mutant.file), mutated)
-          verdict = await judge(path)
+          verdict = await judge(path, explained.has(idOf(mutant)))
           writeFileSync(join(path, mutant.file), original)
           record.set(keyOf(mutant), verdict)
         }
@@ -179,8 +182,6 @@ const main = async () => {
 }
 
 const report = (results, seconds) => {
-  const list = JSON.parse(readFileSync(join(root, "packages/proof/mutants/survivors.json"), "utf8"))
-  const explained = new Map(list.map((one) => [idOf(one), one.why]))
   const survivors = results
     .filter(({ verdict }) => verdict === "survived")
     .map((one) => ({ ...one, why: explained.get(idOf(one)) }))
@@ -222,7 +223,8 @@ const cell = (text) => `\`${text.replace(/\s+/g, " ").replaceAll("|", "\\|")}\``
 const page = (head, table, survivors) => `# Mutants
 
 Written by \`npm run mutants${every === 1 ? "" : ` -- --every ${every}`}\`. StrykerJS creates the mutants, and each one runs alone. The explorer or the tests of the decision core must notice
-a mutant of that core. A mutant counts for the first that notices it: the explorer's small plans, the tests, or the explorer's larger plans. With \`--gate\`, any test of \`core\` must notice a mutant of the gate or of undo.
+a mutant of that core. A mutant counts for the first that notices it: the explorer's small plans, the tests, or the explorer's larger plans,
+which skip the survivors that are explained below. With \`--gate\`, any test of \`core\` must notice a mutant of the gate or of undo.
 
 ${markdown(head, table)}
 

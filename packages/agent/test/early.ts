@@ -1,7 +1,8 @@
 /**
  * Shared by the tests of the option `early`: a model that streams on a timetable, and tools that note what they do.
  */
-import { Agent, type Event } from "@toolscope/agent"
+import { Agent } from "@toolscope/agent"
+import type * as Event from "@toolscope/agent/Event"
 import { Contract, Tool } from "@toolscope/core"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

@@ -31,7 +31,8 @@ export const tools = toolsOf("ledger.txt")`,
   "app/model.ts": read("packages/examples/src/chat/model.ts"),
   "app/page.tsx": `import "./style.css"
 export { Treasurer as default } from "./Treasurer"`,
-  "app/api/code/[[...path]]/route.ts": read("packages/examples/test/next/codeRoute.ts")
+  "app/api/code/[[...path]]/route.ts": read("packages/examples/test/next/codeRoute.ts"),
+  "tsconfig.json": JSON.stringify({ compilerOptions: { strict: true, target: "ES2022" } })
 }
 
 const install = () => {

@@ -97,7 +97,7 @@ export default tseslint.config(
     ...toolscope.configs.recommended,
     files: ["packages/*/src/**/*.ts"],
     ignores: [
-      "packages/bench/src/contenders.ts",
+      "packages/bench/src/{contenders,stepContenders}.ts",
       "packages/examples/src/cancel/{runners,world}.ts",
       "packages/testing/src/internal/zoo/perform.ts"
     ]

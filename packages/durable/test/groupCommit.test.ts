@@ -17,7 +17,8 @@ import { SqliteLog, SqlLog } from "../src/index.ts"
 const withMovingClock = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Clock.clockWith((clock) => {
     let nanos = 0n
-    return Effect.provideService(effect, Clock.Clock, { ...clock, monotonicTimeNanosUnsafe: () => nanos++ })
+    const moving = Object.create(clock, { monotonicTimeNanosUnsafe: { value: () => nanos++ } })
+    return Effect.provideService(effect, Clock.Clock, moving)
   })
 
 /** Each transaction ends with a frame of the write-ahead log that gives the size of the database. */

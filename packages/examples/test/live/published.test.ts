@@ -3,10 +3,13 @@
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { readFileSync, writeFileSync } from "node:fs"
+import { createRequire } from "node:module"
 import { dirname, join, posix } from "node:path"
 import { withFrameworks } from "../programs.ts"
 import { importsOf, packages, root } from "./published/packages.ts"
 import { hasFramework, install, type Packed, run } from "./published/project.ts"
+
+const semver = createRequire(import.meta.url)("semver") as { satisfies: (version: string, range: string) => boolean }
 
 let folder: string
 let packed: ReadonlyMap<string, Packed>
@@ -66,10 +69,10 @@ describe.concurrent("a published package", { timeout: 600_000 }, () => {
 
     const range = manifest.peerDependencies?.["effect"] ?? manifest.dependencies?.["effect"]
     if (range !== undefined) {
-      it(`accepts the newest effect: ${name}`, async () => {
+      it(`accepts the newest effect: ${name}`, () => {
         const path = join(dirname(at().cwd), "node_modules/effect/package.json")
         const { version } = JSON.parse(readFileSync(path, "utf8")) as { readonly version: string }
-        await passes(tool("semver"), [version, "--range", range], folder)
+        assert.isTrue(semver.satisfies(version, range), `${version} is outside ${range}`)
       })
     }
 

@@ -14,7 +14,6 @@ const tools = {
   "@arethetypeswrong/cli": "0.18.5",
   esbuild: "0.28.2",
   publint: "0.3.25",
-  semver: "7.8.6",
   typescript: "5.9.3",
   vite: "8.4.4"
 }

@@ -69,7 +69,10 @@ export type Detail =
       readonly _tag: "Called"
       readonly calls: ReadonlyArray<{ readonly id: string; readonly name: string; readonly params: unknown }>
     }
-  /** An attempt of a call has started. */
+  /**
+   * An attempt of a call has started. With the option `early`, this and `Progress` may come before `Called`. So does the
+   * `Settled` of an early read that the turn does not run, and `Called` may never list that call.
+   */
   | (OfCall & { readonly _tag: "Started"; readonly attempt: number })
   | (OfCall & { readonly _tag: "Progress"; readonly progress: Attempt.Progress })
   /** A call, or an approval rule, asks a person. */

@@ -200,6 +200,27 @@ describe("an early read is timed from its real start", () => {
 })
 
 describe("an early read that needs its turn runs again there", () => {
+  it.effect.each([0, 400])("with its whole timeout and one end, if it finds that out after %i ms", (after) =>
+    Effect.gen(function* () {
+      const handler = () => Effect.delay(Effect.orDie(Fanout.run(Plan.effect(Effect.void, Contract.readOnly))), after)
+      const Outer = Tool.make("outer", { contract: Contract.readOnly, timeout: 500, totalTimeout: 500, handler })
+      const { events } = yield* watch({ tools: [Outer] }, answer(["a", "outer"]))
+      const ends = events.filter((event) => event.includes(" Settled")).map((event) => event.split(" ").at(-1))
+      assert.deepStrictEqual(ends, ["Succeeded"])
+    })
+  )
+
+  it.effect("if it runs a durable program, which a lost answer therefore cannot stop for good", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const search = Fanout.run(Plan.effect(Effect.delay(Effect.succeed("found"), 500), Contract.readOnly))
+      const handler = () => Effect.orDie(Session.run(search, { id: "inner", log }))
+      const Outer = Tool.make("outer", { contract: Contract.readOnly, handler })
+      const { end } = yield* watch({ tools: [Outer] }, [...writes("a", "outer"), 100, "breaks"], answer(["a", "outer"]))
+      assert.strictEqual(resultsOf(end)["a"]!.result, "found")
+    })
+  )
+
   it.effect.each([0, 300])("if it begins a fan-out after %i ms", (after) =>
     Effect.gen(function* () {
       const { did, Write } = makeWorld()
@@ -231,6 +252,17 @@ describe("an early read that needs its turn runs again there", () => {
 })
 
 describe("an early read in a stored session", () => {
+  it.effect.each([0, 500])("that nobody uses stays paid after a restart, if it takes %i ms", (takes) =>
+    Effect.gen(function* () {
+      const handler = () => Effect.andThen(Attempt.spend({ usd: 2 }), Effect.sleep(takes))
+      const tools = [Tool.make("paid", { contract: Contract.readOnly, handler })]
+      const agent = Agent.run({ prompt: "Go", tools, early: true, session: { budget: { costs: { usd: 10 } } } })
+      const model = modelOf([...writes("a", "paid"), 100, "breaks"], answer(["a", "paid"]))
+      const run = played(Effect.provide(Session.run(agent, { id: "s", log: Log.memory() }), model))
+      assert.deepStrictEqual([(yield* run).usage["usd"]!.used, (yield* run).usage["usd"]!.used], [4, 4])
+    })
+  )
+
   it.effect("is stored with its real times, keeps the laws, and is not repeated by a replay without the option", () =>
     Effect.gen(function* () {
       const { did, Read, tool } = makeWorld()

@@ -85,6 +85,16 @@ describe("a read starts when its parameters are complete", () => {
     })
   )
 
+  it.effect("once, if the provider gives several calls one id, or delivers one twice", () =>
+    Effect.gen(function* () {
+      const { did, Read } = makeWorld()
+      const streamed = ["one", "two"].flatMap((as) => writes("x", "read", { as }))
+      const whole = ["one", "two", "two"].map((as) => ({ type: "tool-call", id: "x", name: "read", params: { as } }))
+      yield* watch({ tools: [Read] }, [...streamed, ...whole.slice(0, 2), 100, finish()], [...whole, 100, finish()])
+      assert.deepStrictEqual(did, ["0 one starts", "0 two starts", "100 one starts", "100 two starts"])
+    })
+  )
+
   it.effect("under a budget that does not count it", () =>
     Effect.gen(function* () {
       const { did, Read } = makeWorld()

@@ -32,6 +32,8 @@ interface Started {
   readonly call: Ai.ModelCall
   readonly path: string
   readonly headStart: HeadStart
+  /** Whether the turn has this call, and so has its own events for it. */
+  isCalled: boolean
 }
 
 /** One request to the provider, and its reads. */
@@ -57,8 +59,6 @@ export class EarlyReads {
   private readonly started = new Set<Started>()
   /** The request whose answer is arriving. */
   private request: Request | undefined
-  /** Whether the turn has the reads that are left, and so has its own events for them. */
-  private isCalled = false
 
   constructor(run: Run, state: State) {
     this.run = run
@@ -97,8 +97,8 @@ export class EarlyReads {
     const wanted = new Map(
       calls.slice(0, firstWrite === -1 ? undefined : firstWrite).map((call) => [`/${keyOf(call, keys)}`, textOf(call)])
     )
-    const isUnwanted = ({ call, headStart, path }: Started) => headStart.isGivenUp || wanted.get(path) !== textOf(call)
-    return Effect.map(this.drop(notWanted, isUnwanted), () => void (this.isCalled = true))
+    for (const one of this.started) one.isCalled = wanted.get(one.path) === textOf(one.call)
+    return this.drop(notWanted, ({ headStart, isCalled }) => headStart.isGivenUp || !isCalled)
   }
 
   /** The options with which the fan-out of the turn adopts the reads. */
@@ -107,7 +107,7 @@ export class EarlyReads {
   }
 
   /** Stops and awaits the reads that no call has adopted. */
-  readonly end: Effect.Effect<void> = Effect.suspend(() => this.drop(this.isCalled ? notWanted : answerFailed))
+  readonly end: Effect.Effect<void> = Effect.suspend(() => this.drop(notWanted))
 
   private drop(reason: Report.StopReason, which = (_: Started) => true): Effect.Effect<void> {
     return Effect.suspend(() => {
@@ -161,14 +161,14 @@ export class EarlyReads {
       let started: Started | undefined
       const observer = {
         started: (headStart: HeadStart) => {
-          this.started.add((started = { call, path, headStart }))
+          this.started.add((started = { call, path, headStart, isCalled: false }))
           this.emit({ _tag: "Started", ...place, attempt: 1 })
         },
         progress: (progress: Attempt.Progress) => this.emit({ _tag: "Progress", ...place, progress }),
         closed: () => void this.news.openUnsafe(),
         dropped: (report: Report.CallReport) => {
           this.started.delete(started!)
-          if (!this.isCalled) this.emit({ _tag: "Settled", id: call.id, call: report })
+          if (!started!.isCalled) this.emit({ _tag: "Settled", id: call.id, call: report })
         }
       }
       const ahead = startAhead(session, key, planned.plan, options.fanout ?? {}, observer)

@@ -173,10 +173,11 @@ export interface Options<T extends AnyTools, A = never> {
    * before it in the answer. Default `false`.
    *
    * The call waits for the whole answer if it needs an approval, is a tool made of tools, or falls under `plan`, the session's
-   * `limits`, or a budget that counts calls or its cost. A handler that asks a question or begins a fan-out is stopped
-   * there, and runs again with its turn.
+   * `limits`, or a budget that counts calls or its cost. A handler that asks a question, or begins a fan-out or a durable
+   * program, is stopped there, and runs again with its turn.
    *
-   * A read that the turn does not run is stopped and awaited. Only events and spans show it: no report, journal or log does.
+   * A read that the turn does not run is stopped and awaited. Only events and spans show it. The record of
+   * the next attempt includes what it has spent.
    *
    * @since 0.3.0
    */

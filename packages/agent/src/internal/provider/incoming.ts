@@ -26,8 +26,10 @@ interface Writing {
 export class Incoming {
   /** In the order of the answer. */
   readonly calls: Array<IncomingCall> = []
-  /** The calls that have not been delivered, by the provider's id. */
-  private readonly writing = new Map<string, Writing>()
+  /** The calls that have not been delivered, by the provider's id. Calls with the same id follow each other. */
+  private readonly writing = new Map<string, Array<Writing>>()
+  /** Identifies the complete calls, because a provider may deliver one twice. */
+  private readonly seen = new Set<string>()
   private readonly history: Prompt.Prompt
   private readonly names: Names
   private taken: Set<string> | undefined
@@ -39,21 +41,31 @@ export class Incoming {
 
   /** Returns whether this part completes the parameters of a call. Only the calls that `isWanted` accepts are read. */
   add(part: Response.AnyPart, isWanted: (name: string) => boolean): boolean {
-    if (part.type === "tool-params-start") this.writing.set(part.id, { call: this.begin(part), text: "" })
-    if (part.type !== "tool-params-delta" && part.type !== "tool-call") return false
-    const written = this.writing.get(part.id)
-    const call = written?.call ?? (part.type === "tool-call" ? this.begin(part) : undefined)
-    if (part.type === "tool-call") this.writing.delete(part.id)
-    if (call === undefined || call.whole !== undefined || call.isProviders || !isWanted(call.name)) return false
+    if (part.type === "tool-params-start")
+      this.writing.set(part.id, [...(this.writing.get(part.id) ?? []), { call: this.begin(part), text: "" }])
+    const isOpen = ({ isProviders, name, whole }: IncomingCall) => whole === undefined && !isProviders && isWanted(name)
     if (part.type === "tool-params-delta") {
-      written!.text += part.delta
-      return part.delta.includes("}") && complete(call, objectIn(written!.text), false)
+      const written = this.writing.get(part.id)?.at(-1)
+      if (written === undefined || !isOpen(written.call)) return false
+      written.text += part.delta
+      return part.delta.includes("}") && this.complete(written.call, part.id, objectIn(written.text), false)
     }
+    if (part.type !== "tool-call") return false
+    const { call, text } = this.writing.get(part.id)?.shift() ?? { call: this.begin(part), text: "" }
     // a provider package may replace text that is no JSON by `{}`
-    if (written !== undefined && written.text.trim() !== "") return false
-    return typeof part.params === "string"
-      ? complete(call, objectIn(part.params), false)
-      : complete(call, part.params, true)
+    if (!isOpen(call) || text.trim() !== "") return false
+    const isText = typeof part.params === "string"
+    return this.complete(call, part.id, isText ? objectIn(part.params as string) : part.params, !isText)
+  }
+
+  private complete(call: IncomingCall, given: string, written: unknown, wasParsed: boolean): boolean {
+    if (!Predicate.isObject(written)) return false
+    const params = cut(written)
+    const delivered = ExactJson.stringify([given, call.name, params])
+    if (given !== "" && this.seen.has(delivered)) return false
+    this.seen.add(delivered)
+    call.whole = storedCall({ ...call, params }, wasParsed)
+    return true
   }
 
   private begin(part: Pick<Response.ToolParamsStartPart, "id" | "name" | "providerExecuted">): IncomingCall {
@@ -72,9 +84,4 @@ const objectIn = (text: string): unknown => {
   } catch {
     return undefined
   }
-}
-
-const complete = (call: IncomingCall, params: unknown, wasParsed: boolean): boolean => {
-  if (Predicate.isObject(params)) call.whole = storedCall({ ...call, params: cut(params) }, wasParsed)
-  return call.whole !== undefined
 }

@@ -21,6 +21,7 @@ export class Account {
   private readonly reserved = new Map<string, number>()
   /** How many reservations each name has. At 0, nothing is reserved, whatever rounding has left. */
   private readonly reservations = new Map<string, number>()
+  private unrecorded: Amounts | undefined
   private readonly parent: Account | undefined
   /** This account and its ancestors. */
   readonly chain: ReadonlyArray<Account>
@@ -65,6 +66,19 @@ export class Account {
     this.change(amounts, 1)
     for (const account of known?.chain ?? [])
       for (const [name, amount] of Object.entries(amounts)) add(account.used, name, -amount)
+  }
+
+  /** Charges for work that has no end in any journal or log, which is a head start that nobody used. */
+  chargeUnrecorded(amounts: Amounts): void {
+    this.settle({}, amounts)
+    this.unrecorded = sum(this.unrecorded, amounts)
+  }
+
+  /** Adds those charges to the record of another one, so that a replay counts them. */
+  withUnrecorded(charged: Amounts): Amounts {
+    const { unrecorded } = this
+    this.unrecorded = undefined
+    return unrecorded === undefined ? charged : sum(charged, unrecorded)
   }
 
   /** Whether a limit, here or above, counts one of these amounts. */
@@ -127,6 +141,12 @@ const tidy = (amount: number): number => {
 
 const add = (map: Map<string, number>, name: string, amount: number): void => {
   map.set(name, (map.get(name) ?? 0) + amount)
+}
+
+export const sum = (a: Amounts | undefined, b: Amounts): Amounts => {
+  const both = { ...a }
+  for (const [name, amount] of Object.entries(b)) both[name] = (both[name] ?? 0) + amount
+  return both
 }
 
 /** The amounts that an attempt reserves before it starts. */

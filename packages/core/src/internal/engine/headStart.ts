@@ -8,7 +8,7 @@
  * ```
  *
  * - **No log knows it.** The real call stores its start and its end as always, so a replay needs no head start.
- * - **It only reads.** A question or a child run would need the log. A handler that asks for one is stopped first, and
+ * - **It only reads.** A question, a child run or a durable program would need a log. A handler that asks for one is stopped first, and
  *   the real call runs it again.
  * - **One owner.** From its adoption on, the real call forwards stops, and reports progress, warnings and left-behind work.
  */
@@ -21,6 +21,7 @@ import { type Answer, type Attempt, suspension } from "./attempt.ts"
 import type { Adoptable, Ahead, Timeout } from "./headStartHooks.ts"
 import type { Caller, LiveRun, SessionContext } from "./liveRun.ts"
 import { timeBefore } from "./overtime.ts"
+import { restartTimeouts } from "./waiting.ts"
 
 export interface Observer {
   /** Called just before the handler begins. */
@@ -145,7 +146,7 @@ export class HeadStart implements Ahead, Adoptable<Caller> {
     const { attempt, session } = this
     const { context, telemetry } = this.own.live
     telemetry?.settleAhead()
-    session.account?.settle({}, Object.fromEntries(attempt?.said ?? []))
+    if (attempt?.said !== undefined) session.account?.chargeUnrecorded(Object.fromEntries(attempt.said))
     for (const member of context.quarantine.list()) {
       session.quarantine.add(member)
       attempt!.fiber!.addObserver(() => session.quarantine.remove(member))
@@ -188,7 +189,9 @@ export class HeadStart implements Ahead, Adoptable<Caller> {
       Effect.flatMap(Deferred.await(this.closed), () => {
         if (!this.isGivenUp) return Effect.andThen(timedOut, answered)
         this.settle()
-        return caller.mayPass() ? restore(handler) : Effect.interrupt
+        if (!caller.mayPass()) return Effect.interrupt
+        restartTimeouts(caller.live, own)
+        return restore(handler)
       })
     )
   }

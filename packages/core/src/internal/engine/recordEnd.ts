@@ -51,7 +51,7 @@ export const judge = (live: LiveRun, attempt: Attempt, type: Over["type"], end: 
   if (cleanup !== undefined) event.cleanup = cleanup
   if (attempt.early !== undefined) event.early = attempt.early
   const charged = charge(live, attempt, end)
-  if (charged !== undefined) event.charged = charged
+  if (charged !== undefined) event.charged = live.context.account?.withUnrecorded(charged) ?? charged
   live.member?.end(node, charged)
   if (attempt.tally !== undefined) countInRuns(live, (event.tally = attempt.tally))
   const timeout = call.stop?.timeout

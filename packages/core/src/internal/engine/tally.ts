@@ -6,6 +6,7 @@
  */
 import type { Amounts } from "../../Budget.ts"
 import type { Report } from "../../Report.ts"
+import { sum } from "../admission/account.ts"
 import type { Over } from "../run/event.ts"
 import type { LiveRun } from "./liveRun.ts"
 
@@ -13,12 +14,6 @@ const ofThisProcess = new WeakMap<LiveRun, Amounts>()
 
 /** The tallies of the fan-outs of sessions. */
 export const tallies = new WeakMap<Report, Amounts>()
-
-export const sum = (a: Amounts | undefined, b: Amounts): Amounts => {
-  const both = { ...a }
-  for (const [name, amount] of Object.entries(b)) both[name] = (both[name] ?? 0) + amount
-  return both
-}
 
 /** Counts the amounts of an attempt that has ended, in its run and in those around it. */
 export const countInRuns = (live: LiveRun, amounts: Amounts): void => {

@@ -128,6 +128,14 @@ export const startTimeouts = (live: LiveRun, attempt: Attempt, isPaused: boolean
   else watch(live, attempt, attempt.timeouts)
 }
 
+/** Gives a handler that begins again its whole time. */
+export const restartTimeouts = (live: LiveRun, attempt: Attempt): void => {
+  if (attempt.timeouts === undefined) return
+  // the old object stays paused, so its timer does nothing
+  attempt.timeouts.pausedAt = live.engine.running()
+  startTimeouts(live, attempt, false)
+}
+
 const resumeTimeouts = (live: LiveRun, attempt: Attempt): void => {
   const { timeouts } = attempt
   // the attempt has waited only for permits

@@ -29,11 +29,14 @@ import type { ProgramOptions } from "./types.ts"
 
 /** Runs a program to its end, or until only unanswered questions remain. */
 export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> =>
-  Effect.withFiber((fiber) =>
-    atomicOf(fiber) === undefined
-      ? insideParent(runStored(withPauses(program), options))
-      : Effect.die(new Error(insideAtomic))
-  )
+  Effect.withFiber((fiber) => {
+    if (atomicOf(fiber) !== undefined) return Effect.die(new Error(insideAtomic))
+    const headStart = callerOf(fiber)?.live.context.headStart
+    if (headStart === undefined) return insideParent(runStored(withPauses(program), options))
+    // the program's log would keep the stop of a head start that nobody wants
+    headStart.giveUp("runs a durable program")
+    return Effect.interrupt
+  })
 
 const insideAtomic =
   "Session.run: an atomic scope cannot undo a program that has a log of its own: put the atomic scope inside the program"

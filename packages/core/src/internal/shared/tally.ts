@@ -4,8 +4,9 @@
 import * as Effect from "effect/Effect"
 import type { Amounts } from "../../Budget.ts"
 import type { Report } from "../../Report.ts"
+import { sum } from "../admission/account.ts"
 import { callerOf } from "../engine/liveRun.ts"
-import { sum, tallies } from "../engine/tally.ts"
+import { tallies } from "../engine/tally.ts"
 
 /** Adds to the tally of the current attempt. */
 export const addToTally = (amounts: Amounts): Effect.Effect<void> =>

@@ -27,11 +27,17 @@ const whole = (number: number): string => Math.round(number).toLocaleString("en"
 export const tableOfAgents = ({ chats, growth, steps, waits }: Agents): string =>
   [
     table(
-      ["calls", "`streamText`, ms of CPU", "`Agent.run`, ms of CPU", "ratio"],
+      ["calls", "`streamText`, ms of CPU", "`Agent.stream`, ms of CPU", "ratio"],
       steps.map(({ agent, calls, ratio, sdk }) => [whole(calls), sdk.toFixed(1), agent.toFixed(1), times(ratio)])
     ),
     table(
-      ["order of the reads", "`streamText`, ms", "`Agent.run`, ms", "with `early: true`, ms", "ratio to `streamText`"],
+      [
+        "order of the reads",
+        "`streamText`, ms",
+        "`Agent.stream`, ms",
+        "with `early: true`, ms",
+        "ratio to `streamText`"
+      ],
       waits.map(({ agent, early, order, sdk }) => [order, ...[sdk, agent, early].map(whole), (early / sdk).toFixed(2)])
     ),
     table(

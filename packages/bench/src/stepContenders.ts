@@ -9,7 +9,9 @@ import { stepCountIs, streamText, tool } from "ai"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
 import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import * as z from "zod"
 
 export type Read = (params: { readonly millis: number }) => Promise<string>
@@ -22,6 +24,7 @@ const sdk = (url: string, execute: Read): Step => {
   const tools = { read: tool({ inputSchema: z.object({ millis: z.number() }), execute }) }
   return async (prompt) => {
     const result = streamText({ model, tools, prompt, stopWhen: stepCountIs(2) })
+    for await (const part of result.fullStream) if (part.type === "error") throw part.error
     const reason = await result.finishReason
     if (reason !== "stop") throw new Error(`streamText ended with ${reason}`)
   }
@@ -40,8 +43,11 @@ const agent =
     const parameters = Schema.Struct({ millis: Schema.Number })
     const tools = [Tool.fromPromise("read", { parameters, contract: Contract.readOnly, execute })]
     return async (prompt) => {
-      const { _tag } = await runtime.runPromise(Agent.run({ prompt, tools, ...options }))
-      if (_tag !== "Answered") throw new Error(`the agent ended as ${_tag}`)
+      const last = Option.getOrThrow(
+        await runtime.runPromise(Stream.runLast(Agent.stream({ prompt, tools, ...options })))
+      )
+      const end = last._tag === "Ended" ? last.end._tag : last._tag
+      if (end !== "Answered") throw new Error(`the agent ended as ${end}`)
     }
   }
 

@@ -90,7 +90,7 @@ ${layers.map(lineOf).join("\n")}
 
 [\`scoreboard.json\`](../../packages/eval/peers/scoreboard.json) has each layer's settings, its result and time in every
 scenario, and all failures. To repeat one scenario and keep its ledger, run
-\`npx toolscope eval --runner packages/eval/peers/ADAPTER.ts --scenario NAME --journal DIR\`.
+\`npx --no-install toolscope eval --runner packages/eval/peers/ADAPTER.ts --scenario NAME --journal DIR\`.
 
 The two code modes run each turn as a program. The AI SDK's asks for one approval at a time, so it fails every scenario
 that has several questions.

@@ -32,7 +32,7 @@ const here = (files: Folder, text: string): string =>
 const prepare = async (files: Folder) => {
   files.write("monday.txt", "Ask Ada")
   files.write("mcp.json", here(files, servers!))
-  const [line, , ...rest] = /^\$ npx toolscope (.*)\n(.*)\n/m.exec(blocks("console")[0]!)!.slice(1)
+  const [line, , ...rest] = /^\$ npx --no-install toolscope (.*)\n(.*)\n/m.exec(blocks("console")[0]!)!.slice(1)
   assert.deepStrictEqual(rest, [])
   const said = /^toolscope: wrote .*$/m.exec(page)![0]
   const done = await toolscope(here(files, line!).split(" "), { cwd: root })

@@ -50,10 +50,7 @@ describe.each(Object.entries(ways))("after an install from %s", (_, install) => 
   it("the command runs a plan", async () => {
     const { command, files } = readmeOf("toolscope")
     write(cwd, files)
-    assert.include(
-      await succeed("sh", ["-c", command.replace("npx", "npx --no")], cwd),
-      "succeeded: 2 succeeded, 1 cancelled"
-    )
+    assert.include(await succeed("sh", ["-c", command], cwd), "succeeded: 2 succeeded, 1 cancelled")
   })
 
   it("the packages import by their own names, with types", async () => {

@@ -27,7 +27,7 @@ it("the walkthrough's agent refunds once, after an approval in another process",
   await follow({ folder, node })
 
   const printed: Array<string> = []
-  for (const [, line] of page.matchAll(/^npx toolscope (.*)$/gm))
+  for (const [, line] of page.matchAll(/^npx --no-install toolscope (.*)$/gm))
     printed.push(await node(join(root, "packages/cli/src/bin.ts"), ...wordsOf(line!)))
   assert.match(printed[0]!, /ticket-2 +succeeded[\s\S]*ticket-1 +succeeded/)
   assert.isTrue(existsSync(join(folder, "ticket-1.html")))

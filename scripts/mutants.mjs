@@ -104,7 +104,8 @@ const parts = [
     // The cheapest judge comes first. The dearest skips a survivor that we have explained, which can only lower the score.
     judge: async (cwd, isExplained = false) => {
       const first = explored(await run(cwd, explorer("small")))
-      const second = first === "survived" ? tested(await run(cwd, tests("--maxWorkers", "1", "decision"))) : first
+      const second =
+        first === "survived" ? tested(await run(cwd, tests("--maxWorkers", "1", "decision"), 90_000)) : first
       return second === "survived" && !isExplained ? explored(await run(cwd, explorer("quick"), 1_800_000)) : second
     }
   },

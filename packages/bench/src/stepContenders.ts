@@ -24,7 +24,7 @@ const sdk = (url: string, execute: Read): Step => {
   const tools = { read: tool({ inputSchema: z.object({ millis: z.number() }), execute }) }
   return async (prompt) => {
     const result = streamText({ model, tools, prompt, stopWhen: stepCountIs(2) })
-    for await (const part of result.fullStream) if (part.type === "error") throw part.error
+    for await (const part of result.stream) if (part.type === "error") throw part.error
     const reason = await result.finishReason
     if (reason !== "stop") throw new Error(`streamText ended with ${reason}`)
   }

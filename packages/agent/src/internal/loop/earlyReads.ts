@@ -70,7 +70,7 @@ export class EarlyReads {
   /** Starts reads while `asked` calls the model. They get the services of this fiber, not those of the model's attempt. */
   during<A, E, R>(asked: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const next = Effect.andThen(this.news.await, Effect.andThen(this.news.close, this.advance()))
-    return Effect.scoped(Effect.andThen(Effect.forkScoped(Effect.forever(next)), asked)) as Effect.Effect<A, E, R>
+    return Effect.scoped(Effect.andThen(Effect.forkScoped(Effect.forever(next)), asked))
   }
 
   readonly watch: Watch = (ask) =>

@@ -53,6 +53,7 @@ export const observe = <E>(
     events.send({ path: "/", turn: state.turns, ...detail }, key)
   }
   const children = new ChildRuns(tools)
+  const startedEarly = turn.early?.[headStartsKey]
   /** Emits an event about a call inside a call of the turn, under the path of that call. */
   const emitInner = (runId: string, call: string, tool: string, detailAt: (place: OfCall) => Detail | undefined) => {
     const outer = children.find(runId, call)?.outer
@@ -104,8 +105,7 @@ export const observe = <E>(
         const { call } = event
         const id = ids.get(call)
         if (id === undefined) return
-        const hasStarted = turn.early?.[headStartsKey]?.has(call) === true
-        if (event.type === "attempt.started" && event.attempt === 1 && hasStarted) return
+        if (event.type === "attempt.started" && event.attempt === 1 && startedEarly?.has(call) === true) return
         // The report of the call arrives later, through `session.outcomes`.
         if (event.type === "call.settled" && !emitted.has(call)) events.reserve(call)
         const detail = detailOf(event, { id, call, tool: tools.get(call)!.name })

@@ -54,8 +54,10 @@ export class Incoming {
     const { call, text } = this.writing.get(part.id)?.shift() ?? { call: this.begin(part), text: "" }
     // a provider package may replace text that is no JSON by `{}`
     if (!isOpen(call) || text.trim() !== "") return false
-    const isText = typeof part.params === "string"
-    return this.complete(call, part.id, isText ? objectIn(part.params as string) : part.params, !isText)
+    const { id, params } = part
+    return typeof params === "string"
+      ? this.complete(call, id, objectIn(params), false)
+      : this.complete(call, id, params, true)
   }
 
   private complete(call: IncomingCall, given: string, written: unknown, wasParsed: boolean): boolean {

@@ -109,13 +109,15 @@ export const openWriter = Effect.fnUntraced(function* (
   const callOf = new Map<string, string>()
   const write = Effect.gen(function* () {
     hasWork.closeUnsafe()
-    yield* storePending
-    if (!mustLook) return
+    if (!mustLook) return yield* storePending
     mustLook = false
     const questions = yield* patiently(Session.questions(log, session))
     for (const id of inherited) if (!questions.some((question) => question.id === id)) unsettled.delete(id)
     for (const { id, state } of questions) if (state !== "open") unsettled.delete(id)
-    add(transcript.ofQuestions(questions, callOf))
+    const news = transcript.ofQuestions(questions, callOf)
+    // a question is asked after its call, and ends before the events that follow from its answer
+    pending.unshift(...news.filter(({ _tag }) => _tag === "Closed"))
+    add(news.filter(({ _tag }) => _tag !== "Closed"))
     yield* storePending
   }).pipe(turn.withPermits(1))
   // while a question may be open, its answer can come from any process

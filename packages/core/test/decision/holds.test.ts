@@ -115,6 +115,16 @@ describe("a plan is quiet", () => {
     assert.isFalse(isQuiet(run, 0))
   })
 
+  it("but not while something is undone, or a grace or a stagger runs", () => {
+    const undoing = open({ all: [{ settled: { atomic: { all: ["call", "call"] } } }, "call"] })
+    assert.include(undoing.step(success(4, "undoable"), failure(5)), "undo 2")
+    assert.isFalse(isQuiet(undoing, 6))
+    const grace = open({ all: ["call", { advisory: "call" }] })
+    assert.include(grace.step(success(1)), "arm grace 2")
+    assert.isFalse(isQuiet(grace, 3))
+    assert.isFalse(isQuiet(open({ first: ["call", "call"], stagger: "timed" }), 1))
+  })
+
   it("but not while a call waits for a permit, for its retry or for its end", () => {
     assert.isFalse(isQuiet(open(three, { concurrency: 2 }), 1, 2, 3))
     for (const event of [retry(1), timer("timeout", 1), stop]) {

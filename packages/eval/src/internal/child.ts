@@ -40,7 +40,7 @@ const attempts = new Map<string, number>()
 let onStart = () => {}
 
 /** Milliseconds after which the time to the abort starts to count even if no attempt has started. */
-const maxStart = 3_000
+const maxStart = scenario.watchdog / 2
 
 const turnOf = (names: ReadonlyArray<string>, signal: AbortSignal): Turn => ({
   tools: fixtures(Object.fromEntries(names.map((name) => [name, scenario.tools[name]!])), turn, attempts, (line) => {

@@ -2,9 +2,14 @@
  * Every program in the documentation runs and prints the output on the page. Programs that start processes or servers run in test/live/.
  */
 import { afterEach, assert, beforeEach, describe, it } from "@effect/vitest"
+import * as EffectConsole from "effect/Console"
+import * as Effect from "effect/Effect"
 import { Console } from "node:console"
 import { Writable } from "node:stream"
 import { comments, pages, write } from "./programs.ts"
+
+// Effect keeps the first console that it sees. That must be the real one, on which later files of this worker listen.
+Effect.runSync(EffectConsole.Console)
 
 describe("a program in the documentation prints what the page says", () => {
   const { console } = globalThis

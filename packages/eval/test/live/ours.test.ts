@@ -27,6 +27,8 @@ it("gives the agent loop, the gateway, code mode and the AI SDK bridge a full sc
   const names = ["adversarial", "cancel", "deaf", "doubled", "cost"]
   const results = await Eval.run({
     runners: others,
+    // these entries are slow to start, and the scenarios run on the real clock
+    concurrency: 3,
     scenarios: Scenario.all().filter(({ name }) => names.includes(name))
   })
   expect(others.length).toBe(4)

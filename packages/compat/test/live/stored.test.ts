@@ -4,7 +4,7 @@
 import { assert, beforeEach, describe, it } from "@effect/vitest"
 import type { Chat } from "@toolscope/agent"
 import { Runner } from "@toolscope/cluster"
-import { type Log, type Report, Session } from "@toolscope/core"
+import { Inbox, type Log, type Report, Session } from "@toolscope/core"
 import { PostgresLog, SqliteLog } from "@toolscope/durable"
 import * as Promised from "@toolscope/promise"
 import { Format } from "@toolscope/trace"
@@ -12,6 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { execFileSync } from "node:child_process"
 import { cpSync, mkdtempSync, readFileSync } from "node:fs"
@@ -23,9 +24,13 @@ import { startPostgres } from "../../../durable/test/postgres.ts"
 import { recordedVersions, recordOf } from "../../src/checkout.ts"
 import { chat, encryption, Invoice, invoice, order, trip } from "../stored/programs.ts"
 import { answerAfter, reply, service } from "../stored/since-0.2.ts"
+import { bank, eventsAfter } from "../stored/since-0.3.ts"
 import { ledger } from "../stored/tools.ts"
 
 const tools = join(import.meta.dirname, "../stored/tools.ts")
+
+const textOf = (events: ReadonlyArray<Chat.Event>) =>
+  events.map((event) => (event._tag === "Text" ? event.delta : "")).join("")
 
 const continuesBoth = (log: Log.Log) =>
   Effect.gen(function* () {
@@ -51,8 +56,6 @@ const continuesSince02 = (log: Chat.Store) =>
     const stored = yield* Stream.runCollect(
       Stream.takeUntil(chat.events("service"), (event) => event._tag === "Ended" && event.end === "Suspended")
     )
-    const textOf = (events: ReadonlyArray<Chat.Event>) =>
-      events.map((event) => (event._tag === "Text" ? event.delta : "")).join("")
     assert.strictEqual(textOf(stored), "3 messages7 messages")
     yield* chat.answer("service", stored.find((event) => event._tag === "Asked")!.question, true)
     const approved = yield* answerAfter(chat, stored.length)
@@ -62,9 +65,32 @@ const continuesSince02 = (log: Chat.Store) =>
     assert.sameMembers(ledger, ["build #0", "mail"])
   })
 
+const continuesSince03 = (log: Chat.Store) =>
+  Effect.gen(function* () {
+    ledger.length = 0
+    const doubts = (closed: boolean) => Inbox.list(log, { kinds: ["doubt"], tool: "wire", closed })
+    expect((yield* doubts(false)).items).toMatchObject([{ session: "refused", params: { to: "b" }, owner: "person" }])
+    expect((yield* doubts(true)).items).toMatchObject([{ session: "allowed", closed: { by: "operator" } }])
+
+    const chat = yield* bank(log)
+    expect(yield* chat.list({ owner: "user-1" })).toMatchObject([{ id: "allowed" }])
+    yield* Effect.flip(chat.send("allowed", "mail", { owner: "user-2" }))
+    const approve = Effect.fnUntraced(function* (id: string, owner: string) {
+      const { question } = (yield* chat.history(id, { owner })).findLast((event) => event._tag === "Asked")!
+      return yield* eventsAfter(chat, id, chat.answer(id, question, true, { owner }))
+    })
+    assert.strictEqual(textOf(yield* approve("allowed", "user-1")), "failed,failed,wired,sent")
+    // the model then repeats the transfer once more, and the stored doubt holds it
+    yield* approve("refused", "user-2")
+    assert.deepStrictEqual(ledger, ["mail", "mail"])
+  })
+
 describe.each(recordedVersions())("what %s stored", (version) => {
   const continuesAll = (log: Chat.Store) =>
-    Effect.andThen(continuesBoth(log), version === "0.1.0" ? Effect.void : continuesSince02(log))
+    Effect.forEach(
+      [continuesBoth, continuesSince02, continuesSince03].slice(0, Number(version.split(".")[1])),
+      (check) => Effect.scoped<void, unknown, Scope.Scope>(check(log))
+    )
   let at: (file: string) => string
   const read = (file: string) => readFileSync(at(file), "utf8")
   beforeEach(() => {

@@ -12,6 +12,7 @@ import * as Result from "effect/Result"
 import { CallError, MalformedResult } from "./CallError.ts"
 import type { Done } from "./Contract.ts"
 import * as codec from "./internal/data/codec.ts"
+import * as RequestId from "./internal/data/requestId.ts"
 import { type CommitOptions, type Forward, type Running, running } from "./internal/tool/running.ts"
 
 export type { CommitOptions as Options } from "./internal/tool/running.ts"
@@ -71,6 +72,20 @@ export const run = <A, E, R, RUndo = never, RProbe = never>(
       ? attempt.commit(forward, options)
       : commitEncoded(attempt, forward, options, codec.orThrow(options.success))
   })
+
+/**
+ * The `requestId` of an idempotency key: a UUID that follows from the key alone. Use it for the key that {@link run} passes to its effect.
+ *
+ * @example
+ * ```ts
+ * import { Commit } from "@toolscope/core"
+ *
+ * console.log(Commit.requestIdOf("abc")) // => ba7816bf-8f01-4fea-8141-40de5dae2223
+ * ```
+ *
+ * @since 0.4.0
+ */
+export const requestIdOf = (key: string): string => RequestId.requestIdOf(key)
 
 /** Passes only the encoded value through the gate, so that the first run and a replay decode the same JSON. */
 const commitEncoded = (

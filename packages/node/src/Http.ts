@@ -49,6 +49,12 @@ export interface Context {
   readonly attempt: number
   /** Use this if the server does not expect the key in the standard header. */
   readonly idempotencyKey: string
+  /**
+   * `idempotencyKey` as a UUID. Send this one, because services limit the length and the characters of a key.
+   *
+   * @since 0.4.0
+   */
+  readonly requestId: string
   /** Aborts when the attempt must stop. */
   readonly signal: AbortSignal
 }
@@ -154,7 +160,7 @@ export const tool = <
   const cutWithin = !acts || given.interruption === "anywhere" || (given.interruption === "beforeCommit" && !marked)
 
   const execute = async (params: unknown, context: Tool.PromiseContext): Promise<unknown> => {
-    const { attempt, call, commit, epoch, idempotencyKey, onBound, runId, signal } = context
+    const { attempt, call, commit, epoch, idempotencyKey, onBound, requestId, runId, signal } = context
     const stoppedBefore = (request?: Prepared): unknown =>
       acts ? fail("nothing", request, { _tag: "StoppedBefore" }) : signal.reason
     if (cutBefore && signal.aborted) throw stoppedBefore()
@@ -173,7 +179,15 @@ export const tool = <
 
     const build = async (): Promise<(key: string) => Prepared> => {
       try {
-        const request = await describe(params as Tool.Value<P>, { runId, epoch, call, attempt, idempotencyKey, signal })
+        const request = await describe(params as Tool.Value<P>, {
+          runId,
+          epoch,
+          call,
+          attempt,
+          idempotencyKey,
+          requestId,
+          signal
+        })
         const withKey = (key: string) => prepare(request, isKeyed ? fields.idempotencyKey(key) : undefined)
         // find all mistakes before the request reaches the gate
         withKey(idempotencyKey)

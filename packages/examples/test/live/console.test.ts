@@ -296,11 +296,11 @@ describe("the inbox", () => {
   })
 
   it("closes a refund in doubt, and tells whoever comes second", async () => {
-    const { id, key } = await entryOf("chat-1042", "doubt")
+    const { id, requestId } = await entryOf("chat-1042", "doubt")
     const page = await open(`entry=${id}`, { permissions: ["clipboard-read", "clipboard-write"] })
-    await press(page, "Copy")
-    await sees(page, "The key is copied")
-    expect(await page.evaluate("navigator.clipboard.readText()")).toBe(key)
+    await press(page, "Copy the request id")
+    await sees(page, "Copied.")
+    expect(await page.evaluate("navigator.clipboard.readText()")).toBe(requestId)
     await page.getByLabel("Note").fill("on the statement")
     await page.keyboard.press("Enter")
     await press(page, "It did not happen")

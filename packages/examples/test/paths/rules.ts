@@ -208,6 +208,21 @@ export const rules: ReadonlyArray<Rule> = [
     }
   },
   {
+    name: "each call has a UUID of its own as its request id, and its undo gets the same",
+    cells: oneTurn,
+    check: async (path, { write }) => {
+      const [sent, undone] = [new Set<string>(), new Set<string>()]
+      const book = write("book", {
+        contract: { effect: "additive", compensate: ({ requestId }) => void undone.add(requestId) },
+        execute: (_, { requestId }) => sent.add(z.uuidv4().parse(requestId)).size
+      })
+      await using chat = await path.open({ tools: [book, fails], isAtomic: true })
+      await chat.turn(call("book", "a"), call("book", "b"), call("fails"))
+      assert.strictEqual(sent.size, 2)
+      assert.deepStrictEqual(undone, sent)
+    }
+  },
+  {
     name: "a stop ends the running calls, and undoes their unfinished atomic",
     cells: everywhere,
     check: async (path, { did, write }) => {

@@ -2,7 +2,7 @@
  * HTTP tools: what they send, which redirects they follow, when they retry, and what a stop does.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Plan } from "@toolscope/core"
+import { Commit, Contract, Fanout, Plan } from "@toolscope/core"
 import { Http, HttpError } from "@toolscope/node"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -74,13 +74,17 @@ describe("a request", () => {
       yield* send({ contract: Contract.readOnly })
       yield* send({ request: () => request })
       yield* send({
-        request: (_params, { idempotencyKey }) => ({ ...request, headers: { "x-request-id": idempotencyKey } })
+        request: (_params, { idempotencyKey, requestId }) => ({
+          ...request,
+          headers: { "x-request-id": idempotencyKey, "x-uuid": requestId }
+        })
       })
       assert.deepStrictEqual(
         server.got.map(({ headers }) => headers["idempotency-key"]),
         [`"o\\"1"`, undefined, undefined, `"o\\"1"`, undefined, "own", `"o\\"1"`]
       )
       assert.strictEqual(server.got[6]!.headers["x-request-id"], `o"1`)
+      assert.strictEqual(server.got[6]!.headers["x-uuid"], Commit.requestIdOf(`o"1`))
     })
   )
 })

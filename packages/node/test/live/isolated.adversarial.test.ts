@@ -125,7 +125,7 @@ describe("a process", () => {
         onMessage: (message) => {
           heard.push(message.type)
           if (message.type !== "ready") return
-          const identity = { runId: "r", epoch: 1, call: "/", attempt: 1, idempotencyKey: "k" }
+          const identity = { runId: "r", epoch: 1, call: "/", attempt: 1, idempotencyKey: "k", requestId: "u" }
           host.send({ type: "call", params: { n: 1 }, identity })
           // the answer arrives now, but the exit is noticed in this turn and the answer only in the next
           hold(600)

@@ -56,6 +56,7 @@ describe.each(places)("an isolated function in a %s", (place) => {
         call: "/who",
         attempt: 1,
         idempotencyKey: "order-17",
+        requestId: "72a90ea3-da8b-4dd0-9bde-2f27314e02e2",
         aborted: false
       })
     })

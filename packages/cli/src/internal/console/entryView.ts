@@ -62,14 +62,18 @@ const formsOf = (entry: Inbox.Entry): Content => {
   return markup`<div class="forms">${form(entry, "answer", answer)}${form(entry, "deny", deny)}</div>`
 }
 
+const toCopy = (what: string, text: string | undefined): Markup =>
+  markup`<code>${text}</code> <button type="button" data-copy aria-label="Copy the ${what}">Copy</button>`
+
 const maxTries = 5
 
-const looseEndOf = ({ approvedBy, closed, error, key, nextTry, tries = [], why }: Inbox.Entry): Markup => {
+const looseEndOf = ({ approvedBy, closed, error, key, nextTry, requestId, tries = [], why }: Inbox.Entry): Markup => {
   const last = tries.slice(-maxTries).map(({ at, error = "no error" }) => markup`<div>${dateOf(at)}: ${error}</div>`)
   const earlier = tries.length > maxTries && markup`<div>${tries.length - maxTries} earlier tries</div>`
   const next = nextTry === undefined ? why && `has left it to you, because ${why}` : `tries again at ${dateOf(nextTry)}`
   return markup`<h2>What is known</h2>${rowsOf([
-    ["Idempotency key", markup`<code>${key}</code> <button type="button" data-copy>Copy</button>`],
+    ["Idempotency key", toCopy("key", key)],
+    ["Request id", toCopy("request id", requestId)],
     ["Error", error !== undefined && valueOf(error, 5_000)],
     ["Approved by", approvedBy],
     ["Tries", [earlier, last]],

@@ -97,7 +97,7 @@ app.addEventListener("click", ({ target }) => {
   if (!target.matches("[data-copy]")) return
   const key = target.previousElementSibling
   getSelection().selectAllChildren(key)
-  navigator.clipboard?.writeText(key.textContent).then(() => say("The key is copied."), () => {})
+  navigator.clipboard?.writeText(key.textContent).then(() => say("Copied."), () => {})
 })
 
 addEventListener("keydown", (event) => {

@@ -117,6 +117,7 @@ export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<str
     ...warnings.map((warning) => ["warning", warning] as const),
     ["expires", question?.expiresAt === undefined ? undefined : `${dateOf(question.expiresAt)} UTC`],
     ["key", key],
+    ["request id", entry.requestId],
     ["error", error],
     ["approved by", approvedBy],
     ["owner", { runtime: `the runtime${next}`, person: why && `a person, because ${why}`, nobody: undefined }[owner]],

@@ -58,6 +58,12 @@ export type InboxEntry = {
   readonly canRetry?: boolean
   /** The idempotency key of the change. */
   readonly key?: string
+  /**
+   * `key` as a UUID.
+   *
+   * @since 0.4.0
+   */
+  readonly requestId?: string
   /** The error of the call, or of its first undo. */
   readonly error?: string
   /** The person who approved the call, if they gave a name. */
@@ -86,7 +92,7 @@ export type InboxQuery = {
   /** Only sessions whose ids begin with this. */
   readonly prefix?: string | undefined
   readonly tool?: string | undefined
-  /** Text in the masked parameters or in the key, in upper or lower case. */
+  /** Text in the masked parameters, the key or the `requestId`, in upper or lower case. */
   readonly text?: string | undefined
   /** Only entries whose `at` is this time or later. */
   readonly since?: number | undefined

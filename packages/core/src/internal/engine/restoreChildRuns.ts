@@ -7,10 +7,12 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Contract from "../../Contract.ts"
+import type { Done } from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { decodeStored } from "../data/integers.ts"
+import { withRequestId } from "../data/requestId.ts"
 import { keyOf, placeInside } from "../plan/node.ts"
 import { hasActed } from "../run/effects.ts"
 import type { EffectFact } from "../run/event.ts"
@@ -87,7 +89,13 @@ export const undoFromJson = (tool: Tool.Any | undefined, key: string, json: unkn
   const read = (value: unknown) =>
     Contract.actsAtStart(tool.contract) ? codec.restore(tool.success, value) : Result.succeed(value)
   return (value) =>
-    compensate({ key, params: params.success, value: Option.flatMap(value, (value) => Result.getSuccess(read(value))) })
+    compensate(
+      withRequestId<Omit<Done, "requestId">>({
+        key,
+        params: params.success,
+        value: Option.flatMap(value, (value) => Result.getSuccess(read(value)))
+      })
+    )
 }
 
 /** Splits the place of a child run into the prefix that names its calling call, and the number of the attempt. */

@@ -9,6 +9,7 @@ import * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { decodeStored } from "../data/integers.ts"
+import { withRequestId } from "../data/requestId.ts"
 import { allContracts } from "../engine/contracts.ts"
 import { undoFromJson } from "../engine/restoreChildRuns.ts"
 import { contractsOfOpening } from "../log/encode.ts"
@@ -70,7 +71,10 @@ export const remedyOf = (looseEnd: LooseEnd, tools: ReadonlyArray<Tool.Any>): Re
     kind === "undo"
       ? () =>
           undoFromJson(tool, key, call.spec.paramsJson)!(effect.hasValue ? Option.some(effect.value) : Option.none())
-      : () => (tool.contract as Contract.Acting).probe!({ key, params: params.success, value: Option.none() })
+      : () =>
+          (tool.contract as Contract.Acting).probe!(
+            withRequestId({ key, params: params.success, value: Option.none() })
+          )
   return Result.succeed({ run, resource: Result.getOrUndefined(resourceOf(looseEnd, tools)) })
 }
 

@@ -9,6 +9,7 @@ import type { Log, LogError, Mail } from "../../Log.ts"
 import * as Contract from "../../Contract.ts"
 import { isCallError } from "../../CallError.ts"
 import { defined, describeError, sanitize, text } from "../data/json.ts"
+import { requestIdOf } from "../data/requestId.ts"
 import type { Tick } from "../log/encode.ts"
 import { never, type Row } from "../log/inboxIndex.ts"
 import { readRecords, type Records } from "../log/records.ts"
@@ -252,11 +253,18 @@ export const readSession = (log: Log, session: string): Effect.Effect<Reading, L
 /** The open changes in doubt and failed undos of a session. */
 export const openLooseEnds = (log: Log, session: string): Effect.Effect<ReadonlyArray<InboxEntry>, LogError> =>
   Effect.map(readSession(log, session), ({ items }) =>
-    items.flatMap(({ entry, looseEnd, state }) => (looseEnd !== undefined && state === "open" ? [entry] : []))
+    items.flatMap(({ entry, looseEnd, state }) =>
+      looseEnd !== undefined && state === "open" ? [completed(entry)] : []
+    )
   )
 
+/** The index stores no `requestId`, so that the rows of every release get one. */
+export const completed = (entry: InboxEntry): InboxEntry =>
+  entry.key === undefined ? entry : { ...entry, requestId: requestIdOf(entry.key) }
+
 /** An entry as it is at this time. */
-export const entryAt = ({ entry, expiresAt, personAt, state }: Row, now: number): InboxEntry => {
+export const entryAt = ({ entry: stored, expiresAt, personAt, state }: Row, now: number): InboxEntry => {
+  const entry = completed(stored)
   if (state === "open" && expiresAt <= now)
     return { ...entry, owner: "nobody", closed: { as: "expired", at: expiresAt } }
   if (entry.owner !== "runtime" || now < personAt) return entry

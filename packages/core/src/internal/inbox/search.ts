@@ -139,7 +139,7 @@ export const list = Effect.fnUntraced(function* (
       (entry.closed !== undefined) === closed &&
       (owner ?? entry.owner) === entry.owner &&
       (tool ?? entry.tool) === entry.tool &&
-      (text === undefined || mentions([entry.params, entry.key ?? ""], text.toLowerCase()))
+      (text === undefined || mentions([entry.params, entry.key ?? "", entry.requestId ?? ""], text.toLowerCase()))
   )
   const last = found.length > limit ? found[limit - 1] : undefined
   return { items: found.slice(0, limit), next: last === undefined ? null : `t${last.at}.${last.id}` }

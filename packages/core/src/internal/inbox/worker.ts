@@ -16,6 +16,7 @@ import type { Log } from "../../Log.ts"
 import type * as Tool from "../../Tool.ts"
 import type { Index } from "../log/inboxIndex.ts"
 import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
+import { completed } from "./rows.ts"
 import { indexOf, kinds, scanning } from "./search.ts"
 import { tend, type Tending } from "./tend.ts"
 
@@ -100,7 +101,8 @@ export const start = Effect.fnUntraced(function* <R>(
     tell: (entry) =>
       Effect.gen(function* () {
         yield* onNews?.(entry) ?? Effect.void
-        if (entry.owner === "person") yield* Effect.provideContext(onPerson?.(entry) ?? Effect.void, services)
+        if (entry.owner === "person")
+          yield* Effect.provideContext(onPerson?.(completed(entry)) ?? Effect.void, services)
       })
   }
   const own = worker.index ?? indexOf(log)

@@ -14,6 +14,7 @@ import type { Attempt } from "../../Attempt.ts"
 import { CallError, ContractViolation, type Denied, isCallError, Rejected } from "../../CallError.ts"
 import type { Done } from "../../Contract.ts"
 import type { AnySchema, Value } from "../data/codec.ts"
+import { requestIdOf, withRequestId } from "../data/requestId.ts"
 import { type QuestionOptions, type Running, running } from "./running.ts"
 
 /**
@@ -22,6 +23,7 @@ import { type QuestionOptions, type Running, running } from "./running.ts"
  * @since 0.1.0
  */
 export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "reached" | "timedOut"> {
+  readonly requestId: string
   /**
    * Aborts when the attempt must stop; its `reason` is the reason of the stop. Toolscope then waits for the promise, up
    * to the option `drain`.
@@ -87,22 +89,23 @@ export const promiseHandler =
     )
 
 /** We keep no reference to this object, so the garbage collector can free its unused parts while the call waits. */
-const contextOf = (attempt: Running, services: Context.Context<never>, asking: Asking): PromiseContext => ({
-  runId: attempt.runId,
-  epoch: attempt.epoch,
-  call: attempt.call,
-  attempt: attempt.attempt,
-  idempotencyKey: attempt.idempotencyKey,
-  onBound: attempt.onBound,
-  spend: attempt.spend,
-  progress: attempt.progress,
-  signal: attempt.signal.abort,
-  commit: promiseCommit(attempt, services),
-  ask: (options) => handled(asking.ask(options).then(valueOf)),
-  askResult: (options) => handled(asking.ask(options)),
-  services,
-  isStored: attempt.isStored
-})
+const contextOf = (attempt: Running, services: Context.Context<never>, asking: Asking): PromiseContext =>
+  withRequestId<Omit<PromiseContext, "requestId">>({
+    runId: attempt.runId,
+    epoch: attempt.epoch,
+    call: attempt.call,
+    attempt: attempt.attempt,
+    idempotencyKey: attempt.idempotencyKey,
+    onBound: attempt.onBound,
+    spend: attempt.spend,
+    progress: attempt.progress,
+    signal: attempt.signal.abort,
+    commit: promiseCommit(attempt, services),
+    ask: (options) => handled(asking.ask(options).then(valueOf)),
+    askResult: (options) => handled(asking.ask(options)),
+    services,
+    isStored: attempt.isStored
+  })
 
 const errorOf = (rejection: unknown, onRejected?: (rejection: unknown) => unknown): unknown => {
   if (isCallError(rejection)) return rejection
@@ -132,6 +135,12 @@ const isAbort = (rejection: unknown, reason: unknown): boolean => {
  */
 export interface PromiseDone<out A = unknown> {
   readonly key: string
+  /**
+   * `key` as a UUID: the `requestId` of the effect.
+   *
+   * @since 0.4.0
+   */
+  readonly requestId: string
   readonly params: unknown
   readonly value?: A
 }
@@ -177,6 +186,7 @@ const fromFunction = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unkno
 
 const plainDone = ({ key, params, value }: Done): PromiseDone<never> => ({
   key,
+  requestId: requestIdOf(key),
   params,
   ...(Option.isSome(value) ? { value: value.value as never } : {})
 })

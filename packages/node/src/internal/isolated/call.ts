@@ -53,7 +53,7 @@ export class Answered {
 
 export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseContext): Promise<unknown> =>
   new Promise((resolve, reject) => {
-    const { attempt, call, epoch, idempotencyKey, onBound, runId, signal } = context
+    const { attempt, call, epoch, idempotencyKey, onBound, requestId, runId, signal } = context
     const stoppedBefore = () => (spec.acts ? notStarted({ _tag: "StoppedBefore" }) : signal.reason)
     if (signal.aborted) return reject(stoppedBefore())
 
@@ -105,7 +105,7 @@ export const callIsolated = (spec: Spec, params: Json, context: Tool.PromiseCont
       if (signal.aborted || killed) return
       if (message.type === "ready") {
         phase = "running"
-        host.send({ type: "call", params, identity: { runId, epoch, call, attempt, idempotencyKey } })
+        host.send({ type: "call", params, identity: { runId, epoch, call, attempt, idempotencyKey, requestId } })
       } else if (message.type === "unusable") {
         const { module, name } = spec
         const detail = redact(message.message, secrets)

@@ -23,6 +23,12 @@ export interface Identity {
   readonly call: string
   readonly attempt: number
   readonly idempotencyKey: string
+  /**
+   * `idempotencyKey` as a UUID. Send this one, because services limit the length and the characters of a key.
+   *
+   * @since 0.4.0
+   */
+  readonly requestId: string
 }
 
 /** An error, encoded for another process. */

@@ -12,6 +12,12 @@ import type { FailureMeaning } from "@toolscope/core/Format"
 export interface Done<P = any> {
   /** The idempotency key that the effect was given. */
   readonly key: string
+  /**
+   * `key` as a UUID: the `requestId` of the effect.
+   *
+   * @since 0.4.0
+   */
+  readonly requestId: string
   /** The parameters of the call. They are typed if `compensate` and `probe` are options of the tool. */
   readonly params: P
   /** The answer of the effect, if that is known. */

@@ -9,6 +9,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { asCallback, within } from "../asyncContext.ts"
 import { fromFunction } from "../promises.ts"
+import { requestIdOf } from "./requestId.ts"
 
 const AnyFunction = Schema.declare((u: unknown): u is (done: PromiseDone) => unknown => typeof u === "function", {
   expected: "a function"
@@ -39,7 +40,9 @@ const asEffect =
   ({ key, params, value }: Core.Done): Effect.Effect<any, unknown> =>
     asCallback((around) =>
       fromFunction(() =>
-        within(around, () => call({ key, params, ...(Option.isSome(value) ? { value: value.value } : {}) }))
+        within(around, () =>
+          call({ key, requestId: requestIdOf(key), params, ...(Option.isSome(value) ? { value: value.value } : {}) })
+        )
       )
     )
 

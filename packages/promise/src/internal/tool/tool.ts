@@ -1,6 +1,7 @@
 /**
  * `tool`: a function, the schemas of its parameters and result, and a contract.
  */
+import { withRequestId } from "@toolscope/core/internal/shared/requestId"
 import * as Context from "effect/Context"
 import * as Result from "effect/Result"
 import * as Core from "@toolscope/core/Tool"
@@ -50,6 +51,12 @@ export interface ExecuteContext {
   readonly attempt: number
   /** The same for all attempts of a call, and different in every run, unless the plan sets it. */
   readonly idempotencyKey: string
+  /**
+   * `idempotencyKey` as a UUID. Send this one, because services limit the length and the characters of a key.
+   *
+   * @since 0.4.0
+   */
+  readonly requestId: string
   readonly runId: string
   /**
    * The gate, for tools whose contract says `commit: "marked"`. Runs `effect`, the part of the tool that changes the world, and gives it
@@ -317,7 +324,7 @@ export const readTool = (
     execute: (params, context) => {
       const { attempt, call, idempotencyKey, progress, runId, services, signal, spend } = context
       const around = { kind: "tool", session: Context.get(services, CurrentSession) } as const
-      const given: ExecuteContext & { readonly [servicesKey]: unknown } = {
+      const given: Omit<ExecuteContext, "requestId"> & { readonly [servicesKey]: unknown } = {
         [servicesKey]: services,
         atomic: atomicInside(context),
         attempt,
@@ -333,7 +340,7 @@ export const readTool = (
         signal,
         spend
       }
-      const run = (): unknown => execute(params, given)
+      const run = (): unknown => execute(params, withRequestId(given))
       return check(around.session === undefined ? outsideScopes(run) : within(around, run), result).catch(rethrow)
     }
   }

@@ -1,0 +1,1 @@
+export { requestIdOf, withRequestId } from "../data/requestId.ts"

@@ -5,10 +5,13 @@
  *
  * @since 0.1.0
  */
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
 import type { ContractData, FailureMeaning } from "./Format.ts"
+import * as Evidence from "./internal/data/evidence.ts"
 import { defined, text } from "./internal/data/json.ts"
 
 export type { FailureMeaning } from "./Format.ts"
@@ -46,8 +49,8 @@ export interface Done<out A = unknown, out P = unknown> {
 export type Compensate = (done: Done) => Effect.Effect<unknown, unknown>
 
 /**
- * Finds out, by its key, whether an effect happened. If the probe fails, the effect stays `unknown`. Answer `false` only
- * if the request can no longer take effect, because Toolscope may then repeat it.
+ * Finds out, by its key, whether an effect happened. If the probe fails, the effect stays `unknown`. Before `false`
+ * lets a model or a recovery repeat the call, Toolscope waits for the contract's `landsWithin`, and asks again.
  *
  * @since 0.1.0
  */
@@ -132,12 +135,40 @@ export interface Acting extends Common {
   readonly probe?: Probe
   /**
    * Says which errors are answers of the service, such as a declined card. Their changes stay `unknown` in the report,
-   * but hold nothing back and page nobody. An error that reports a lost answer or HTTP 5xx is never an answer. Default:
-   * the errors of the tool's `failure` schema.
+   * but hold nothing back and page nobody. Every other error then leaves its change in doubt, and so does one whose code
+   * or status shows a lost answer. Default: no error is known to be an answer.
    *
    * @since 0.3.0
    */
   readonly isAnswer?: (error: any) => boolean
+  /**
+   * Says which change a call makes, in the whole application: the names of the parameters that decide it, such as
+   * `["order"]`, or a function of the parameters and the chat's owner. A model's call is held while one with the same
+   * identity is in doubt anywhere in the log, or has succeeded in its conversation. If the function throws, the call
+   * fails before it acts. Default: calls are compared by all their parameters.
+   *
+   * @since 0.4.0
+   */
+  readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string)
+  /**
+   * `false` lets a model repeat every call of this tool, as a shell needs. Default `true`.
+   *
+   * @since 0.4.0
+   */
+  readonly holdRepeats?: boolean
+  /**
+   * How long a request may still take effect after its answer was lost. Only a later "no" of the probe lets a model or
+   * a recovery repeat the call. Default 5 seconds.
+   *
+   * @since 0.4.0
+   */
+  readonly landsWithin?: Duration.Input
+  /**
+   * Overrides `asserted` on whether the tool is known to write, for tools whose contract Toolscope has derived.
+   *
+   * @internal
+   */
+  readonly writes?: boolean
 }
 
 /**
@@ -251,6 +282,22 @@ export const mayHaveActed = (contract: Contract, error: unknown): boolean => {
 }
 
 /**
+ * Whether the data of an error, or of its causes, shows that a service has refused a request: HTTP 4xx other than 408,
+ * 409 and 499, an SQL constraint, or an SMTP rejection. Use it as the `isAnswer` of a tool that makes one request. It
+ * says nothing about the earlier requests of a handler.
+ *
+ * @example
+ * ```ts
+ * import { Contract } from "@toolscope/core"
+ *
+ * console.log(Contract.isPlainRefusal({ cause: { status: 402 } }), Contract.isPlainRefusal({ status: 502 })) // => true false
+ * ```
+ *
+ * @since 0.4.0
+ */
+export const isPlainRefusal = (error: unknown): boolean => Evidence.isPlainRefusal(error)
+
+/**
  * Whether a further attempt may follow. `acted` says whether the attempts before it may have changed something.
  *
  * @since 0.1.0
@@ -330,8 +377,9 @@ export type Data = ContractData
  * @since 0.1.0
  */
 export const toData = (contract: Contract): Data => {
-  // the end of an attempt stores what `isAnswer` has said, so the log needs no trace of it
-  const { isAnswer: _, resource, ...others } = contract as Contract & Pick<Acting, "isAnswer">
+  // the log stores what follows from these fields, so adding one changes no stored contract
+  const judging = ["isAnswer", "identity", "holdRepeats", "landsWithin", "writes"] as const
+  const { resource, ...others } = Struct.omit(contract as Acting, judging) as Contract
   const named = defined({ resource: shown(resource) })
   if (others.effect === "none") return { ...others, ...named }
   const { compensate, probe, ...rest } = others

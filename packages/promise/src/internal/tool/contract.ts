@@ -2,7 +2,7 @@
  * Contracts as programs without Effect write them: plain data with functions that may return promises.
  */
 import * as Core from "@toolscope/core/Contract"
-import type { FailureMeaning } from "@toolscope/core/Format"
+import type { Duration, FailureMeaning } from "@toolscope/core/Format"
 
 /**
  * The effect that `compensate` undoes or `probe` looks for.
@@ -41,11 +41,14 @@ export type Contract =
       /** True if the tool reaches outside systems. */
       readonly openWorld?: boolean
       /**
-       * Has no effect here. It lets you add `isAnswer` to a ready-made contract.
+       * This and the next three fields have no effect here. They let you extend a ready-made contract.
        *
        * @since 0.3.0
        */
       readonly isAnswer?: (error: any) => boolean
+      readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string)
+      readonly holdRepeats?: boolean
+      readonly landsWithin?: Duration
       /** Says who vouches for the contract. Default `"operator"`: you do. */
       readonly asserted?: "operator" | "hint" | "default"
     }
@@ -75,11 +78,33 @@ export type Contract =
       readonly probe?: (done: Done) => boolean | PromiseLike<boolean>
       /**
        * Says which rejections are answers of the service, such as `(error) => error instanceof CardDeclined`. They hold nothing back, and page
-       * nobody. An error that reports a lost answer or HTTP 5xx is never an answer. Default: every rejection leaves the change in doubt.
+       * nobody. An error whose code or status shows a lost answer is never an answer. Default: every rejection leaves the change in doubt.
        *
        * @since 0.3.0
        */
       readonly isAnswer?: (error: any) => boolean
+      /**
+       * Says which change a call makes, in the whole application: the names of the parameters that decide it, such as
+       * `["order"]`, or a function of the parameters and the chat's owner. A model's call is held while one with the same
+       * identity is in doubt anywhere in the log, or has succeeded in its conversation. If the function throws, the call
+       * fails before it acts. Default: calls are compared by all their parameters.
+       *
+       * @since 0.4.0
+       */
+      readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string)
+      /**
+       * `false` lets a model repeat every call of this tool, as a shell needs. Default `true`.
+       *
+       * @since 0.4.0
+       */
+      readonly holdRepeats?: boolean
+      /**
+       * How long a request may still take effect after its answer was lost. Only a later "no" of the probe lets a model or
+       * a recovery repeat the call. Default 5 seconds.
+       *
+       * @since 0.4.0
+       */
+      readonly landsWithin?: Duration
       readonly resource?: string | ((params: any) => string | undefined)
       readonly openWorld?: boolean
       readonly asserted?: "operator" | "hint" | "default"
@@ -106,3 +131,18 @@ export const contract: {
   /** The tool changes the world for good, must never be repeated, and may have acted as soon as it has started. */
   readonly irreversible: Contract
 } = { readOnly: Core.readOnly, idempotent: Core.idempotent, irreversible: Core.irreversible } as never
+
+/**
+ * Whether the data of an error, or of its causes, shows that a service has refused a request: HTTP 4xx other than 408, 409 and 499, an SQL constraint,
+ * or an SMTP rejection. Use it as the `isAnswer` of a tool that makes one request.
+ *
+ * @example
+ * ```ts
+ * import { isPlainRefusal } from "@toolscope/promise"
+ *
+ * console.log(isPlainRefusal({ statusCode: 402 }), isPlainRefusal(new Error("declined"))) // => true false
+ * ```
+ *
+ * @since 0.4.0
+ */
+export const isPlainRefusal = (error: unknown): boolean => Core.isPlainRefusal(error)

@@ -29,6 +29,11 @@ const read = Schema.decodeUnknownResult(
     compensate: Schema.optionalKey(Schema.Union([AnyFunction, Schema.Literal("atCommit")])),
     probe: Schema.optionalKey(AnyFunction),
     isAnswer: Schema.optionalKey(AnyTest),
+    identity: Schema.optionalKey(Schema.Union([AnyResource, Schema.Array(Schema.String)])),
+    holdRepeats: Schema.optionalKey(Schema.Boolean),
+    // the core checks durations
+    landsWithin: Schema.optionalKey(Schema.Any),
+    writes: Schema.optionalKey(Schema.Boolean),
     resource: Schema.optionalKey(Schema.Union([AnyResource, Schema.String])),
     asserted: Schema.optionalKey(Core.Data.fields.asserted)
   }),

@@ -1,0 +1,79 @@
+/**
+ * Reads what an error says about its request. Codes and statuses are evidence. Words are a guess, so they may only make
+ * us more careful. An error that cannot be read counts as a loss.
+ */
+import * as Result from "effect/Result"
+
+type Fields = { readonly [name: string]: unknown }
+
+const isObject = (value: unknown): value is Fields => typeof value === "object" && value !== null
+
+const links = ["message", "reason", "cause", "error", "errors", "response", "detail", "originalError"]
+
+/** An error, its causes and their texts. */
+const chainOf = (error: unknown): ReadonlyArray<unknown> => {
+  const chain = new Set([error])
+  for (const one of chain) {
+    if (chain.size > 200) break
+    if (Array.isArray(one)) for (const item of one) chain.add(item)
+    else if (isObject(one)) for (const inner of [...links.map((name) => one[name]), ...errorsIn(one)]) chain.add(inner)
+  }
+  return [...chain]
+}
+
+const errorsIn = (fields: Fields): ReadonlyArray<unknown> =>
+  Object.values(fields).filter((value) => value instanceof Error)
+
+const safely = (test: () => boolean, otherwise: boolean): boolean => Result.getOrElse(Result.try(test), () => otherwise)
+
+const lossNames = new Set<unknown>([
+  ...["HttpMaybeDone", "McpAnswerLost", "McpResultTooLarge", "TransportError", "NetworkError"],
+  ...["TimedOut", "TimeoutError", "AbortError", "StripeConnectionError", "ERR_CANCELED", "ERR_NETWORK"],
+  ...["ECONNRESET", "ECONNABORTED", "ETIMEDOUT", "ESOCKETTIMEDOUT", "ESOCKET", "ECONNECTION", "EPIPE"],
+  ...["UND_ERR_SOCKET", "UND_ERR_HEADERS_TIMEOUT", "UND_ERR_BODY_TIMEOUT", "DEADLINE_EXCEEDED"]
+])
+
+const lossInWords =
+  /^5\d\d$|\b(?:HTTP|status(?: code)?)[ :=]{0,3}(?:5\d\d|408)\b|internal.server.error|bad.gateway|service.unavailable|timed?[ _-]?out|deadline.?exceeded|ECONNRESET|EPIPE|socket hang up|fetch failed|network error|unexpected EOF|connection (?:was )?(?:reset|lost|closed|terminated)|(?:may have|has) acted/i
+
+const statusesOf = (fields: Fields): ReadonlyArray<number> =>
+  [fields["status"], fields["statusCode"]].flatMap((one) => (isObject(one) ? [] : [Number(one)]))
+
+const isLoss = (fields: Fields): boolean =>
+  ["_tag", "name", "code", "type"].some((name) => lossNames.has(fields[name])) ||
+  statusesOf(fields).some((status) => status === 408 || (status >= 500 && status < 600))
+
+/** Whether a code or a status, in an error or its causes, shows that the answer was lost. */
+export const showsLoss = (error: unknown): boolean => safely(() => chainOf(error).filter(isObject).some(isLoss), true)
+
+const suggestsLoss = (one: unknown): boolean =>
+  (isObject(one) ? [one["_tag"], one["code"]] : [one]).some(
+    (text) => typeof text === "string" && lossInWords.test(text)
+  )
+
+/** Whether an error shows a lost answer, or its words suggest one. */
+export const reportsLoss = (error: unknown): boolean =>
+  showsLoss(error) || safely(() => chainOf(error).some(suggestsLoss), true)
+
+/** A conflict may be the earlier request itself, and 499 is a client that gave up. */
+const isHttpRefusal = (status: number): boolean => status >= 400 && status < 499 && status !== 409
+
+const isConstraint = ({ code, errcode, sqlState }: Fields): boolean =>
+  [code, sqlState].some((one) => typeof one === "string" && /^23[\dA-Z]{3}$|^SQLITE_CONSTRAINT/.test(one)) ||
+  (code === "ERR_SQLITE_ERROR" && Number(errcode) % 256 === 19)
+
+/** With 421, a server closes the connection at any point. */
+const isSmtpRejection = ({ command, responseCode: code }: Fields): boolean =>
+  typeof command === "string" && typeof code === "number" && code >= 400 && code < 600 && code !== 421
+
+const isRefusal = (fields: Fields): boolean =>
+  statusesOf(fields).some(isHttpRefusal) || isConstraint(fields) || isSmtpRejection(fields)
+
+export const isPlainRefusal = (error: unknown): boolean =>
+  !showsLoss(error) && safely(() => chainOf(error).filter(isObject).some(isRefusal), false)
+
+const isForeign = (one: unknown): boolean =>
+  isObject(one) && (isObject(one["cause"]) || (one instanceof Error && !("_tag" in one)) || "request" in one)
+
+/** Whether an error is that of a library, or holds one, so that the tool's author has not said what it means. */
+export const wrapsForeign = (error: unknown): boolean => safely(() => chainOf(error).some(isForeign), true)

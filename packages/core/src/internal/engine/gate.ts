@@ -24,6 +24,7 @@ import { notADuration } from "../plan/faults.ts"
 import { keyOf } from "../plan/node.ts"
 import { hasActed } from "../run/effects.ts"
 import type { CommitFailure, EffectFact, EffectRefusal, Note, ProbeAnswer } from "../run/event.ts"
+import { Harness, harnessed, siteCallOf } from "../run/harness.ts"
 import type { CommitOptions, Forward } from "../tool/running.ts"
 import { atomicOf } from "./atomic.ts"
 import { type Attempt, suspension } from "./attempt.ts"
@@ -159,7 +160,12 @@ const pass = (
       gate.holdsAtMost = engine.running() + (spec.terms.totalTimeout ?? Infinity)
       hold(live, attempt)
       watchHold(live, attempt)
-      const own = begin(context, caller, ordinal, (services) => forward(key, services))
+      const own = begin(context, caller, ordinal, (services) => {
+        const harness = Context.get(services, Harness)
+        if (harness === undefined) return forward(key, services)
+        const call = siteCallOf(live.run, spec, live.bounds.drain)
+        return harness.around({ kind: "commit", key, call }, () => forward(key, services))
+      })
       return Effect.ensuring(
         Effect.flatMap(ended(live, own, options.timeout), (exit) => {
           if (undo !== undefined)
@@ -268,7 +274,7 @@ const stateBy = {
 
 /** Asks a probe whether an effect happened. Like an undo, a probe is no part of the attempt. */
 export const asks = (probe: Contract.Probe, done: Contract.Done): Effect.Effect<ProbeAnswer> =>
-  Effect.suspend(() => probe(done)).pipe(
+  Effect.suspend(() => harnessed("probe", probe)(done)).pipe(
     Effect.provideService(Current, undefined),
     Effect.tapDefect((defect) => Effect.sync(() => warnOfThrow("a probe", "its change stays in doubt", defect))),
     Effect.exit,
@@ -296,7 +302,7 @@ const undoOf = (
   key: string,
   { compensate }: AnyOptions
 ): ((context: Context.Context<never>) => BoundUndo) | undefined => {
-  const undo = (compensate as Contract.Compensate | undefined) ?? compensateOf(contract)
+  const undo = compensate ? harnessed("undo", compensate as Contract.Compensate) : compensateOf(contract)
   if (undo === undefined) return undefined
   const bound: BoundUndo = (value) => undo({ key, params, value })
   return (context) => withServices(bound, context)

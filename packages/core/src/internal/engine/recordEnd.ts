@@ -16,6 +16,7 @@ import { warnOfEnd } from "../log/lostTypes.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
 import { answeredAfter } from "../run/answers.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
+import { harnessed } from "../run/harness.ts"
 import { actedOf, asSeen, asUndoneLate, type CallFacts, withImplicit } from "../run/facts.ts"
 import { asReplayed, type AttemptEnd, mayHaveActed, timedOut } from "../run/outcomeRules.ts"
 import { forbidsRetry, markedOnce } from "../run/repeats.ts"
@@ -193,7 +194,9 @@ const orderOf = (live: LiveRun, attempt: Attempt, before: number | undefined): n
 
 /** The undo that a contract declares. Unlike an undo that is passed to a commit, it survives a restart. */
 export const compensateOf = (contract: Contract): Compensate | undefined =>
-  contract.effect !== "none" && typeof contract.compensate === "function" ? contract.compensate : undefined
+  contract.effect !== "none" && typeof contract.compensate === "function"
+    ? harnessed("undo", contract.compensate)
+    : undefined
 
 export const undoByContract = (live: LiveRun, { contract, params }: CallSpec, key: string): BoundUndo | undefined => {
   const compensate = compensateOf(contract)

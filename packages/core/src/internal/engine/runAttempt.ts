@@ -22,6 +22,7 @@ import { mustBe } from "../plan/faults.ts"
 import { keyOf } from "../plan/node.ts"
 import { attemptEnded } from "../report/recorder.ts"
 import type { EffectRefusal, Event } from "../run/event.ts"
+import { Harness, siteCallOf } from "../run/harness.ts"
 import { type AttemptEnd, ofExit } from "../run/outcomeRules.ts"
 import type { Handle, Services } from "../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
@@ -31,6 +32,7 @@ import { isPausing, isRestingPause } from "./idle.ts"
 import { closeByLateEnd, whenMayStart } from "./lateWork.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
 import { afterOvertime, timeBefore, timeToUndo } from "./overtime.ts"
+import { isPause } from "./places.ts"
 import { ask } from "./questions.ts"
 import {
   charge,
@@ -99,12 +101,12 @@ const begin = Effect.withFiber((fiber) => {
   const facts = live.earlier && live.callOf(attempt)
   const unsafe =
     facts && (unsafeEffect(live, facts, facts.history.repeats === attempt.number) ?? unsafeInside(live, facts))
-  const handled = unsafe ? notRepeated(unsafe.key) : (adopted(caller) ?? handle(attempt))
+  const handled = unsafe ? notRepeated(unsafe.key) : (adopted(caller) ?? handle(caller))
   return Effect.onExitPrimitive(handled, (exit) => answered(caller, exit))
 })
 
-const handle = (attempt: Attempt): Effect.Effect<unknown, unknown> =>
-  Effect.flatMapEager(attempt.spec.tool.handler as Effect.Effect<Handler>, (handler) => call(attempt, handler))
+const handle = (caller: InHandler): Effect.Effect<unknown, unknown> =>
+  Effect.flatMapEager(caller.own.spec.tool.handler as Effect.Effect<Handler>, (handler) => call(caller, handler))
 
 /** Stands for the head start of this call, if it has one. */
 const adopted = (caller: InHandler): Effect.Effect<unknown, unknown> | undefined => {
@@ -114,7 +116,7 @@ const adopted = (caller: InHandler): Effect.Effect<unknown, unknown> | undefined
   const leave = () => live.engine.limit(own, live.engine.running(), () => leaveBehind(live, own))
   return headStart.adopt(
     caller,
-    Effect.suspend(() => handle(own)),
+    Effect.suspend(() => handle(caller)),
     leave
   )
 }
@@ -137,10 +139,14 @@ const closeWhenQuiet = (caller: InHandler, answer: Answer): Effect.Effect<void> 
 
 type Handler = ((params: unknown) => Effect.Effect<unknown, unknown>) & Pick<Handle, "isGuard">
 
-const call = (attempt: Attempt, handler: Handler): Effect.Effect<unknown, unknown> => {
+const call = (caller: InHandler, handler: Handler): Effect.Effect<unknown, unknown> => {
+  const { live, own: attempt } = caller
   try {
     attempt.hasReached = handler.isGuard !== true
-    return handler(attempt.spec.params)
+    const harness = Context.get(live.context.services, Harness)
+    if (harness === undefined || isPause(live.run.opening)) return handler(attempt.spec.params)
+    const call = siteCallOf(live.run, attempt.spec, live.bounds.drain)
+    return harness.around({ kind: "handler", key: caller.idempotencyKey, call }, () => handler(attempt.spec.params))
   } catch (defect) {
     const exit = Exit.fail(new CallError({ reason: new Threw({ defect }) }))
     // fix the answer now, because a stop may arrive before the fiber ends

@@ -12,6 +12,7 @@ import type * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
 import type { InboxClosing } from "../../Format.ts"
 import type { Log, LogError, Mail } from "../../Log.ts"
+import { Harness } from "../run/harness.ts"
 
 /** The claim of one process on an entry. A write waits for an undo that names its tool or resource. */
 export interface Claim {
@@ -86,6 +87,8 @@ export const hold = (
     const pause = Math.min((lease / 3) * 2 ** count, 3_600_000)
     const until = clock.currentTimeMillisUnsafe() + pause * 2 + lease / 3
     store(() => write(log, session, ["held", subject, `${of}.${count}`], { of, until }))
+    // a sweep has one process at a time, and a real timer would make its runs differ
+    if (fiber.getRef(Harness) !== undefined) return
     // work that was left behind must not keep its process alive, which a sleep of the clock would
     timer = setTimeout(showLife, pause, count + 1)
     ;(Object(timer) as { readonly unref?: () => void }).unref?.()

@@ -1,0 +1,58 @@
+/**
+ * The seam through which a sweep of `@toolscope/testing` watches and disturbs the code of tools. Without a harness, that
+ * code runs as it is.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type { Contract, Done } from "../../Contract.ts"
+import type { CallSpec } from "../plan/node.ts"
+import type { Run } from "./runState.ts"
+
+export interface SiteCall {
+  readonly tool: string
+  readonly contract: Contract
+  readonly params: unknown
+  readonly isStep: boolean
+  /** Milliseconds after which a silent attempt has timed out and was left behind. May be infinite. */
+  readonly limit: number
+}
+
+/** A piece of a tool's code. The key of an undo or a probe is that of its change. */
+export type Site =
+  | { readonly kind: "handler" | "commit"; readonly key: string; readonly call: SiteCall }
+  | { readonly kind: "undo" | "probe"; readonly key: string; readonly call?: undefined }
+
+/** One simulated process. */
+export interface Harness {
+  /** Calls `begin` at once, or never. */
+  readonly around: <A, E, R>(site: Site, begin: () => Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
+  /** Registers what the operating system would do at the death of the process. No finalizer runs then. */
+  readonly onDeath: (release: () => void) => void
+  /** Spares the tools with this contract, which are the runtime's own and write only to the log. */
+  readonly spare: (contract: Contract) => void
+  /** Fails the sweep, because the test itself is wrong. */
+  readonly refuse: (why: string) => void
+}
+
+export const Harness: Context.Reference<Harness | undefined> = Context.Reference<Harness | undefined>(
+  "@toolscope/core/internal/Harness",
+  { defaultValue: () => undefined }
+)
+
+export const siteCallOf = (run: Run, spec: CallSpec, drain: number): SiteCall => ({
+  tool: spec.node.inline ? `effect at ${spec.id || "/"}` : spec.tool.name,
+  contract: spec.contract,
+  params: spec.paramsJson,
+  isStep: spec.node.options.isStep === true,
+  limit: Math.min(run.timeoutOf(spec), spec.terms.totalTimeout ?? Infinity) + drain
+})
+
+type Remedy<A, R> = (done: Done) => Effect.Effect<A, unknown, R>
+
+/** Lets the harness of its fiber see an undo or a probe. */
+export const harnessed =
+  <A, R>(kind: "undo" | "probe", remedy: Remedy<A, R>): Remedy<A, R> =>
+  (done) =>
+    Effect.withFiber(
+      (fiber) => fiber.getRef(Harness)?.around({ kind, key: done.key }, () => remedy(done)) ?? remedy(done)
+    )

@@ -10,6 +10,7 @@ import type * as Format from "./Format.ts"
 import { faultText } from "./internal/data/faultText.ts"
 import { failureText, withoutFrames, withoutReport, withoutStackFields } from "./internal/data/failureText.ts"
 import { type Leaf, leavesOf, type Line, quoted, summaryOf } from "./internal/data/innerCalls.ts"
+import { stillActingIn } from "./internal/data/mayStillAct.ts"
 import * as Programs from "./internal/data/programs.ts"
 
 /**
@@ -41,7 +42,7 @@ export interface Judgement {
   readonly check: ReadonlyArray<string>
   /** Whether the last attempt changed nothing, so that `changes` describes an earlier attempt. */
   readonly isFromEarlierAttempt: boolean
-  /** Whether the call was left behind, and may still change something. */
+  /** Whether the call, or one inside it, was left behind, and may still change something. */
   readonly mayStillAct: boolean
   /** The error in one phrase, with its tag unless the message says the same. Never contradicts `changes`. */
   readonly error: string | undefined
@@ -80,7 +81,7 @@ export const of = (call: Format.CallReport, questions: ReadonlyArray<Format.Ques
     remaining: keysOf(call, "committed"),
     check: keysOf(call, "unknown", "compensationFailed"),
     isFromEarlierAttempt: changes !== "none" && call.attempts > 1 && lastAttemptDidNothing(call),
-    mayStillAct: call.leftBehind && call.contract.effect !== "none",
+    mayStillAct: stillActingIn(call).length > 0,
     error: call.error && failureText(call.error, call.effects),
     denial: call.outcome === "Denied" ? denialOf(call, questions) : undefined,
     editedParams: call.editedParams

@@ -12,6 +12,7 @@ import * as Contract from "./Contract.ts"
 import type * as Format from "./Format.ts"
 import { attachment } from "./internal/data/attachment.ts"
 import * as json from "./internal/data/json.ts"
+import { maskModelAnswer } from "./internal/data/modelAnswers.ts"
 import { Report as ReportJson } from "./internal/run/schemas.ts"
 import type { Outcome } from "./Outcome.ts"
 
@@ -103,7 +104,9 @@ export const callToJson = (call: CallReport): Json["calls"][number] => {
     outcome: outcome._tag,
     verdict,
     used,
-    ...(outcome._tag === "Succeeded" ? { value: encodeValue(outcome.value) as Schema.Json } : {}),
+    ...(outcome._tag === "Succeeded"
+      ? { value: maskModelAnswer(tool, encodeValue(outcome.value)) as Schema.Json }
+      : {}),
     ...("error" in outcome ? { error: json.error(outcome.error, encodeError) } : {}),
     ...rest,
     ...(afterStop === undefined ? {} : { afterStop: json.error(afterStop, encodeError) }),
@@ -124,7 +127,7 @@ export const toJson = (report: Report): Json => {
     toolscope: 1,
     runId,
     status,
-    ...("value" in report ? { value: valueJson() as Schema.Json } : {}),
+    ...("value" in report ? { value: maskModelAnswer(calls[0]?.tool, valueJson()) as Schema.Json } : {}),
     ...(reason === undefined ? {} : { reason }),
     calls: calls.map(callToJson),
     nodes,

@@ -2,6 +2,15 @@
  * `toolscope sessions`: lists, shows, answers, copies and deletes stored sessions. It needs neither their plans nor their tools.
  */
 import { type Log, type Question, Session } from "@toolscope/core"
+import {
+  backgroundSessionsIn,
+  chatOf,
+  defaultService,
+  isChat,
+  readControl,
+  removeChat,
+  serviceOfKeeper
+} from "@toolscope/core/internal/shared/chats"
 import { keeperOf, openLooseEnds } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import { isOpen, linesOf, type Status } from "@toolscope/trace/internal/shared/story"
@@ -170,8 +179,12 @@ const answer = (
     if (faults.length > 0) return yield* new Refusal({ faults })
     yield* post({ id, log, replies }, flags.by ?? userName())
     const answered = [...Object.keys(replies.answers), ...replies.deny]
-    const isChat = (yield* orRefuse(target, keeperOf(log, id))).startsWith("chat ")
-    const next = isChat ? "; its chat service continues it" : state === "running" ? "" : `; ${howToContinue(flags, id)}`
+    const isServed = serviceOfKeeper(yield* orRefuse(target, keeperOf(log, id))) !== undefined
+    const next = isServed
+      ? "; its chat service continues it"
+      : state === "running"
+        ? ""
+        : `; ${howToContinue(flags, id)}`
     const done = answered.length === 0 ? "these replies were given before" : `answered ${oneLine(answered.join(", "))}`
     return { json: { session: id, answered }, text: `${done}${next}\n` }
   })
@@ -187,7 +200,13 @@ const remove = (
     const until = yield* timeOf("--before", before)
     if (ids.length === 0 && until === undefined)
       return yield* refuse("name the sessions to delete, or use --before TIME")
-    const named = yield* Effect.forEach(ids, find)
+    const stored = new Set(all.map(({ id }) => id))
+    /** A session, and those of its background calls if it is a chat. */
+    const familyOf = (id: string) =>
+      Effect.flatMap(orRefuse(target, readControl(log, id)), (control) =>
+        Effect.forEach([id, ...backgroundSessionsIn(id, control).filter((call) => stored.has(call))], find)
+      )
+    const named = (yield* Effect.forEach(ids, familyOf)).flat()
     const running = named.filter(isTaken)
     if (running.length > 0 && !force)
       return yield* refuse(
@@ -198,18 +217,23 @@ const remove = (
       return yield* refuse(
         `${unfinished.join(", ")} did not finish, and deleting a session erases the only record of its effects: finish or stop each session, or add --force`
       )
-    const old = all.filter(({ id, updatedAt }) => until !== undefined && updatedAt < until && !ids.includes(id))
+    const isOld = ({ updatedAt }: SqlLog.StoredSession) => until !== undefined && updatedAt < until
+    // a background call goes with its chat
+    const old = all.filter((one) => isOld(one) && (chatOf(one.id) === one.id || !stored.has(chatOf(one.id))))
+    const over = (yield* Effect.forEach(old, ({ id }) => familyOf(id))).filter((family) =>
+      family.every((one) => isOld(one) && isOver(one))
+    )
     // a chat counts as ended after each answer, so keep it if it has an unread message
     const hasNoMail = ({ id }: Summary) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length === 0)
-    const ended = yield* Effect.filter((yield* Effect.forEach(old, ({ id }) => find(id))).filter(isOver), hasNoMail)
-    const deleted = [...named, ...ended].map(({ id }) => id)
+    const ended = yield* Effect.filter(over, ([head]) => hasNoMail(head!))
+    const deleted = [...new Set([...named, ...ended.flat()].map(({ id }) => id))]
     const looseEnds = (yield* orRefuse(
       target,
       Effect.forEach(deleted, (id) => openLooseEnds(log, id))
     )).flat()
     // the log would name the loose ends a second time
     for (const id of deleted)
-      yield* orRefuse(target, Effect.provideService(log.remove(id), References.MinimumLogLevel, "Error"))
+      yield* orRefuse(target, Effect.provideService(removeWhole(log, id), References.MinimumLogLevel, "Error"))
     yield* orRefuse(target, forgetFirst(log))
     yield* orRefuse(target, log.compact)
     const count = `deleted ${deleted.length} session${deleted.length === 1 ? "" : "s"}`
@@ -217,5 +241,10 @@ const remove = (
     const lines = looseEnds.map((entry) => `  ${entryLine(entry)} (key ${oneLine(entry.key!)})\n`)
     return { json: { deleted, looseEnds }, text: `${count}, with these loose ends:\n${lines.join("")}` }
   })
+
+const removeWhole = Effect.fnUntraced(function* (log: SqlLog.SqlLog, id: string) {
+  if (!(yield* isChat(log, id))) return yield* log.remove(id)
+  yield* removeChat(log, serviceOfKeeper(yield* keeperOf(log, id)) ?? defaultService, id)
+})
 
 const refuse = (message: string): Refusal => new Refusal({ faults: [fault(message, "BadUsage")] })

@@ -2,6 +2,7 @@
  * The exit codes of the command.
  */
 import type { Report } from "@toolscope/core"
+import { stillActingIn } from "@toolscope/core/internal/shared/reports"
 
 /** Signals that end the command, with the exit codes that shells expect: 128 plus the number of the signal. */
 export const signals = {
@@ -29,16 +30,7 @@ export const exitCodes = {
 } as const
 
 /** Lists the calls that were left behind and may still change something. */
-export const mayStillAct = (report: Report.Json): ReadonlyArray<string> => report.calls.flatMap(actingIn)
-
-/** A tool made of tools, such as a program, may end while a call inside it is left behind. */
-const actingIn = (call: Report.Json["calls"][number]): ReadonlyArray<string> =>
-  call.leftBehind && acts(call) ? [call.id] : (call.calls ?? []).flatMap(actingIn)
-
-/** A tool that marks its commits can still act only if it was at the gate, or if its undo was left behind. */
-const acts = ({ contract, effects }: Report.Json["calls"][number]): boolean =>
-  contract.effect !== "none" &&
-  (contract.commit !== "marked" || effects.some(({ state }) => state === "unknown" || state === "compensationFailed"))
+export const mayStillAct = (report: Report.Json): ReadonlyArray<string> => report.calls.flatMap(stillActingIn)
 
 /** Finds the signal that stopped a stored run. The command records the signal's name as the stop reason. */
 const signalIn = ({ calls }: Report.Json): Signal | undefined =>

@@ -5,6 +5,7 @@
  * - **No call slips past a stop.** A stop leaves a mark, and then reads the list. A call is listed, and then reads the marks.
  */
 import { Attempt, type Budget, Contract, type Log, type Question, Session, Tool } from "@toolscope/core"
+import { backgroundSessionOf, chatOf } from "@toolscope/core/internal/shared/chats"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -83,10 +84,7 @@ export interface BackgroundCall extends Entry {
   readonly reportedAs: number | undefined
 }
 
-const sessionOf = (chat: string, number: number) => `${chat}#call-${number}`
-
-/** The chat to which a session belongs. */
-export const chatOf = (session: string): string => session.split("#")[0]!
+export { chatOf }
 
 export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<BackgroundCall>> =>
   Effect.gen(function* () {
@@ -100,7 +98,7 @@ export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<Backgr
     return (yield* callsIn(control, mail)).map(({ number, value }) => ({
       ...value,
       number,
-      session: sessionOf(chat, number),
+      session: backgroundSessionOf(chat, number),
       isFinished: finished.has(number),
       hasDoubts: doubts.has(number),
       isStopped: value.after < lastStop || (isDropped(value) && value.isReviewed !== true),
@@ -232,7 +230,7 @@ const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { b
       "Not started: an equal call is already waiting for a reviewer. Its result arrives in a later message."
     return { outcome: "Running", backgroundCall: number, message }
   }
-  yield* stored(requests.start(sessionOf(chat, number)))
+  yield* stored(requests.start(backgroundSessionOf(chat, number)))
   const state =
     tool.approver === undefined ? "Still running in the background" : "Not done yet: a reviewer may have to approve it"
   const message = `${state}. Its result arrives in a later message, so do not repeat the call.`

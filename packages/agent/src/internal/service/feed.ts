@@ -6,7 +6,7 @@
  * - **One query for all who wait.** Other processes do not notify us, so we ask the log which chats have news.
  */
 import type { Log } from "@toolscope/core"
-import { type MailName, type Peek, PeekKey } from "@toolscope/core/internal/shared/chats"
+import { eventPageOf, type MailName, type Peek, PeekKey } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
@@ -27,7 +27,6 @@ const poll = "250 millis"
 /** How many chats `lastPages` remembers. */
 const maxRemembered = 10_000
 
-const mailboxOf = (chat: string, page: number) => `${chat}#events-${page}`
 const pageAfter = (cursor: number) => Math.floor(cursor / pageSize)
 
 /** A later release may store events and fields that we do not know. Clients get them as they are. */
@@ -57,7 +56,7 @@ export class Feed {
   }
 
   private page(chat: string, page: number): Stored<ReadonlyArray<ChatEvent>> {
-    const mailbox = mailboxOf(chat, page)
+    const mailbox = eventPageOf(chat, page)
     return this.log.mail(mailbox).pipe(
       Effect.flatMap((mail) => eventsIn(mailbox, mail)),
       Effect.map((events) => events.map(({ number, value }) => ({ ...value, cursor: number })))
@@ -102,7 +101,7 @@ export class Feed {
 
   /** Stores an event, unless its cursor is taken ("One event per cursor"). Call `announce` afterwards. */
   put(chat: string, cursor: number, draft: Draft): Stored<boolean> {
-    return this.log.post(mailboxOf(chat, pageAfter(cursor - 1)), record(`event ${cursor}`, draft))
+    return this.log.post(eventPageOf(chat, pageAfter(cursor - 1)), record(`event ${cursor}`, draft))
   }
 
   /** Wakes the followers in this process. */
@@ -137,7 +136,7 @@ export class Feed {
       for (const [chat, followers] of this.followers) {
         const cursors = new Set([...followers].flatMap(({ waitsAt }) => waitsAt ?? []))
         if (cursors.size > 0) names.push([controlOf(chat), deleted.question])
-        for (const at of cursors) names.push([mailboxOf(chat, pageAfter(at)), `event ${at + 1}`])
+        for (const at of cursors) names.push([eventPageOf(chat, pageAfter(at)), `event ${at + 1}`])
       }
       return Effect.matchEffect(peek(names), {
         // each follower then meets the error itself
@@ -187,11 +186,8 @@ export class Feed {
     return Stream.unwrap(Effect.map(subscribe, (follower) => Stream.paginate(after, next(follower))))
   }
 
-  /** Removes the last page first, so that a repetition after a crash finds the rest. */
-  remove(chat: string): Stored<void> {
-    return Effect.gen({ self: this }, function* () {
-      for (let page = (yield* this.pages(chat)) - 1; page >= 0; page--) yield* this.log.remove(mailboxOf(chat, page))
-      this.lastPages.delete(chat)
-    })
+  /** Call this when the chat has been removed. */
+  forget(chat: string): void {
+    this.lastPages.delete(chat)
   }
 }

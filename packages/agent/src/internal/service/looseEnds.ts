@@ -3,6 +3,7 @@
  * and tells the model how a late undo has ended.
  */
 import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
+import { defaultService, keeperOfService } from "@toolscope/core/internal/shared/chats"
 import { type Keeper, startWorker } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import { toolsAtHand } from "../loop/setUp.ts"
@@ -18,7 +19,7 @@ import { ownerOf } from "./owners.ts"
 import { isDeleted } from "./records.ts"
 
 /** The name that the sessions of a service store, so that no other service on its log works on their loose ends. */
-const nameOf = ({ serviceName = "Chat" }: Settings): string => `chat ${serviceName}`
+const nameOf = ({ serviceName = defaultService }: Settings): string => keeperOfService(serviceName)
 
 /** Only a service that may have background calls pays for the family of a chat: one more read before each write. */
 const hasFamilies = ({ background = [], tools }: Settings): boolean =>

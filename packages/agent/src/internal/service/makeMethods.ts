@@ -114,7 +114,7 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
   ): Effect.fn.Return<void, QuestionError.QuestionError | Log.LogError> {
     const { owner, by = owner, reason } = options
     // the inbox names the session of a background call
-    const id = owner === undefined && /^[^#]+#call-\d+$/.test(named) ? chatOf(named) : named
+    const id = owner === undefined && typeof named === "string" ? chatOf(named) : named
     const refusal = (reason: QuestionError.Reason) => new QuestionError.QuestionError({ reason })
     const isKnown = yield* admit(given === undefined ? "deny" : "answer", id, options)
     yield* checkSize(limits, "answer", lengthOf(given === undefined ? reason : given.answer))

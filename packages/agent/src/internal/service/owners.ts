@@ -5,7 +5,7 @@
  * - **Listed first.** A chat is in its owner's list before it has that owner, so a crash hides no chat.
  */
 import type { Log } from "@toolscope/core"
-import { digest } from "@toolscope/core/internal/shared/chats"
+import { listEntryOf, listOf, ownerIn } from "@toolscope/core/internal/shared/chats"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -21,10 +21,7 @@ export const exists = Effect.fnUntraced(function* (log: Store, id: string): Effe
   return (yield* log.read.without?.(id, afterFirstTick) ?? log.read(id)).length > 0
 })
 
-export const ownerIn = (control: ReadonlyArray<Log.Mail>): string | undefined => {
-  const reply = control.find(({ question }) => question === "owner")?.reply
-  return reply !== undefined && "answer" in reply ? (reply.answer as string) : undefined
-}
+export { ownerIn }
 
 export const ownerOf = (log: Store, chat: string): Stored<string | undefined> =>
   Effect.map(log.mail(controlOf(chat)), ownerIn)
@@ -51,7 +48,7 @@ const isEntry = Schema.is(Entry)
 
 const titleLength = 100
 
-/** The lists of one service. The id of a mailbox is not encrypted, so it has only a digest of the owner. */
+/** The lists of one service. */
 export class Lists {
   private readonly log: Store
   private readonly service: string
@@ -62,7 +59,7 @@ export class Lists {
   }
 
   private mailboxOf(owner: string): string {
-    return `#chats-${digest(this.service, owner)}`
+    return listOf(this.service, owner)
   }
 
   /** Makes `owner` the owner of a new chat, whose first message has this text. Fails for the chat of another. */
@@ -72,7 +69,7 @@ export class Lists {
       if (yield* checkOwner(log, id, owner)) return
       const title = text.trim().slice(0, titleLength).toWellFormed()
       const createdAt = yield* Clock.currentTimeMillis
-      yield* log.post(this.mailboxOf(owner), record(`chat ${id}`, { id, title, createdAt, owner }))
+      yield* log.post(this.mailboxOf(owner), listEntryOf(id, { id, title, createdAt, owner }))
       if ((yield* log.post(controlOf(id), record("owner", owner))) || (yield* ownerOf(log, id)) === owner) return
       yield* this.remove(id, owner)
       yield* notYours(id)
@@ -80,7 +77,7 @@ export class Lists {
   }
 
   remove(id: string, owner: string | undefined): Stored<void> {
-    return owner === undefined ? Effect.void : this.log.drop(this.mailboxOf(owner), record(`chat ${id}`))
+    return owner === undefined ? Effect.void : this.log.drop(this.mailboxOf(owner), listEntryOf(id))
   }
 
   page({ after, limit = 50, owner }: ListOptions): Stored<ReadonlyArray<Listed>> {

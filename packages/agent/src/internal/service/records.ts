@@ -1,19 +1,16 @@
 /**
  * Records beside a chat. They live in mailboxes that no program reads, because a mailbox accepts one entry per name from
- * any process, and the log encrypts it. The ids of these mailboxes contain `#`, which the id of a chat must not.
+ * any process, and the log encrypts it.
  */
 import { Log } from "@toolscope/core"
+import { controlOf, deleted } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Store } from "../options/host.ts"
 
 export type Stored<A> = Effect.Effect<A, Log.LogError>
 
-export const record = (name: string, value: unknown = null): Log.Mail => ({
-  question: name,
-  askedAt: 0,
-  reply: { answer: value as Schema.Json }
-})
+export { controlOf, deleted, drained, record } from "@toolscope/core/internal/shared/chats"
 
 /** Returns the reader of the entries named `${kind} ${number}`, in the order of their numbers. */
 export const numbered = <A>(kind: string, schema: Schema.Codec<A, unknown>) => {
@@ -38,13 +35,5 @@ export interface Numbered<A> {
   readonly value: A
 }
 
-/** The mailbox with a chat's background calls, its last stop and its deletion. */
-export const controlOf = (chat: string): string => `${chat}#control`
-
-export const deleted = record("deleted")
-
 export const isDeleted = (log: Store, chat: string): Stored<boolean> =>
   Effect.map(log.mail(controlOf(chat)), (mail) => mail.some(({ question }) => question === deleted.question))
-
-/** Follows `deleted` when nothing of the chat runs any more, so that its sessions may be removed. */
-export const drained = record("drained")

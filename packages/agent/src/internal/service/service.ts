@@ -3,7 +3,7 @@
  * one session.
  */
 import { type Log, PlanError, type Tool } from "@toolscope/core"
-import { forgetBookmark } from "@toolscope/core/internal/shared/chats"
+import { defaultService, removeChat } from "@toolscope/core/internal/shared/chats"
 import { Keeper, limitsOf } from "@toolscope/core/internal/shared/inbox"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -25,7 +25,6 @@ import {
   directOf,
   exceptStarts,
   type Limits,
-  listCalls,
   Owner,
   starterOf,
   wakeOverdue
@@ -36,7 +35,7 @@ import { claimsOf } from "./localHost.ts"
 import { keeperOf, workOnLooseEnds } from "./looseEnds.ts"
 import { makeMethods } from "./makeMethods.ts"
 import { Lists, ownerIn } from "./owners.ts"
-import { controlOf, deleted, drained } from "./records.ts"
+import { controlOf, drained } from "./records.ts"
 import { guardOfChat } from "./repeats.ts"
 import { runBackgroundCall } from "./runBackgroundCall.ts"
 import { openWriter, patiently } from "./writer.ts"
@@ -75,23 +74,15 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
   const place = { log, ...(drain === undefined ? {} : { drain }) }
   const feed = new Feed(log)
   yield* feed.watch()
-  const lists = new Lists(log, options.serviceName ?? "Chat")
+  const { serviceName = defaultService } = options
+  const lists = new Lists(log, serviceName)
 
-  /** Keeps only the marks, which refuse later requests. */
-  const remove = Effect.fnUntraced(function* (id: string, control: ReadonlyArray<Log.Mail>) {
-    for (const { session } of yield* listCalls(log, id)) yield* log.remove(session)
-    yield* log.remove(id)
-    forgetBookmark(log, id)
-    yield* lists.remove(id, ownerIn(control))
-    yield* feed.remove(id)
-    for (const mail of control)
-      if (![deleted.question, drained.question].includes(mail.question)) yield* log.drop(controlOf(id), mail)
-  })
+  const remove = (chat: string) => Effect.map(removeChat(log, serviceName, chat), () => feed.forget(chat))
 
   const workOnChat = (chat: string, requests: Requests): Effect.Effect<void, Log.LogError, any> =>
     Effect.gen(function* () {
       const control = yield* log.mail(controlOf(chat))
-      if (control.some(({ question }) => question === drained.question)) return yield* remove(chat, control)
+      if (control.some(({ question }) => question === drained.question)) return yield* remove(chat)
       if (control.length > 0) yield* wakeOverdue(log, chat, requests)
       const writer = yield* openWriter(log, feed, chat, chat)
       const { session } = options

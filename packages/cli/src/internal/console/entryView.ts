@@ -2,37 +2,32 @@
  * One entry of the inbox: what is to be decided, the forms that decide it, and the conversation around it.
  */
 import { Inbox, type InboxError, type Log } from "@toolscope/core"
+import { chatOf } from "@toolscope/core/internal/shared/chats"
 import {
+  adviceOf,
   callsIn,
   type Content,
   dateOf,
   decisionOf,
+  headings,
   type Markup,
   markup,
   pill,
+  promptOf,
   rowsOf,
   statusOfEntry,
   stepsOf,
-  valueOf
+  valueOf,
+  warningsOf
 } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
-import { chatOf, type Told } from "../sessions/stories.ts"
+import type { Told } from "../sessions/stories.ts"
 import { formOf, inputsOf } from "./form.ts"
 import { ago, linkTo, type Visit } from "./parts.ts"
 import { linksIn } from "./sessionViews.ts"
 
-/** The further lines of an approval's prompt warn of equal calls. */
-export const warningsOf = ({ kind, question }: Inbox.Entry): ReadonlyArray<string> =>
-  kind === "approval" ? question!.prompt.split("\n").slice(1) : []
-
-const leads = {
-  doubt: "Nobody knows whether this call made its change. Look it up at its service, and say what you found.",
-  undo: "This change should be gone, and may remain. Remove it at its service, or decide that it stays.",
-  error: "The tool answered with an error, and may have changed something before that."
-} as const
-
-const leadOf = ({ kind, question }: Inbox.Entry): string =>
-  kind === "question" ? question!.prompt : kind === "approval" ? question!.prompt.split("\n")[0]! : leads[kind]
+const leadOf = (entry: Inbox.Entry): string =>
+  promptOf(entry) ?? `This call ${headings[entry.kind]}. ${adviceOf(entry)}.`
 
 const button = (action: string, words: string, isMain = false): Markup =>
   markup`<button value="${action}"${isMain && markup` class="main"`}>${words}</button>`

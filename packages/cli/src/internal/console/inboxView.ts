@@ -2,9 +2,17 @@
  * The inbox: its list, beside the chosen entry.
  */
 import { Inbox } from "@toolscope/core"
-import { lineOf, type Markup, markup, pill, plain, statusOfEntry } from "@toolscope/trace/internal/shared/story"
+import {
+  lineOf,
+  type Markup,
+  markup,
+  pill,
+  plain,
+  statusOfEntry,
+  warningsOf
+} from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
-import { entryView, warningsOf } from "./entryView.ts"
+import { entryView } from "./entryView.ts"
 import { ago, linkTo, orProblem, type Problem, type Query, search, select, type Visit } from "./parts.ts"
 
 const filtersOf = (query: Query): Markup => markup`

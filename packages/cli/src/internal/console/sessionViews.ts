@@ -1,6 +1,7 @@
 /**
  * The list of sessions, and the story of one.
  */
+import { chatOf } from "@toolscope/core/internal/shared/chats"
 import type { SqlLog } from "@toolscope/durable"
 import {
   callsIn,
@@ -18,7 +19,7 @@ import {
 } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import { cursorOf, placeOf } from "../sessions/sessionList.ts"
-import { chatOf, states, type Told } from "../sessions/stories.ts"
+import { states, type Told } from "../sessions/stories.ts"
 import { ago, linkTo, orProblem, Problem, type Query, search, select, type Visit } from "./parts.ts"
 
 export const linksIn = ({ all, session }: Query): NonNullable<View["links"]> => ({

@@ -2,6 +2,7 @@
  * The inbox as somebody on call reads it: a table to find an entry, and a page that says what to do about it.
  */
 import type { InboxClosing, InboxEntry } from "@toolscope/core/Format"
+import { adviceOf, closedAs, headings, promptOf, warningsOf } from "@toolscope/trace/internal/shared/story"
 import { shellLine } from "../terminal/shell.ts"
 import { clip, oneLine, type Paint, table } from "../terminal/text.ts"
 
@@ -18,17 +19,7 @@ export const spanOf = (millis: number): string => {
   return `${Math.max(0, Math.floor(millis / size))} ${unit}`
 }
 
-const wordsOf = ({ as, by, through }: InboxClosing): string => {
-  const who =
-    by ??
-    (through && { probe: "a probe", undo: "the runtime", lateAnswer: "a late answer", repeat: "a repeat" }[through])
-  const what = as === "notHappened" ? "not happened" : as
-  return who === undefined ? what : `${what}, by ${oneLine(who)}`
-}
-
-/** The further lines of an approval's prompt warn of equal calls. */
-const linesOf = ({ kind, question }: InboxEntry): ReadonlyArray<string> =>
-  question === undefined ? [] : kind === "approval" ? question.prompt.split("\n") : [question.prompt]
+const wordsOf = (closed: InboxClosing): string => oneLine(closedAs(closed))
 
 const subjectOf = ({ kind, params, question }: InboxEntry): string =>
   oneLine(kind === "question" ? question!.prompt : JSON.stringify(params))
@@ -43,7 +34,7 @@ export const entryTable = (
   const rows = entries.map((entry) => [
     entry.id,
     spanOf(now - entry.at),
-    linesOf(entry).length > 1 ? `${entry.kind} (warning)` : entry.kind,
+    warningsOf(entry).length > 0 ? `${entry.kind} (warning)` : entry.kind,
     entry.closed === undefined ? entry.owner : clip(wordsOf(entry.closed), 40),
     clip(oneLine(entry.session), 40),
     clip(oneLine(entry.tool), 30),
@@ -59,14 +50,6 @@ export const entryTable = (
   )
 }
 
-const headings = {
-  approval: "needs an approval",
-  question: "asks a question",
-  doubt: "may have happened",
-  undo: "should have been undone",
-  error: "answered with an error, and may have changed something"
-} as const
-
 /** The commands that settle an open entry. `log` holds the flag that names the log. */
 const stepsOf = (entry: InboxEntry, log: ReadonlyArray<string>): ReadonlyArray<string> => {
   const { canRetry, id, kind, owner, question, session } = entry
@@ -79,42 +62,30 @@ const stepsOf = (entry: InboxEntry, log: ReadonlyArray<string>): ReadonlyArray<s
   }
   const command = (...words: ReadonlyArray<string>) => `  ${shellLine(["toolscope", "inbox", ...words, ...log])}`
   const retry = canRetry === true ? ["Or let the runtime try again:", command("retry", id)] : []
-  const lead = owner === "runtime" ? "You need not act yet. To decide now, look" : "Look"
-  return kind === "undo"
-    ? [
-        `${lead} the change up at its service. Remove it there, or decide that it stays:`,
-        command("close", id, "--not-happened"),
-        command("close", id, "--keep"),
-        ...retry
-      ]
-    : [
-        `${lead} the change up at its service, and say what you found:`,
-        command("close", id, "--happened"),
-        command("close", id, "--not-happened"),
-        ...retry
-      ]
+  const verdicts = kind === "undo" ? ["--not-happened", "--keep"] : ["--happened", "--not-happened"]
+  const lead = owner === "runtime" ? ["You need not act yet, but you can decide now."] : []
+  return [...lead, `${adviceOf(entry)}:`, ...verdicts.map((verdict) => command("close", id, verdict)), ...retry]
+}
+
+const nextTryOf = ({ nextTry }: InboxEntry, now: number): string => {
+  if (nextTry === undefined) return ""
+  return nextTry <= now ? ", which tries now" : `, which tries again in ${spanOf(nextTry - now)}`
 }
 
 const maxTries = 5
 
 export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<string>): string => {
-  const { approvedBy, at, closed, error, key, kind, nextTry, owner, question, tries = [], why } = entry
-  const [prompt, ...warnings] = linesOf(entry)
+  const { approvedBy, at, closed, error, key, kind, owner, question, tries = [], why } = entry
   const shown = tries.slice(-maxTries).map(({ at, error = "no error" }) => `${dateOf(at)}  ${clip(error, 200)}`)
-  const next =
-    nextTry === undefined
-      ? ""
-      : nextTry <= now
-        ? ", which tries now"
-        : `, which tries again in ${spanOf(nextTry - now)}`
+  const next = nextTryOf(entry, now)
   const fields: ReadonlyArray<readonly [string, string | undefined]> = [
     ["session", entry.session],
     ["call", `${entry.call} in ${entry.runId}`],
     ["since", `${dateOf(at)} UTC, ${spanOf(now - at)} ago`],
     ["parameters", JSON.stringify(entry.params)],
     ["the tool gets", question?.effectiveParams === undefined ? undefined : JSON.stringify(question.effectiveParams)],
-    ["prompt", prompt],
-    ...warnings.map((warning) => ["warning", warning] as const),
+    ["prompt", promptOf(entry)],
+    ...warningsOf(entry).map((warning) => ["warning", warning] as const),
     ["expires", question?.expiresAt === undefined ? undefined : `${dateOf(question.expiresAt)} UTC`],
     ["key", key],
     ["request id", entry.requestId],

@@ -3,6 +3,7 @@
  * ticks or mailboxes have changed.
  */
 import { type Inbox, type Log, Session } from "@toolscope/core"
+import { backgroundSessionsIn, chatOf, ownerIn, readControl } from "@toolscope/core/internal/shared/chats"
 import { mailboxOf } from "@toolscope/core/internal/shared/inbox"
 import { entryAt, type Facts, readFacts } from "@toolscope/core/internal/shared/story"
 import type { SqlLog } from "@toolscope/durable"
@@ -33,9 +34,6 @@ export const states: { readonly [S in Summary["state"]]: Status } = {
   interrupted: { tone: "stop", words: "Interrupted" },
   refused: { tone: "bad", words: "Refused" }
 }
-
-/** The chat that a background call belongs to, or the session itself. */
-export const chatOf = (session: string): string => session.replace(/#call-\d+$/, "")
 
 interface Replayed {
   readonly ticks: number
@@ -100,16 +98,10 @@ export class Stories {
   /** The records of the chat service about this session. */
   control(id: string): Effect.Effect<Pick<Told, "background" | "owner">, Log.LogError> {
     const chat = chatOf(id)
-    // no chat has a longer id, and the log may refuse one
-    const mail = chat.length > 200 ? Effect.succeed([]) : this.log.mail(`${chat}#control`)
-    return Effect.map(mail, (records) => {
-      const reply = records.find(({ question }) => question === "owner")?.reply
-      const calls = records.flatMap(({ question }) => /^call (\d+)$/.exec(question)?.[1] ?? [])
-      return {
-        owner: reply !== undefined && "answer" in reply && typeof reply.answer === "string" ? reply.answer : undefined,
-        background: chat === id ? calls.map((number) => `${id}#call-${number}`) : []
-      }
-    })
+    return Effect.map(readControl(this.log, chat), (control) => ({
+      owner: ownerIn(control),
+      background: chat === id ? backgroundSessionsIn(chat, control) : []
+    }))
   }
 
   tell(session: SqlLog.StoredSession): Effect.Effect<Told, Log.LogError> {

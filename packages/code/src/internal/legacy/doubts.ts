@@ -30,7 +30,9 @@ const sorted = (value: unknown): unknown =>
 const signatureOf = ({ command, params }: Entry): string => ExactJson.stringify([command.tool, sorted(params)])
 
 const isInDoubt = ({ call }: Ended): boolean => {
-  const { changes, mayStillAct, stands } = Judgement.of(call)
+  const { changes, stands } = Judgement.of(call)
+  // stored programs were judged without a look at the gate
+  const mayStillAct = call.leftBehind && call.contract.effect !== "none"
   return !stands && (mayStillAct || (changes !== "none" && changes !== "undone"))
 }
 

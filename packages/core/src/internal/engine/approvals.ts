@@ -18,6 +18,7 @@ import { effectiveOf } from "../data/effective.ts"
 import { decodeStored } from "../data/integers.ts"
 import { defined, isRecord, isSame, sanitize } from "../data/json.ts"
 import { editOf, isMask } from "../plan/edit.ts"
+import { shownParams } from "../plan/encode.ts"
 import { toMillis } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { promptFor } from "../run/approvalRule.ts"
@@ -92,7 +93,7 @@ export const decideApproval = (live: LiveRun, spec: CallSpec): void => {
 
 const noteQuestion = (live: LiveRun, spec: CallSpec, prompt: string): Question => {
   const { index: node, node: call, tool } = spec
-  const params = sanitize(codec.of(tool.parameters).mask(spec.plannedJson))
+  const params = sanitize(shownParams(spec))
   const effective = call.inline ? params : effectiveOf(tool.parameters, spec.params)
   const expires = Math.min(live.context.approvalExpires, toMillis(tool.approvalExpires ?? Infinity)!)
   const question = questionOf(live, spec, "?approval", expires, {

@@ -7,7 +7,6 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Contract from "../../Contract.ts"
-import type { Done } from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
@@ -90,7 +89,7 @@ export const undoFromJson = (tool: Tool.Any | undefined, key: string, json: unkn
     Contract.actsAtStart(tool.contract) ? codec.restore(tool.success, value) : Result.succeed(value)
   return (value) =>
     compensate(
-      withRequestId<Omit<Done, "requestId">>({
+      withRequestId<Omit<Contract.Done, "requestId">>({
         key,
         params: params.success,
         value: Option.flatMap(value, (value) => Result.getSuccess(read(value)))

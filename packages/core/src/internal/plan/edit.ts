@@ -28,7 +28,7 @@ export const editOf = (spec: CallSpec, given: unknown): codec.Checked<Edit> => {
     })
     return { issues, json }
   }
-  // a question masks the `Redacted` values, and its entry in the inbox also the `writeOnly` ones
+  // a question of release 0.3 masks only the `Redacted` values, and not the `writeOnly` ones
   const asAsked = from(mask(planned))
   const { issues, json } = asAsked.issues.length > 0 && hasMarks(tool.parameters) ? from(hide(planned)) : asAsked
   if (issues.length > 0) return Result.fail(issues)

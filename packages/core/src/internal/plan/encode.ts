@@ -4,12 +4,18 @@
 import * as Duration from "effect/Duration"
 import type { Json } from "effect/Schema"
 import * as codec from "../data/codec.ts"
+import { hasMarks, hideMarked } from "../data/effective.ts"
 import { sanitize, sanitizeWhole } from "../data/json.ts"
 import { type CallSpec, type Compiled, idOf, keyBelow } from "./node.ts"
 
+/** The planned parameters of a call as people may see them: without their `Redacted` and `writeOnly` values. */
+export const shownParams = ({ node, plannedJson, tool: { parameters } }: CallSpec): unknown => {
+  const masked = codec.of(parameters).mask(plannedJson)
+  return node.inline || !hasMarks(parameters) ? masked : hideMarked(parameters, sanitizeWhole(masked))
+}
+
 /** The plan as people may see it: without the secrets in its parameters. */
-export const shownPlan = (compiled: Compiled): Json =>
-  encodeNode(compiled, ({ plannedJson, tool }) => codec.of(tool.parameters).mask(plannedJson)).json
+export const shownPlan = (compiled: Compiled): Json => encodeNode(compiled, shownParams).json
 
 /** The settings of nodes and calls, in the order in which they are written. */
 const settings = [

@@ -22,6 +22,7 @@ import { costsIn, highestOrder, partsByRun, type Tick, topIn } from "../log/enco
 import { lastIn } from "../log/mailbox.ts"
 import { UndosLeft } from "../log/signs.ts"
 import type { Write } from "../repeats/writes.ts"
+import { maskApprovals } from "./maskApprovals.ts"
 import { type Asked, questionsOf } from "./storedQuestions.ts"
 import { writesIn } from "./storedWrites.ts"
 
@@ -116,12 +117,11 @@ const placesIn = ({ input, parts, turn }: Tick): ReadonlyArray<string> => [
 
 /** `ticks` must hold the opening of each of their runs. */
 const questionsWithTops = (ticks: ReadonlyArray<Tick>): Totals["questions"] => {
-  const questions = questionsOf(ticks)
-  if (questions.length === 0) return []
+  if (questionsOf(ticks).length === 0) return []
   const tops = new Map<string, string>()
   for (const { parts } of ticks)
     for (const { opened, run } of parts) if (opened !== undefined) tops.set(run, topIn(opened))
-  return questions.map((asked) => ({ ...asked, top: tops.get(asked.run)! }))
+  return questionsOf(maskApprovals(ticks)).map((asked) => ({ ...asked, top: tops.get(asked.run)! }))
 }
 
 /** Adds the ticks that follow those in `before`. */

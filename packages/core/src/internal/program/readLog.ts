@@ -36,6 +36,7 @@ import {
 } from "../log/encode.ts"
 import { compile } from "../plan/compile.ts"
 import { readStored } from "../plan/document.ts"
+import { encodeNode } from "../plan/encode.ts"
 import { Faults } from "../plan/faults.ts"
 import { ByCaller, callerIn, type CallSpec, type Identity, type Node, type Opening, placeInside } from "../plan/node.ts"
 import { reasonOf } from "../report/failureReason.ts"
@@ -47,6 +48,7 @@ import type { Event, Note } from "../run/event.ts"
 import { asSeen, type CallFacts } from "../run/facts.ts"
 import { Run } from "../run/runState.ts"
 import { byName } from "../tool/composite.ts"
+import { maskApprovals } from "./maskApprovals.ts"
 import { writeEvent } from "./shared.ts"
 import { questionsOf } from "./storedQuestions.ts"
 import { restingAmong } from "./suspended.ts"
@@ -77,7 +79,7 @@ interface Replayed {
 
 /** The fan-outs of the program in the order in which they began, without child runs and pauses. */
 export const runsIn = (ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<StoredRun> =>
-  replayAll("", ticks, unread).flatMap(({ plan, report, run, startedAt, state }) =>
+  replayAll("", maskApprovals(ticks), unread).flatMap(({ plan, report, run, startedAt, state }) =>
     run.opening.top !== run.opening.place || isPause(run.opening)
       ? []
       : [{ state, startedAt, plan, report: Report.toJson(afterDiscard(run, report!)) }]
@@ -100,7 +102,7 @@ export const beginsIn = (ticks: ReadonlyArray<Schema.Json>, plan: Plan.Any): boo
 
 export const journalIn = (session: string, ticks: ReadonlyArray<Schema.Json>): ReadonlyArray<Journal.Event> => {
   const journal = Journal.memory()
-  replayAll(session, ticks, journal)
+  replayAll(session, maskApprovals(ticks), journal)
   return journal.events
 }
 
@@ -135,8 +137,10 @@ const replayAll = (
 
   const open = (place: string, opened: Schema.Json, age: number): Replayed => {
     const decoded = decodeOpening(opened)
-    const { opening, shown: plan } = decoded
-    const run = restore(decoded, plan)
+    const { hidden, opening, shown } = decoded
+    const run = restore(decoded, shown)
+    const plan =
+      hidden.size === 0 ? shown : encodeNode(run.compiled, (call) => hidden.get(call.index) ?? call.plannedJson).json
     const caller = callerOf(opening, runs)
     if (caller !== undefined && listsChildRuns(caller.run, caller.run.compiled.callAt(caller.node)!))
       addChildRun(caller.run, caller.node, run)

@@ -1,13 +1,105 @@
 /**
- * The parts of stored programs that the chat service needs, and that a log may offer it.
+ * The parts of a chat in a log, and the parts of stored programs that the chat service needs.
+ *
+ * A chat is a session, the sessions of its background calls, and mailboxes that no program reads. The ids of those parts contain `#`, which the
+ * id of a chat must not.
  */
-import type * as Effect from "effect/Effect"
-import type { LogError } from "../../Log.ts"
+import * as Effect from "effect/Effect"
+import type { Json } from "effect/Schema"
+import type { Log, LogError, Mail } from "../../Log.ts"
+import { forgetBookmark } from "../program/bookmarks.ts"
+import { digest } from "../run/looseEnds.ts"
 
 export { takenBefore } from "../log/mailbox.ts"
-export { forgetBookmark } from "../program/bookmarks.ts"
 export { Remade } from "../program/lateWork.ts"
-export { digest } from "../run/looseEnds.ts"
+
+type Store = Log &
+  Required<Pick<Log, "mail">> & {
+    readonly drop: (session: string, mail: Mail) => Effect.Effect<void, LogError>
+    readonly remove: (session: string) => Effect.Effect<void, LogError>
+  }
+
+/** The mailbox with a chat's owner, its background calls, its last stop and its deletion. */
+export const controlOf = (chat: string): string => `${chat}#control`
+
+export const eventPageOf = (chat: string, page: number): string => `${chat}#events-${page}`
+
+export const backgroundSessionOf = (chat: string, call: number): string => `${chat}#call-${call}`
+
+/** The chat that a background call belongs to, or the session itself. */
+export const chatOf = (session: string): string => session.replace(/#call-\d+$/, "")
+
+/** The mailbox that lists an owner's chats. The id of a mailbox is not encrypted, so it has only a digest of the owner. */
+export const listOf = (service: string, owner: string): string => `#chats-${digest(service, owner)}`
+
+/** The name under which a chat service keeps its sessions. */
+export const keeperOfService = (service: string): string => `chat ${service}`
+
+/** Returns `undefined` if the keeper is no chat service. */
+export const serviceOfKeeper = (keeper: string): string | undefined => /^chat (.*)$/s.exec(keeper)?.[1]
+
+export const defaultService = "Chat"
+
+export const record = (name: string, value: unknown = null): Mail => ({
+  question: name,
+  askedAt: 0,
+  reply: { answer: value as Json }
+})
+
+export const listEntryOf = (chat: string, value?: unknown): Mail => record(`chat ${chat}`, value)
+
+export const deleted: Mail = record("deleted")
+
+/** Follows `deleted` when nothing of the chat runs any more, so that its sessions may be removed. */
+export const drained: Mail = record("drained")
+
+/** No chat has a longer id, and a log may refuse the ids of its parts. */
+const maxId = 200
+
+/** The entries of {@link controlOf}, for a session that need not be a chat. */
+export const readControl = (log: Pick<Store, "mail">, session: string): Effect.Effect<ReadonlyArray<Mail>, LogError> =>
+  session.length > maxId ? Effect.succeed([]) : log.mail(controlOf(session))
+
+export const ownerIn = (control: ReadonlyArray<Mail>): string | undefined => {
+  const reply = control.find(({ question }) => question === "owner")?.reply
+  return reply !== undefined && "answer" in reply && typeof reply.answer === "string" ? reply.answer : undefined
+}
+
+export const backgroundSessionsIn = (chat: string, control: ReadonlyArray<Mail>): ReadonlyArray<string> =>
+  control
+    .flatMap(({ question }) => /^call (\d+)$/.exec(question)?.[1] ?? [])
+    .map((number) => backgroundSessionOf(chat, Number(number)))
+
+/** Whether a chat service has stored anything beside this session. */
+export const isChat = Effect.fnUntraced(function* (
+  log: Pick<Store, "mail">,
+  session: string
+): Effect.fn.Return<boolean, LogError> {
+  if (session.length > maxId) return false
+  return (yield* log.mail(controlOf(session))).length + (yield* log.mail(eventPageOf(session, 0))).length > 0
+})
+
+/**
+ * Removes every part of a chat that no longer runs, except the marks of `Chat.delete`, which refuse later requests. Each part goes before the one that
+ * names it, so a second call finishes what a crash has left.
+ */
+export const removeChat = Effect.fnUntraced(function* (
+  log: Store,
+  service: string,
+  chat: string
+): Effect.fn.Return<void, LogError> {
+  const control = yield* log.mail(controlOf(chat))
+  for (const session of backgroundSessionsIn(chat, control)) yield* log.remove(session)
+  const owner = ownerIn(control)
+  if (owner !== undefined) yield* log.drop(listOf(service, owner), listEntryOf(chat))
+  let pages = 0
+  while ((yield* log.mail(eventPageOf(chat, pages))).length > 0) pages++
+  while (pages-- > 0) yield* log.remove(eventPageOf(chat, pages))
+  for (const mail of control)
+    if (![deleted.question, drained.question].includes(mail.question)) yield* log.drop(controlOf(chat), mail)
+  yield* log.remove(chat)
+  forgetBookmark(log, chat)
+})
 
 /** The name of an entry in a mailbox. */
 export type MailName = readonly [session: string, question: string]

@@ -22,8 +22,6 @@ export interface Facts {
   readonly messages: ReadonlyArray<Message & { readonly at: number; readonly before: string | undefined }>
   /** The charges of each run by call, in the order in which the runs opened. */
   readonly costs: ReadonlyArray<readonly [run: string, ReadonlyArray<readonly [call: string, Amounts]>]>
-  /** In the same order: the masked parameters of the calls whose schemas mark some as `writeOnly`. */
-  readonly hidden: ReadonlyArray<readonly [run: string, ReadonlyArray<readonly [call: string, Json]>]>
   /** The messages that wait in the mailbox. */
   readonly unread: ReadonlyArray<Message>
   readonly rows: ReadonlyArray<Row>
@@ -52,15 +50,6 @@ const costsIn = (history: History): Facts["costs"] =>
       )
   ])
 
-const hiddenIn = (history: History): Facts["hidden"] =>
-  Array.from(history.parts, ([place, parts]) => {
-    const { hidden, opening } = decodeOpening(parts[0]!.opened!)
-    return [
-      opening.id,
-      Array.from(hidden, ([node, json]) => [history.at(place).run.compiled.callAt(node)!.id, json] as const)
-    ]
-  })
-
 /** Returns the ticks too, because everything is derived from this one reading of them. */
 export const readFacts = Effect.fnUntraced(function* (
   log: Log,
@@ -72,7 +61,6 @@ export const readFacts = Effect.fnUntraced(function* (
   const [waiting, last] = [(yield* log.mail?.(session) ?? Effect.succeed([])).flatMap(messageIn), lastIn(ticks)]
   return {
     ticks,
-    hidden: hiddenIn(history),
     unread: waiting.filter(({ number }) => number > last).sort((a, b) => a.number - b.number),
     events: journalIn(session, ticks) as ReadonlyArray<RunEvent>,
     messages: messagesIn(ticks as unknown as ReadonlyArray<Tick>),

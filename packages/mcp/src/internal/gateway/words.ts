@@ -24,8 +24,9 @@ export const callText = (whole: Call, { questions }: Pick<Report.Json, "question
   const changes = Judgement.isProgram(call) ? [] : [...effectTexts(call, judgement), ...undoTexts(call, judgement)]
   const parts = [outcomeText(call, judgement), ...changes]
   if (call.stoppedBy !== undefined) parts.push(`stopped: ${quote(call.stoppedBy.reason)}`)
+  const harmless = call.contract.effect === "none" ? "it only reads" : "it can no longer act"
   if (call.leftBehind)
-    parts.push(`left behind while still running${mayStillAct ? ": it may still act" : ", but it only reads"}`)
+    parts.push(`left behind while still running${mayStillAct ? ": it may still act" : `, but ${harmless}`}`)
   if (editedParams !== undefined) {
     const how = call.attempts === 0 ? "approved" : "it ran with"
     parts.push(`a person changed the parameters, and ${how} ${JSON.stringify(editedParams)}`)

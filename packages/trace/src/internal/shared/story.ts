@@ -6,6 +6,17 @@ export { linesOf } from "../story/lines.ts"
 export { costText, make } from "../story/make.ts"
 export { type Content, dateOf, lineOf, Markup, markup, rowsOf, valueOf } from "../story/markup.ts"
 export { storySheet } from "../story/sheet.ts"
-export { callsIn, decisionOf, isOpen, statusOfEntry, statusOfOpen } from "../story/status.ts"
+export {
+  adviceOf,
+  callsIn,
+  closedAs,
+  decisionOf,
+  headings,
+  isOpen,
+  promptOf,
+  statusOfEntry,
+  statusOfOpen,
+  warningsOf
+} from "../story/status.ts"
 export type { Call, Status, Step, Story } from "../story/types.ts"
 export { plain } from "../text.ts"

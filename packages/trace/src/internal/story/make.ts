@@ -1,8 +1,8 @@
 /**
- * Makes the story of a stored session. A model's stored answer repeats the parameters of its calls without masks, so we
- * take only its text and usage, and read parameters from the plans.
+ * Makes the story of a stored session.
  */
 import type { Amounts, CallReport, InboxEntry, Json, RunEvent } from "@toolscope/core/Format"
+import { backgroundSessionOf } from "@toolscope/core/internal/shared/chats"
 import type { Facts } from "@toolscope/core/internal/shared/story"
 import { createHash } from "node:crypto"
 import { read } from "../../Outline.ts"
@@ -21,7 +21,6 @@ interface Run {
   readonly name: string
   readonly opened: Of<"fanout.opened">
   readonly charges: ReadonlyMap<string, ReadonlyArray<readonly [string, Amounts]>>
-  readonly hidden: ReadonlyMap<string, Json>
   readonly replies: Array<Of<"question.answered">>
   reports: ReadonlyArray<CallReport>
 }
@@ -43,8 +42,7 @@ export const costText = (cost: Amounts): string =>
     .join(", ")
 
 /** Gives each run an id of its own, and finds the runs inside each call. The outermost runs are inside `""`. */
-const index = ({ costs, events, hidden }: Facts) => {
-  const masks = Map.groupBy(hidden, ([name]) => name)
+const index = ({ costs, events }: Facts) => {
   const charges = Map.groupBy(costs, ([name]) => name)
   const [current, counts] = [new Map<string, Run>(), new Map<string, number>()]
   const [inside, callers] = [new Map<string, Array<Run>>(), new Map<string, string>()]
@@ -63,7 +61,6 @@ const index = ({ costs, events, hidden }: Facts) => {
         name,
         opened: event,
         charges: own,
-        hidden: new Map(masks.get(name)?.[count]?.[1]),
         replies: [],
         reports: []
       }
@@ -131,7 +128,9 @@ const noteOf = (entry: InboxEntry, replies: Run["replies"]): ReadonlyArray<strin
 /** The session of the background call that this call of a chat has started, if that is all that it did. */
 const backgroundOf = (chat: string, report: CallReport | undefined): string | undefined => {
   const { backgroundCall, outcome } = fieldsOf(report?.value)
-  return outcome === "Running" && typeof backgroundCall === "number" ? `${chat}#call-${backgroundCall}` : undefined
+  return outcome === "Running" && typeof backgroundCall === "number"
+    ? backgroundSessionOf(chat, backgroundCall)
+    : undefined
 }
 
 /** `entries` are the inbox entries of the session and its background calls, open and closed. `isRunning` says whether a process runs it. */
@@ -162,9 +161,7 @@ export const make = (session: string, facts: Facts, entries: ReadonlyArray<Inbox
   const stepsOf = (run: Run): ReadonlyArray<Step> => {
     if (isModel(run)) return answerOf(run)
     const { contracts, inside: around, plan } = run.opened
-    const planned = new Map(
-      read(plan, contracts, around?.call).map(({ params, path }) => [path, run.hidden.get(path) ?? params])
-    )
+    const planned = new Map(read(plan, contracts, around?.call).map(({ params, path }) => [path, params]))
     const reports = new Map(run.reports.map((report) => [report.id, report]))
     const replies = Map.groupBy(run.replies, ({ call }) => call)
     const calls = (lanes.get(run.id) ?? []).map((lane): Call => {

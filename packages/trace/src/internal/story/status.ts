@@ -35,10 +35,41 @@ export const statusOfEntry = ({ closed, kind }: InboxEntry): Status => {
 
 const finders = { probe: "a probe", undo: "the runtime", lateAnswer: "a late answer", repeat: "a repeat" } as const
 
+const deciderOf = ({ by, through }: InboxClosing): string | undefined => by ?? (through && finders[through])
+
+/** `not happened, by a probe`: the words that follow "closed as". */
+export const closedAs = (closed: InboxClosing): string => {
+  const [what, who] = [closed.as === "notHappened" ? "not happened" : closed.as, deciderOf(closed)]
+  return who === undefined ? what : `${what}, by ${who}`
+}
+
+/** The words that follow the name of an entry's tool. */
+export const headings: { readonly [K in InboxEntry["kind"]]: string } = {
+  approval: "needs an approval",
+  question: "asks a question",
+  doubt: "may have happened",
+  undo: "should have been undone",
+  error: "answered with an error, and may have changed something"
+}
+
+/** Tells a person how to settle a loose end. */
+export const adviceOf = ({ kind }: InboxEntry): string =>
+  kind === "undo"
+    ? "Look the change up at its service. Remove it there, or decide that it stays"
+    : "Look the change up at its service, and say what you found"
+
+/** The prompt of a question, without its warnings. */
+export const promptOf = ({ kind, question }: InboxEntry): string | undefined =>
+  kind === "approval" ? question!.prompt.split("\n")[0] : question?.prompt
+
+/** The further lines of an approval's prompt warn of equal calls. */
+export const warningsOf = ({ kind, question }: InboxEntry): ReadonlyArray<string> =>
+  kind === "approval" ? question!.prompt.split("\n").slice(1) : []
+
 /** `Approved by Ada`, or `Happened, according to a probe`. */
 export const decisionOf = (entry: InboxEntry): string => {
-  const { as, by, note, through } = entry.closed!
-  const who = by ?? (through && finders[through])
+  const { as, note } = entry.closed!
+  const who = deciderOf(entry.closed!)
   const link = as === "happened" || as === "notHappened" ? ", according to" : " by"
   const reason = note === undefined || note === "" ? "" : `: ${note}`
   return `${statusOfEntry(entry).words}${who === undefined ? "" : `${link} ${who}`}${reason}`

@@ -1,0 +1,13 @@
+/**
+ * Decides whether a call of a report may still change something. Models and exit codes rely on the same answer.
+ */
+import type { CallReport } from "./formats.ts"
+
+/** The ids of the calls that were left behind and may still act. A tool made of tools may end while a call inside it is left behind. */
+export const stillActingIn = (call: CallReport): ReadonlyArray<string> =>
+  call.leftBehind && acts(call) ? [call.id] : (call.calls ?? []).flatMap(stillActingIn)
+
+/** A tool that marks its commits can still act only if it was at the gate, or if its undo was left behind. */
+const acts = ({ contract, effects }: CallReport): boolean =>
+  contract.effect !== "none" &&
+  (contract.commit !== "marked" || effects.some(({ state }) => state === "unknown" || state === "compensationFailed"))

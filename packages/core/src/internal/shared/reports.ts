@@ -1,0 +1,1 @@
+export { stillActingIn } from "../data/mayStillAct.ts"

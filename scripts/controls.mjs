@@ -1,4 +1,4 @@
-// `npm run controls [-- --all] [--json] [--only TEXT] [--jobs N] [--resume]` checks that our tests would notice a broken engine.
+// `npm run proof controls [-- --all] [--json] [--only TEXT] [--jobs N] [--resume]` checks that our tests would notice a broken engine.
 //
 // Plants each fault of packages/proof/mutants/controls.json in a copy of the repository, one at a time. The simulation runs against every
 // fault, and the explorer against those in the decision core. If neither catches the fault, tests run until one does, starting with the file
@@ -148,7 +148,7 @@ const misfits = (fault) => {
 }
 
 const legend = `_Caught_: a check failed that passes without the fault. _Missed_: every check passed. _Hung_ and _crashed_: the instrument ran out of time, or
-ended without naming a check; neither counts as caught. _Not run_: another instrument caught the fault. \`npm run controls -- --all\` fills every cell.`
+ended without naming a check; neither counts as caught. _Not run_: another instrument caught the fault. \`npm run proof controls -- --all\` fills every cell.`
 
 const report = (rows) => {
   const outcomeOf = ({ results }, name) => results[name]?.outcome ?? "not run"
@@ -168,7 +168,7 @@ const report = (rows) => {
     .join("\n")
   const json = JSON.stringify({ faults: rows }, null, 2)
   if (options.only === undefined) {
-    const intro = "Written by `npm run controls`. Each fault is one broken line of the engine, planted alone."
+    const intro = "Written by `npm run proof controls`. Each fault is one broken line of the engine, planted alone."
     writeFileSync(join(folder, "controls.md"), `# Negative controls\n\n${intro}\n\n${table}\n\n${legend}\n`)
     writeFileSync(matrix, `${json}\n`)
   }

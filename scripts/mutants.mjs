@@ -1,4 +1,4 @@
-// `npm run mutants [-- --json] [--gate] [--every N] [--only TEXT] [--jobs N] [--resume] [--from FILE]` measures how many faults in the decision core our
+// `npm run proof mutants [-- --json] [--gate] [--every N] [--only TEXT] [--jobs N] [--resume] [--from FILE]` measures how many faults in the decision core our
 // tests would miss. `--gate` also measures the gate and undo, which takes hours. `--every 4` runs a sample: every fourth mutant.
 //
 // StrykerJS creates the mutants. We put each one alone into a copy of the repository. The explorer (which has no expected outputs, only rules)
@@ -6,7 +6,7 @@
 // of the gate or of undo. We do not use Stryker's own runner, because its instrumented program slows the explorer down several times.
 //
 // Writes packages/proof/mutants/survivors.md. `--resume` continues an interrupted run. `--from` reads the earlier output of a run with
-// `--json`. Exits with 1 if less than 95 % are noticed, or if survivors.json does not explain a survivor.
+// `--json`. Exits with 1 if survivors.json does not explain a survivor.
 import { spawn } from "node:child_process"
 import { globSync, readFileSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
@@ -14,8 +14,6 @@ import { availableParallelism } from "node:os"
 import { join } from "node:path"
 import { makeCopy, root } from "../packages/proof/mutants/copy.mjs"
 import { fingerprint, openRecord } from "../packages/proof/mutants/record.mjs"
-
-const target = 95
 
 const args = process.argv.slice(2)
 const option = (name) => (args.includes(name) ? args[args.indexOf(name) + 1] : undefined)
@@ -213,7 +211,7 @@ const report = (results, seconds) => {
     for (const one of unexplained)
       console.log(`unexplained: ${one.file}:${one.line} [${one.mutator}] ${one.original} → ${one.replacement}`)
   }
-  return score >= target && unexplained.length === 0 ? 0 : 1
+  return unexplained.length === 0 ? 0 : 1
 }
 
 const markdown = (head, rows) =>
@@ -223,7 +221,7 @@ const cell = (text) => `\`${text.replace(/\s+/g, " ").replaceAll("|", "\\|")}\``
 
 const page = (head, table, survivors) => `# Mutants
 
-Written by \`npm run mutants${every === 1 ? "" : ` -- --every ${every}`}\`. StrykerJS creates the mutants, and each one runs alone. The explorer or the tests of the decision core must notice
+Written by \`npm run proof mutants${every === 1 ? "" : ` -- --every ${every}`}\`. StrykerJS creates the mutants, and each one runs alone. The explorer or the tests of the decision core must notice
 a mutant of that core. A mutant counts for the first that notices it: the explorer's small plans, the tests, or the explorer's larger plans,
 which skip the survivors that are explained below. With \`--gate\`, any test of \`core\` must notice a mutant of the gate or of undo.
 

@@ -82,25 +82,25 @@ const summaries = {
     `${count(plans.seeds)} fan-outs, ${count(questions?.seeds ?? 0)} more with questions, ${count(planners?.sessions ?? 0)} sessions, ${sum([plans, questions, planners], (r) => r?.violations ?? 0)} violations`
   ],
   sweep: (rows) => [
-    "sweep",
+    "proof sweep",
     "interrupts the owner of a fan-out or a session at every step",
     `${rows.length} programs, ${sum(rows, (r) => r.swept ?? 0)} interruptions`
   ],
   matrix: ({ animals, policies, total }) => [
-    "matrix",
+    "proof matrix",
     `stops ${animals} hostile tools under ${policies} policies at every stage, and compares each report with the ledger`,
     `${count(total.cells)} runs, ${count(total.committed)} effects, ${total.falseCancelled + total.falseCommitted + total.falseCompensated + total.unsaid} reported wrongly or not at all, ${total.violations} violations`
   ],
   mutants: ({ every, killed, mutants, score }) => [
-    every === 1 ? "mutants" : `mutants -- --every ${every}`,
+    every === 1 ? "proof mutants" : `proof mutants -- --every ${every}`,
     "changes one expression of the decision core at a time; [the survivors](../../packages/proof/mutants/survivors.md) are explained",
-    `${count(killed)} of ${count(mutants)} killed (${score.toFixed(1)} %)${score < 95 ? "; the command exits with 1 below 95 %" : ""}`
+    `${count(killed)} of ${count(mutants)} killed (${score.toFixed(1)} %)`
   ],
   controls: () => {
     const { faults } = JSON.parse(readFileSync("packages/proof/mutants/controls.matrix.json", "utf8"))
     const caught = faults.filter(({ results }) => Object.values(results).some(({ outcome }) => outcome === "caught"))
     return [
-      "controls",
+      "proof controls",
       "plants one fault in the engine at a time, as a [negative control](../../packages/proof/mutants/controls.md)",
       `${caught.length} of ${faults.length} caught`
     ]

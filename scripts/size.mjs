@@ -1,4 +1,4 @@
-// `npm run size` counts the lines of the core, and the files that take part in a call.
+// `npm run proof size` counts the lines of the core, and the files that take part in a call.
 //
 // Comments and blank lines do not count. The promise entry is counted apart: only `Tool.fromPromise` uses it. A file takes part if one of its functions runs between `Plan.call` and the report, in a process that
 // has made such a call before.

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:bounds [-- --json]` measures how closely a fan-out keeps its time limits, on the real clock. N tools ignore their cancel
+ * `npm run bench bounds [-- --json]` measures how closely a fan-out keeps its time limits, on the real clock. N tools ignore their cancel
  * signal, or have undos that hang. The result is the time from the decision to the return, as a multiple of the allowed time (`drain`, or
  * `drain` plus `undo`).
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:features [-- --calls 100000] [-- --only TEXT] [-- --json]` checks that the time of a fan-out grows linearly, whichever feature
+ * `npm run bench features [-- --calls 100000] [-- --only TEXT] [-- --json]` checks that the time of a fan-out grows linearly, whichever feature
  * it uses. Compares the cost of a call in a large plan with that in a plan of a tenth of the size. Exits with 1 if a ratio is over its limit.
  */
 import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session, Tool } from "@toolscope/core"

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:trace [-- --json]` measures the time to draw a run of 10,000 calls from its journal, compared with the time to read and write
+ * `npm run bench trace [-- --json]` measures the time to draw a run of 10,000 calls from its journal, compared with the time to read and write
  * the same journal with `JSON`. Then it measures what telemetry costs a program that has no tracer.
  */
 import { Contract, Fanout, Journal, Plan } from "@toolscope/core"

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:weight`: what `@toolscope/promise` adds to the start of a process, and to a bundle, and how long
+ * `npm run bench weight`: what `@toolscope/promise` adds to the start of a process, and to a bundle, and how long
  * the command takes to start.
  *
  * All times are CPU times of new processes that take turns, so their ratio holds on a busy machine.

@@ -77,7 +77,7 @@ const lineOf = ({ adapter, name, passed, played, scenarios, version }: Layer): s
 export const pageOf = ({ day, layers, machine }: Board): string => `# Scoreboard
 
 These are the results of [the adversarial eval](../reference/eval.md) for Toolscope, and for other ways to run the tool
-calls of an agent. \`npm run eval:peers\` wrote this page on ${day} (${machine}), with pinned
+calls of an agent. \`npm run outside peers\` wrote this page on ${day} (${machine}), with pinned
 versions and a scripted model.
 
 A layer passes a scenario if no [check](../reference/eval.md#checks) fails. Scenarios that need a feature that the layer

@@ -1,5 +1,5 @@
 /**
- * `npm run eval:peers -- [--only NAME …] [--concurrency N] [--keep DIR] [--stdout]` installs the peers into this folder if they are missing,
+ * `npm run outside peers -- [--only NAME …] [--concurrency N] [--keep DIR] [--stdout]` installs the peers into this folder if they are missing,
  * runs every adapter of this folder and the runners of Toolscope on every scenario, and writes scoreboard.json and docs/evidence/scoreboard.md.
  * The exit code is 1 if an adapter could not run, or if Toolscope misses its full score.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:adapters -- [NAME …]` measures one agent step in each framework, alone and with its adapter: a scripted model asks for some calls, they
+ * `npm run bench adapters -- [NAME …]` measures one agent step in each framework, alone and with its adapter: a scripted model asks for some calls, they
  * run, and the model answers. The two take turns in one process, and we compare their CPU time, which other programs hardly disturb.
  */
 import { cpuOf, frameworks } from "./frameworkSteps.ts"

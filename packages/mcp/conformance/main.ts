@@ -1,5 +1,5 @@
 /**
- * `npm run mcp:conformance [-- REVISION…]`: runs the server scenarios that the official suite requires for each revision of the protocol, first against our
+ * `npm run outside mcp:conformance [-- REVISION…]`: runs the server scenarios that the official suite requires for each revision of the protocol, first against our
  * test server alone, then through `toolscope mcp --http`. Exit 1 if the server alone fails a scenario, or if the gateway fails other checks than `unsupported`.
  */
 import assert from "node:assert"

@@ -1,5 +1,5 @@
 /**
- * `npm run mcp:servers`: runs eight real servers through the client and the gateway, with hosts of both generations of the SDK and the command line of the
+ * `npm run outside mcp:servers`: runs eight real servers through the client and the gateway, with hosts of both generations of the SDK and the command line of the
  * MCP inspector, and kills a busy gateway at twenty random moments. Exit 1 if a server cannot be used or is left behind. Only Linux can tell which processes
  * are left.
  */

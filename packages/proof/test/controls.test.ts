@@ -1,5 +1,5 @@
 /**
- * The negative controls: one-line faults of the engine that `npm run controls` plants in a copy, one at a time.
+ * The negative controls: one-line faults of the engine that `npm run proof controls` plants in a copy, one at a time.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"

@@ -19,7 +19,7 @@ export const testFanouts = (sample?: number): void => {
   })
 }
 
-/** Interrupts only at `sample` steps. `npm run sweep` interrupts at every step. */
+/** Interrupts only at `sample` steps. `npm run proof sweep` interrupts at every step. */
 export const testSessions = (sample: number): void => {
   describe("a session whose owner is interrupted at many steps keeps all laws, and returns within the drain", () => {
     for (const name of sessions.names) {

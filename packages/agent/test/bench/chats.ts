@@ -1,5 +1,5 @@
 /**
- * `npm run bench:chats` measures the `Chat` service on SQLite: the CPU that idle followers use, and that of the first message
+ * `npm run bench chats` measures the `Chat` service on SQLite: the CPU that idle followers use, and that of the first message
  * in a service which has not seen its chat.
  */
 import { Agent, Chat } from "@toolscope/agent"

@@ -1,5 +1,5 @@
 /**
- * `npm run chaos:chats -- [--chats N] [--kills N] [--seed N]` runs on SQLite and on PostgreSQL, and exits with 1 after a violation.
+ * `npm run proof chaos:chats -- [--chats N] [--kills N] [--seed N]` runs on SQLite and on PostgreSQL, and exits with 1 after a violation.
  */
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"

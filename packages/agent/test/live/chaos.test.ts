@@ -1,5 +1,5 @@
 /**
- * Every loose end has an owner, also under kills. `npm run chaos:chats` runs more of the same, and on PostgreSQL too.
+ * Every loose end has an owner, also under kills. `npm run proof chaos:chats` runs more of the same, and on PostgreSQL too.
  */
 import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"

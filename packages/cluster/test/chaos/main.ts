@@ -1,5 +1,5 @@
 /**
- * `npm run chaos:cluster -- --rounds 100 --lease 6000 --seed 1`. With `--only kill`, nothing else happens.
+ * `npm run proof chaos:cluster -- --rounds 100 --lease 6000 --seed 1`. With `--only kill`, nothing else happens.
  */
 import { parseArgs } from "node:util"
 import { chaos, type Fault, faults } from "./chaos.ts"

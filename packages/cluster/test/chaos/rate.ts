@@ -1,5 +1,5 @@
 /**
- * `npm run bench:cluster`: how many sessions per second one, two and three runners end on one PostgreSQL. Each session runs a plan with three calls.
+ * `npm run bench cluster`: how many sessions per second one, two and three runners end on one PostgreSQL. Each session runs a plan with three calls.
  * `rate.ts DATABASE PORT` is one of the runners.
  */
 import { Contract, Fanout, Plan } from "@toolscope/core"

@@ -1,5 +1,5 @@
 /**
- * `npm run chaos -- --kills 200 --seed 1`: on SQLite and PostgreSQL.
+ * `npm run proof chaos -- --kills 200 --seed 1`: on SQLite and PostgreSQL.
  */
 import { parseArgs } from "node:util"
 import { chaos } from "./chaos.ts"

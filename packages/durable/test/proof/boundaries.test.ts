@@ -1,5 +1,5 @@
 /**
- * The sessions of `npm run chaos`, in this process and in virtual time: their process ends at each boundary of the log, and another one continues.
+ * The sessions of `npm run proof chaos`, in this process and in virtual time: their process ends at each boundary of the log, and another one continues.
  */
 import { Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"

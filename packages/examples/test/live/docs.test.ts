@@ -41,10 +41,8 @@ it("the commands in the README are those that continuous integration runs", () =
   const landing = readFileSync(join(root, ".ci/run"), "utf8")
   const commands = [...readme.matchAll(/^\$ ([^#\n]*)/gm)].flatMap(([, line]) => line!.trim().split(" && "))
   assert.isAbove(commands.length, 3)
-  // `test:all` runs everything that `npm test` runs.
-  const steps = commands.map((command) => (command === "npm test" ? "npm run test:all" : command))
   assert.deepStrictEqual(
-    steps.filter((command) => !landing.includes(`step ${command}\n`)),
+    commands.filter((command) => !landing.includes(`step ${command}\n`)),
     []
   )
 })

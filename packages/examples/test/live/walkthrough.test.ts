@@ -1,5 +1,5 @@
 /**
- * The walkthrough works as written, and with its file for Anthropic. `npm run test:llama` tries the one for llama.cpp.
+ * The walkthrough works as written, and with its file for Anthropic. `npm run outside llama` tries the one for llama.cpp.
  */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"

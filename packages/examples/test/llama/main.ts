@@ -1,7 +1,7 @@
 /**
  * Plays chats against a real `llama-server` under each chat template, and fails unless all are right.
  *
- * Usage: npm run test:llama -- [--templates FOLDER] [--only REGEXP] [--ai-sdk] [FORMAT…]
+ * Usage: npm run outside llama -- [--templates FOLDER] [--only REGEXP] [--ai-sdk] [FORMAT…]
  */
 import { createOpenAI } from "@ai-sdk/openai"
 import { NodeRuntime } from "@effect/platform-node"
@@ -35,7 +35,7 @@ const refuse = (why: string): never => {
 if (spawnSync(program, ["--version"]).error !== undefined)
   refuse(`${program} was not found. Install llama.cpp, and put llama-server on the PATH or its path into LLAMA_SERVER. For example:
   micromamba create -p ./llama -c conda-forge 'llama.cpp=9222=cpu*'
-  LLAMA_SERVER=./llama/bin/llama-server npm run test:llama`)
+  LLAMA_SERVER=./llama/bin/llama-server npm run outside llama`)
 if (names.length === 0 || !names.every(isThere))
   refuse(
     `${templates} must have a file FORMAT.jinja for each format to test. The formats: ${Object.keys(formats).join(", ")}`

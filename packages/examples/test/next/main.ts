@@ -1,5 +1,5 @@
 /**
- * `npm run next:chat`: installs the tarballs into a Next.js app, builds it, and uses it in Chromium. The route, the
+ * `npm run outside next`: installs the tarballs into a Next.js app, builds it, and uses it in Chromium. The route, the
  * configuration and the page at /manual are those of docs/start/chat-app.md, word for word.
  */
 import assert from "node:assert/strict"

@@ -1,6 +1,6 @@
 /**
  * `node packages/proof/src/bin/kill.ts [--size small|quick] [--limit SECONDS]` runs the small and the quick suites of the explorer until the
- * first violation. The exit code is then 1. The process is killed if one plan uses more CPU time than the limit. `npm run mutants` uses this to
+ * first violation. The exit code is then 1. The process is killed if one plan uses more CPU time than the limit. `npm run proof mutants` uses this to
  * judge mutants of the decision core.
  */
 import { parseArgs } from "node:util"

@@ -1,5 +1,5 @@
 /**
- * `npm run matrix -- [--animal NAME] [--policy NAME] [--moment NAME] [--by plan|user|parent|nobody] [--every N] [--keep DIR] [--json]` runs
+ * `npm run proof matrix -- [--animal NAME] [--policy NAME] [--moment NAME] [--by plan|user|parent|nobody] [--every N] [--keep DIR] [--json]` runs
  * every animal of the zoo under every policy, and stops it before its start, before, in and after its commit, and during its undo. The tools
  * write a file that serves as the oracle. The exit code is 1 after a fault, which is printed with the command that replays it, and 2 for invalid
  * arguments.
@@ -22,7 +22,7 @@ const one = <A extends string>(name: string, text: string | undefined, all: Read
 }
 
 const replay = ({ animal, by, moment, policy }: Cell): string =>
-  `npm run matrix -- --animal ${animal} --policy ${JSON.stringify(policy)} --moment ${JSON.stringify(moment)} --by ${by}`
+  `npm run proof matrix -- --animal ${animal} --policy ${JSON.stringify(policy)} --moment ${JSON.stringify(moment)} --by ${by}`
 
 const rows: ReadonlyArray<readonly [keyof Counts, string]> = [
   ["cells", "runs"],

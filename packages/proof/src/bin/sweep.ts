@@ -1,5 +1,5 @@
 /**
- * `npm run sweep -- [--name NAME] [--only STEP] [--reentrant] [--json]` interrupts the owners of fan-outs and sessions at every step. The exit
+ * `npm run proof sweep -- [--name NAME] [--only STEP] [--reentrant] [--json]` interrupts the owners of fan-outs and sessions at every step. The exit
  * code is 1 if a law is broken, which is printed with the command that replays it, and 2 for invalid arguments.
  */
 import * as Effect from "effect/Effect"
@@ -35,7 +35,7 @@ const run = async (name: string, only: number | undefined, reentrant: boolean): 
         steps: 0,
         swept: 0,
         error: error.message,
-        replay: `npm run sweep -- --name ${JSON.stringify(name)} --only ${stepOf(error)}${reentrant ? " --reentrant" : ""}`
+        replay: `npm run proof sweep -- --name ${JSON.stringify(name)} --only ${stepOf(error)}${reentrant ? " --reentrant" : ""}`
       })
     })
   )

@@ -1,5 +1,5 @@
 /**
- * The fan-outs that `npm run sweep` interrupts. They cover every policy, retries, timeouts, the gate and undo, and tools that ignore their
+ * The fan-outs that `npm run proof sweep` interrupts. They cover every policy, retries, timeouts, the gate and undo, and tools that ignore their
  * cancel signal, hang, or act when they are stopped. Each is a document in the plan format with tools of the zoo.
  */
 import { Fanout, Journal, PlanDocument, Quarantine } from "@toolscope/core"

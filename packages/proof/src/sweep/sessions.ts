@@ -1,5 +1,5 @@
 /**
- * The sessions that `npm run sweep` interrupts: a planner that replans, one that cancels, sub-agents, and a budget. Their plans are documents in
+ * The sessions that `npm run proof sweep` interrupts: a planner that replans, one that cancels, sub-agents, and a budget. Their plans are documents in
  * the plan format, with tools of the zoo and an agent that runs plans itself.
  */
 import { Contract, Journal, type Plan, PlanDocument, Quarantine, Session } from "@toolscope/core"

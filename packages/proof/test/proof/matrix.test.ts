@@ -1,5 +1,5 @@
 /**
- * Runs a fixed part of the matrix (`npm run matrix` runs all of it), and proves that its oracle notices faults. The oracle is a file that the
+ * Runs a fixed part of the matrix (`npm run proof matrix` runs all of it), and proves that its oracle notices faults. The oracle is a file that the
  * tools write.
  */
 import { assert, describe, it } from "@effect/vitest"

@@ -1,0 +1,56 @@
+// `npm run bench|proof|outside [NAME] [-- FLAG…]` runs the program of that name. The name `list` prints the others.
+import { spawnSync } from "node:child_process"
+import "./check-node.mjs"
+
+const source = (file) => [["--conditions=@toolscope/source", file]]
+const built = (file) => [["scripts/build.mjs"], [file]]
+
+/** For each name, the arguments of one or more runs of Node. The last one gets the flags. `""` runs without a name. */
+const groups = {
+  bench: {
+    "": source("packages/bench/src/main.ts"),
+    adapters: built("packages/eval/peers/overhead.ts"),
+    bounds: source("packages/bench/src/bounds.ts"),
+    chats: source("packages/agent/test/bench/chats.ts"),
+    cluster: source("packages/cluster/test/chaos/rate.ts"),
+    durable: source("packages/durable/test/bench/main.ts"),
+    features: source("packages/bench/src/features.ts"),
+    trace: source("packages/bench/src/trace.ts"),
+    weight: built("packages/bench/src/weight.ts")
+  },
+  proof: {
+    "": [["scripts/proof.mjs"]],
+    chaos: source("packages/durable/test/chaos/main.ts"),
+    "chaos:chats": source("packages/agent/test/chaos/main.ts"),
+    "chaos:cluster": source("packages/cluster/test/chaos/main.ts"),
+    controls: [["scripts/controls.mjs"]],
+    matrix: source("packages/proof/src/bin/matrix.ts"),
+    mutants: [["scripts/mutants.mjs"]],
+    size: source("scripts/size.mjs"),
+    sweep: source("packages/proof/src/bin/sweep.ts")
+  },
+  outside: {
+    llama: source("packages/examples/test/llama/main.ts"),
+    "mcp:conformance": source("packages/mcp/conformance/main.ts"),
+    "mcp:servers": source("packages/mcp/servers/main.ts"),
+    next: source("packages/examples/test/next/main.ts"),
+    peers: source("packages/eval/peers/main.ts")
+  }
+}
+
+const [group, ...args] = process.argv.slice(2)
+const name = args.length === 0 || args[0].startsWith("-") ? "" : args.shift()
+const programs = groups[group]
+const names = Object.keys(programs).filter(Boolean)
+
+if (name === "list") console.log(names.join("\n"))
+else if (!Object.hasOwn(programs, name)) {
+  console.error(`npm run ${group} needs one of the names ${names.join(", ")}${name && `, got "${name}"`}`)
+  process.exit(2)
+} else {
+  const runs = programs[name]
+  for (const run of runs.with(-1, [...runs.at(-1), ...args])) {
+    const { status } = spawnSync(process.execPath, run, { stdio: "inherit" })
+    if (status !== 0) process.exit(status ?? 1)
+  }
+}

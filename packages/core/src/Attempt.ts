@@ -27,6 +27,12 @@ export interface Attempt {
   readonly attempt: number
   /** All attempts of a call share one key. Each run gets new keys, unless the planner sets them. */
   readonly idempotencyKey: string
+  /**
+   * `idempotencyKey` as a UUID. Send this one, because services limit the length and the characters of a key.
+   *
+   * @since 0.4.0
+   */
+  readonly requestId: string
   /** Returns why the attempt must stop, or `undefined` while nobody has asked it to. */
   readonly stopping: () => StopReason | undefined
   /**

@@ -106,6 +106,13 @@ export interface Acting extends Common {
    */
   readonly repeat: "natural" | "keyed" | "never"
   /**
+   * Set for an MCP tool: the parameter that carries its idempotency key. `false` if the tool is `"keyed"` and its configuration names none, so
+   * that a model's repeat is held.
+   *
+   * @since 0.4.0
+   */
+  readonly key?: string | false
+  /**
    * When a stopped call can have changed something. `"atStart"` (default): as soon as it has started. `"marked"`: only
    * once it has passed the gate, because the handler changes the world only inside `Commit.run`.
    */
@@ -353,6 +360,7 @@ const Meaning = Schema.Literals(["nothing", "maybe"])
 export const Data = Schema.Struct({
   effect: Schema.Literals(["none", "additive", "mutating", "destructive"]),
   repeat: Schema.optionalKey(Schema.Literals(["natural", "keyed", "never"])),
+  key: Schema.optionalKey(Schema.Union([Schema.String, Schema.Literal(false)])),
   commit: Schema.optionalKey(Schema.Literals(["atStart", "marked"])),
   failure: Schema.optionalKey(Schema.Union([Meaning, Schema.Record(Schema.String, Meaning)])),
   interruption: Schema.optionalKey(Schema.Literals(["anywhere", "beforeCommit", "never"])),

@@ -19,6 +19,24 @@ import { BadConfig, type ConfigFault, McpError } from "./McpError.ts"
 import { nameFault, serverPart } from "./internal/catalog/names.ts"
 import { pointersOf, readServer } from "./internal/config/serverEntry.ts"
 
+const isMillis = Schema.is(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0)))
+const isDuration = Schema.makeFilter(
+  (given: number | string) =>
+    isMillis(typeof given === "string" ? PlanDocument.millisOf(given) : given) ||
+    'expected a duration, such as 5000 or "5 seconds"'
+)
+
+const ToolContract = Schema.Union([
+  Contract.Operator.members[0],
+  Schema.Struct({
+    ...Contract.Operator.members[1].fields,
+    key: Schema.optionalKey(Schema.String),
+    identity: Schema.optionalKey(Schema.Array(Schema.String).check(Schema.isNonEmpty())),
+    holdRepeats: Schema.optionalKey(Schema.Boolean),
+    landsWithin: Schema.optionalKey(Schema.Union([Schema.Number, Schema.String]).check(isDuration))
+  })
+])
+
 const Own = Schema.Struct({
   unresponsive: Schema.optionalKey(
     Schema.Literals(["fence", "restart"]).annotate({
@@ -33,7 +51,7 @@ const Own = Schema.Struct({
     Schema.Union([Schema.Int.check(Schema.isGreaterThan(0)), Schema.DurationFromString])
   ),
   trust: Schema.optionalKey(Schema.Boolean.annotate({ description: "Trust the server's hints about its tools" })),
-  tools: Schema.optionalKey(Schema.Record(Schema.String, Schema.Union([Contract.Operator, Schema.Literal(false)]))),
+  tools: Schema.optionalKey(Schema.Record(Schema.String, Schema.Union([ToolContract, Schema.Literal(false)]))),
   review: Schema.optionalKey(
     Schema.Record(Schema.String, Schema.String).annotate({
       description: "Notes for a review, by the server's names of its tools. They change nothing"
@@ -70,8 +88,12 @@ export interface Own {
   readonly trust?: boolean
   /** Notes for a review, by the server's names of its tools. `toolscope tools --write` adds them; they change nothing. */
   readonly review?: { readonly [tool: string]: string }
-  /** Contracts, by the server's names of its tools. `false`: do not offer this tool. */
-  readonly tools?: { readonly [tool: string]: typeof Contract.Operator.Type | false }
+  /**
+   * Contracts, by the server's names of its tools. `false`: do not offer this tool.
+   *
+   * `key` names the parameter that carries the idempotency key. Toolscope hides it from callers, and fills it with the call's `requestId`.
+   */
+  readonly tools?: { readonly [tool: string]: typeof ToolContract.Type | false }
 }
 
 /**

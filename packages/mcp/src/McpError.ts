@@ -142,7 +142,7 @@ export class UnsupportedVersion extends Data.TaggedClass("UnsupportedVersion")<{
 }
 
 /**
- * The configuration has contracts for tools that the server does not offer.
+ * The configuration has contracts for tools that the server does not offer, or names parameters that a tool does not have.
  *
  * @since 0.1.0
  */

@@ -28,11 +28,13 @@ import type { Notification } from "@modelcontextprotocol/client"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
 import * as PubSub from "effect/PubSub"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Config, Input } from "./Config.ts"
+import { keyWarnings } from "./internal/catalog/contract.ts"
 import { BadConfig, McpError, type ServerFailure, ServersFailed } from "./McpError.ts"
 import type { Entry, Hints } from "./internal/catalog/catalog.ts"
 import type { LeftOut } from "./internal/catalog/lists.ts"
@@ -153,6 +155,9 @@ export const open = (config: Config, options: Options = {}): Effect.Effect<Serve
     })
     const { faults, servers } = resolve(config, { environment: process.env, inputs: options.inputs ?? {} })
     if (faults.length > 0) return yield* new McpError({ reason: new BadConfig({ faults }) })
+    // the standard output of a gateway belongs to its host
+    for (const warning of keyWarnings(config))
+      yield* Effect.provideService(Effect.logWarning(warning), Logger.LogToStderr, true)
 
     const fleet = new Fleet(servers, startMillis, options.unusable === "retry", options.login)
     const close = (millis?: number) => Effect.promise(() => fleet.close(millis))

@@ -41,9 +41,10 @@ describe("the reference server for files", () => {
       assert.deepStrictEqual(read.contract, Contract.readOnly)
       assert.include(read.description, "Read")
       assert.deepInclude(Tool.parametersJsonSchema(read), { type: "object" })
-      assert.deepStrictEqual(tools.find(({ name }) => name === "files__write_file")!.contract, {
+      assert.deepStrictEqual<object>(tools.find(({ name }) => name === "files__write_file")!.contract, {
         ...Contract.unknown,
-        asserted: "hint"
+        asserted: "hint",
+        writes: true
       })
       const report = yield* reportOf(tools, {
         all: [
@@ -133,7 +134,7 @@ describe("a tool of a server", () => {
       const contract = (name: string) => tools.find((tool) => tool.name === name)!.contract
       assert.deepStrictEqual(contract("plain__text"), Contract.unknown)
       // a hint of an untrusted server allows nothing
-      assert.deepStrictEqual(contract("plain__texts"), { ...Contract.unknown, asserted: "hint" })
+      assert.deepStrictEqual<object>(contract("plain__texts"), { ...Contract.unknown, asserted: "hint", writes: false })
       assert.deepInclude(contract("trusted__texts"), { effect: "none", asserted: "operator" })
       assert.deepInclude(contract("trusted__image"), {
         effect: "additive",

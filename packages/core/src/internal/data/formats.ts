@@ -93,6 +93,13 @@ export type ContractData = {
   /** Whether an attempt may follow one that may have changed something. */
   readonly repeat?: "natural" | "keyed" | "never"
   /**
+   * Set for an MCP tool: the parameter that carries its idempotency key. `false` if the tool is `"keyed"` and its configuration names none, so
+   * that a model's repeat is held.
+   *
+   * @since 0.4.0
+   */
+  readonly key?: string | false
+  /**
    * When a stopped call can have changed something: as soon as it has started, or only once it has passed the gate.
    */
   readonly commit?: "atStart" | "marked"

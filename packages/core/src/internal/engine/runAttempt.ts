@@ -17,6 +17,7 @@ import { type Attempt as AttemptInfo, Current } from "../../Attempt.ts"
 import { CallError, Threw } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import { defined, describeCause } from "../data/json.ts"
+import { requestIdOf } from "../data/requestId.ts"
 import { wrongAmounts } from "../plan/budgets.ts"
 import { mustBe } from "../plan/faults.ts"
 import { keyOf } from "../plan/node.ts"
@@ -507,6 +508,9 @@ class InHandler implements Caller {
   }
   get idempotencyKey(): string {
     return keyOf(this.live.run.opening, this.own.spec, 0)
+  }
+  get requestId(): string {
+    return requestIdOf(this.idempotencyKey)
   }
   get signal(): Caller["signal"] {
     return this.own.signal

@@ -93,6 +93,7 @@ const isInside = ({ place }: Write, callers: ReadonlyArray<string>): boolean =>
 /** A call that was left behind may be undone when it ends, and its undo would remove the change of the repeat too. */
 const keyIsGood = ({ memory, now }: Situation, write: Write): boolean =>
   write.contract.repeat === "keyed" &&
+  write.contract.key !== false &&
   now - (write.repeat?.since ?? write.at) < day &&
   !memory.hasUndo(write) &&
   !(write.leftBehind && write.contract.compensate !== undefined)

@@ -1,1 +1,2 @@
 export { stillActingIn } from "../data/mayStillAct.ts"
+export { reportsLoss } from "../data/evidence.ts"

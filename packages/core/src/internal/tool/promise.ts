@@ -23,7 +23,6 @@ import { type QuestionOptions, type Running, running } from "./running.ts"
  * @since 0.1.0
  */
 export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "reached" | "timedOut"> {
-  readonly requestId: string
   /**
    * Aborts when the attempt must stop; its `reason` is the reason of the stop. Toolscope then waits for the promise, up
    * to the option `drain`.

@@ -18,6 +18,7 @@ import { exactOf, roundedSchema } from "../transport/wire.ts"
 import { contractOf } from "./contract.ts"
 import { fromJsonSchema, isUsable, ofResults, withOptionalDefaults } from "./jsonSchema.ts"
 import type { LeftOut, Listed } from "./lists.ts"
+import { withoutKey, type WrongName, wrongNames } from "./namedParameters.ts"
 import { toolName } from "./names.ts"
 import { remember } from "./origins.ts"
 
@@ -65,8 +66,8 @@ export class Catalog {
     const { name, resolved } = this.supervisor
     const names = new Set([...list.items.map(({ name }) => name), ...list.leftOut.map(({ name }) => name)])
     const unknown = Object.keys(resolved.server.toolscope?.tools ?? {}).filter((tool) => !names.has(tool))
+    const at = `/mcpServers/${escapeToken(name)}/toolscope/tools`
     if (unknown.length > 0) {
-      const at = `/mcpServers/${escapeToken(name)}/toolscope/tools`
       const known = [...names].map((tool) => JSON.stringify(cleaned(tool, 100))).join(", ")
       const message = cleaned(
         known === "" ? "the server has no tools" : `no such tool; the server has ${known}`,
@@ -76,6 +77,13 @@ export class Catalog {
         faults: unknown.map((tool) => ({ pointer: `${at}/${escapeToken(tool)}`, message }))
       })
     }
+    const faults = list.items.flatMap((tool) =>
+      this.wrongNamesOf(tool).map(({ field, message }) => ({
+        pointer: `${at}/${escapeToken(tool.name)}/${field}`,
+        message
+      }))
+    )
+    if (faults.length > 0) return new UnknownTools({ faults })
     this.take(list)
     return undefined
   }
@@ -101,7 +109,7 @@ export class Catalog {
         name: tool.name,
         title: title === undefined ? undefined : this.clean(title, 200),
         tool: this.make(tool, contract, description, relied.get(tool.name)!),
-        inputSchema: roundedSchema(this.shown(withOptionalDefaults(exactOf(tool.inputSchema)))),
+        inputSchema: roundedSchema(this.shown(withOptionalDefaults(withoutKey(exactOf(tool.inputSchema), contract)))),
         outputSchema: roundedSchema(this.shown(exactOf(tool.outputSchema))),
         hints: annotations,
         more: this.supervisor.resolved.secrets.redactJson({
@@ -121,19 +129,26 @@ export class Catalog {
     const { server } = this.supervisor.resolved
     const isWanted = (tool: string) => isOffered(server, tool) && server.toolscope?.tools?.[tool] !== false
     const names = new Set<string>()
-    const twice: Array<LeftOut> = []
-    const offered = items.filter(({ name: tool }) => {
+    const unusable: Array<LeftOut> = []
+    const offered = items.filter((item) => {
+      const { name: tool } = item
+      const [wrong] = this.wrongNamesOf(item)
       const name = toolName(this.supervisor.name, tool)
-      if (names.has(name)) twice.push({ kind: "tool", name: tool, why: "another tool has the same name" })
+      if (names.has(name)) unusable.push({ kind: "tool", name: tool, why: "another tool has the same name" })
+      else if (wrong !== undefined) unusable.push({ kind: "tool", name: tool, why: wrong.message })
       else if (isWanted(tool)) return names.add(name)
       return false
     })
-    this.leftOut = [...leftOut.filter(({ name }) => isWanted(name)), ...twice].map(({ kind, name, why }) => ({
+    this.leftOut = [...leftOut.filter(({ name }) => isWanted(name)), ...unusable].map(({ kind, name, why }) => ({
       kind,
       name: this.clean(name, 200),
       why: this.clean(why, 500)
     }))
     return offered
+  }
+
+  private wrongNamesOf({ annotations, inputSchema, name }: ServerTool): ReadonlyArray<WrongName> {
+    return wrongNames(inputSchema, contractOf(this.supervisor.resolved.server, name, annotations))
   }
 
   private clean(text: string, max: number): string {
@@ -152,7 +167,7 @@ export class Catalog {
   private make(tool: ServerTool, contract: Contract.Contract, description: string, relied: Relied): Tool.Any {
     const { supervisor } = this
     const { inputSchema, name, outputSchema } = tool
-    const parameters = withOptionalDefaults(inputSchema)
+    const parameters = withOptionalDefaults(withoutKey(inputSchema, contract))
     const isChecked = outputSchema !== undefined && isUsable(outputSchema)
     const changed = (): string | undefined => {
       const now = this.relied.get(name)

@@ -3,8 +3,8 @@
  * server allow nothing.
  */
 import type { ToolAnnotations } from "@modelcontextprotocol/client"
-import { Contract } from "@toolscope/core"
-import type { Server } from "../../Config.ts"
+import { Contract, PlanDocument } from "@toolscope/core"
+import type { Config, Own, Server } from "../../Config.ts"
 
 /** The errors that `"failure": "nothing"` covers. A lost answer is not a failure of the tool. */
 const answered: Contract.FailureMeaning = {
@@ -25,21 +25,47 @@ export const contractOf = (
   return { ...contract, failure: typeof failure === "object" ? { McpServerGone: "nothing", ...failure } : unsent }
 }
 
+const ofOperator = (said: Exclude<NonNullable<Own["tools"]>[string], false>): Contract.Contract => {
+  // passes on the fields that the core does not read from files, such as `identity`
+  const contract = Contract.fromOperator(said)
+  if (typeof said === "string" || contract.effect === "none") return contract
+  const { key, landsWithin } = said
+  return {
+    ...contract,
+    ...(contract.failure === "nothing" && { failure: answered }),
+    ...((key !== undefined || contract.repeat === "keyed") && { key: key ?? false }),
+    ...(typeof landsWithin === "string" && { landsWithin: PlanDocument.millisOf(landsWithin)! })
+  }
+}
+
+/** One warning for each tool that is called keyed, but whose server gets no key. */
+export const keyWarnings = ({ mcpServers }: Config): ReadonlyArray<string> =>
+  Object.entries(mcpServers).flatMap(([server, { disabled, toolscope }]) =>
+    Object.entries(toolscope?.tools ?? {})
+      .filter(
+        ([, said]) => disabled !== true && typeof said === "object" && said.repeat === "keyed" && said.key === undefined
+      )
+      .map(
+        ([tool]) =>
+          `toolscope: tool ${JSON.stringify(tool)} of MCP server ${JSON.stringify(server)} is "keyed", but its server gets no key. A model's repeats are held, and a retry may act twice. Add "key" to its contract, with the name of the parameter for the key`
+      )
+  )
+
 const saidOf = (server: Server, tool: string, annotations: ToolAnnotations | undefined): Contract.Contract => {
   const { tools = {}, trust = false } = server.toolscope ?? {}
   const said = Object.hasOwn(tools, tool) ? tools[tool] : undefined
-  if (said !== undefined && said !== false) {
-    const contract = Contract.fromOperator(said)
-    return contract.effect !== "none" && contract.failure === "nothing" ? { ...contract, failure: answered } : contract
-  }
+  if (said !== undefined && said !== false) return ofOperator(said)
   const { destructiveHint, idempotentHint, openWorldHint = true, readOnlyHint } = annotations ?? {}
   const hints = [destructiveHint, idempotentHint, annotations?.openWorldHint, readOnlyHint]
   if (hints.every((hint) => hint === undefined)) return Contract.unknown
-  if (!trust) return { ...Contract.unknown, asserted: "hint" }
+  // a hint that is absent says nothing, whatever default the protocol gives it
+  const known = { writes: readOnlyHint === false || (readOnlyHint === undefined && destructiveHint === true) }
+  if (!trust) return { ...Contract.unknown, asserted: "hint", ...known }
   if (readOnlyHint === true) return Contract.make({ effect: "none", openWorld: openWorldHint })
   return Contract.make({
     effect: destructiveHint === false ? "additive" : "destructive",
     repeat: idempotentHint === true ? "natural" : "never",
-    openWorld: openWorldHint
+    openWorld: openWorldHint,
+    ...known
   })
 }

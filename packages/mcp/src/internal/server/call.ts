@@ -29,6 +29,7 @@ import {
 } from "../../McpCallError.ts"
 import { unauthorized } from "../../McpError.ts"
 import { withDefaults } from "../catalog/jsonSchema.ts"
+import { keyParameterOf } from "../catalog/namedParameters.ts"
 import { answered, metaFor } from "../catalog/origins.ts"
 import { isTooDeep } from "../text.ts"
 import { longestWait, pause } from "../transport/busy.ts"
@@ -109,7 +110,9 @@ const exchange = (
   new Promise((resolve, reject) => {
     const { contract, supervisor, tool } = called
     const { onBound, signal } = context
-    const args = withDefaults(exactOf(tool.inputSchema), params)
+    const key = keyParameterOf(contract)
+    const keyed = key === undefined ? params : { ...(params as object), [key]: context.requestId }
+    const args = withDefaults(exactOf(tool.inputSchema), keyed)
     const listener: Listener = {
       onProgress: (said) => {
         context.progress(progressOf(called, said))

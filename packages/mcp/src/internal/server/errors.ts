@@ -2,6 +2,7 @@
  * Which errors the contract's `failure` may judge: those that the tool itself reports, and those that refuse the request. After every other
  * error the tool may have acted, because somebody else made it: an SDK that rejected the result, or a proxy that stopped waiting.
  */
+import { reportsLoss } from "@toolscope/core/internal/shared/reports"
 
 /** JSON-RPC codes that refuse a request: invalid request, method not found, invalid params, and "a person has to open a URL first". */
 const refusals: ReadonlySet<number> = new Set([-32600, -32601, -32602, -32042])
@@ -13,12 +14,8 @@ const refusals: ReadonlySet<number> = new Set([-32600, -32601, -32602, -32042])
 const aboutTheAnswer =
   /MCP error -320(?!42)\d\d|invalid tools\/call result|output validation error|structured content|^Error executing tool [^:\n]*$/i
 
-/** Words of a proxy or an HTTP client that got no answer, and of our own gateway when it is the server. */
-const noAnswer =
-  /timed out|timed?-?out|deadline.?exceeded|bad gateway|connection (?:closed|reset)|ECONNRESET|socket hang up|(?:may have|has) acted/i
-
 /** Is this error about the answer, and not about the tool? */
-export const isAboutTheAnswer = (message: string): boolean => aboutTheAnswer.test(message) || noAnswer.test(message)
+export const isAboutTheAnswer = (message: string): boolean => aboutTheAnswer.test(message) || reportsLoss(message)
 
 /** Does this JSON-RPC error say that the request was refused? */
 export const refusesRequest = (code: number, message: string): boolean =>

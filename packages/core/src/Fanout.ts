@@ -38,6 +38,7 @@ import { isAtOrInside } from "./internal/plan/node.ts"
 import { inHandler } from "./internal/program/storedInputs.ts"
 import { callsInValue, valueOf } from "./internal/run/runState.ts"
 import { atomic as runAtomic } from "./internal/session/atomic.ts"
+import { unlessShared } from "./internal/session/sharedLookup.ts"
 import * as Unwrap from "./internal/session/unwrap.ts"
 
 export type { ResumeOptions } from "./internal/legacy/options.ts"
@@ -97,9 +98,12 @@ export const run = <A, E, R, O>(
 ): Effect.Effect<A, FanoutError<E> | PlanError, R> =>
   // not to be interrupted between the two: what has been reserved would never be given back
   Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(request(plan, options, false), (live) =>
-      heeding(options.signal, stopOf(live), execute(live, restore))
-    )
+    Effect.flatMap(request(plan, options, false), (live): Effect.Effect<unknown, unknown> => {
+      const result = heeding(options.signal, stopOf(live), execute(live, restore))
+      if (live.caller === undefined) return result
+      const approval = live.context.approval as RunOptions["approval"]
+      return unlessShared(live, result, restore, () => run(plan, { ...options, ...defined({ approval }) }) as never)
+    })
   ) as never
 
 /**

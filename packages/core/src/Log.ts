@@ -9,8 +9,10 @@
  *
  * @since 0.1.0
  */
+import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import type { Json } from "effect/Schema"
 
 /**
@@ -285,3 +287,17 @@ export const memory = (): Log => {
   // the inbox reads every session of a log that lists them and has no index
   return Object.assign(log, { [Symbol.for("@toolscope/core/Log/index")]: Effect.sync(() => [...sessions.keys()]) })
 }
+
+/**
+ * The log as a service. `Session.run` uses it unless you pass another. `SqliteLog.layer` and `PostgresLog.layer` provide it.
+ *
+ * @since 0.4.0
+ */
+export class Current extends Context.Service<Current, Log>()("@toolscope/core/Log") {}
+
+/**
+ * Provides a new log in {@link memory}.
+ *
+ * @since 0.4.0
+ */
+export const layerMemory: Layer.Layer<Current> = Layer.sync(Current, memory)

@@ -9,11 +9,12 @@
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import { dual } from "effect/Function"
 import * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { Event } from "./Journal.ts"
-import type { Log, LogError } from "./Log.ts"
+import type { Current as CurrentLog, Log, LogError } from "./Log.ts"
 import type * as Plan from "./Plan.ts"
 import type { PlanError } from "./PlanError.ts"
 import type { Question } from "./Question.ts"
@@ -100,6 +101,9 @@ export const layer = (options: Options = {}): Layer.Layer<Current, PlanError> =>
  *
  * If only unanswered questions remain, `run` fails with `Suspended`: {@link answer} them, and run the program again.
  *
+ * In a `pipe`, `Session.run({ id })` requires the service `Log.Current`. Inside an SQL transaction, `run` fails with a
+ * `LogError` before anything starts, because the log would not see a rollback.
+ *
  * The program runs again from the top each time, so it must run the same plans and steps in the same order. Use
  * {@link step} for anything that can differ between runs.
  *
@@ -131,10 +135,18 @@ export const layer = (options: Options = {}): Layer.Layer<Current, PlanError> =>
  *
  * @since 0.1.0
  */
-export const run = <A, E, R>(
-  program: Effect.Effect<A, E, R>,
-  options: ProgramOptions
-): Effect.Effect<A, E | Suspended | Diverged | LogError, R> => runProgram(program, options)
+export const run: {
+  (
+    options: ProgramOptions & { readonly log: Log }
+  ): <A, E, R>(program: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Suspended | Diverged | LogError, R>
+  (
+    options: ProgramOptions
+  ): <A, E, R>(program: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Suspended | Diverged | LogError, R | CurrentLog>
+  <A, E, R>(
+    program: Effect.Effect<A, E, R>,
+    options: ProgramOptions
+  ): Effect.Effect<A, E | Suspended | Diverged | LogError, R>
+} = dual(2, runProgram)
 
 /**
  * Runs an effect and stores its result in the log, so that later runs of the program reuse the result. Use it for

@@ -23,8 +23,9 @@ import type { Contract, Done } from "./Contract.ts"
 import type { AnySchema, Input, Value } from "./internal/data/codec.ts"
 import { show } from "./internal/data/json.ts"
 import { strictOf } from "./internal/legacy/strict.ts"
-import { build, type Nothing, TypeId } from "./internal/tool/build.ts"
+import { build, copyOf, guards, guardsOf, type Nothing, TypeId } from "./internal/tool/build.ts"
 import { contractOf, type HandlerError } from "./internal/tool/composite.ts"
+import { withGenerators } from "./internal/tool/generators.ts"
 import { parametersOf } from "./internal/tool/parametersSchema.ts"
 import {
   type PromiseCommit,
@@ -123,6 +124,14 @@ export interface Tool<out Name extends string, in I, out A, out E, out R> extend
  * @since 0.1.0
  */
 export interface Any extends Tool<string, never, unknown, unknown, unknown> {}
+
+/**
+ * A list of tools whose handlers need at most the services `R`. An agent with this list requires `R`, whereas a list of
+ * {@link Any} hides what its tools need.
+ *
+ * @since 0.4.0
+ */
+export type List<R = never> = ReadonlyArray<Tool<string, any, unknown, unknown, R>>
 
 /**
  * A tool without a handler. Plans that call it need the service {@link Handler}.
@@ -379,6 +388,8 @@ export type {
  * Without `catch`, a rejection fails the call with a `CallError` (`Rejected`). `catch` turns the rejection into a typed
  * error.
  *
+ * An `async *execute` runs to its end. Each `yield` is progress, and the answer is the value that it returns, or else the last that it yields.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
@@ -407,12 +418,15 @@ export const fromPromise = <
   name: Name,
   options: Options<P, S, F> &
     UndoOptions<Value<P>, RCompensate, RProbe> & {
-      readonly execute: (params: Value<P>, context: PromiseContext) => PromiseLike<unknown>
+      readonly execute: (
+        params: Value<P>,
+        context: PromiseContext
+      ) => PromiseLike<unknown> | AsyncGenerator<unknown, unknown>
       readonly catch?: (rejection: unknown) => F["Type"]
     }
 ): Tool<Name, Input<P>, Value<S>, F["Type"], UndoServices<RCompensate, RProbe>> =>
   build(name, options, {
-    handler: Effect.succeed(promiseHandler(options.execute, options.catch)),
+    handler: Effect.succeed(promiseHandler(withGenerators(options.execute), options.catch)),
     answers: "encoded",
     drives: "promise"
   }) as never
@@ -444,7 +458,7 @@ export interface CompositeOptions<
  * plans in the same order.
  *
  * The handler changes the world only through its tools. A plan that calls any other tool is refused, and `Commit.run`
- * is a `ContractViolation`.
+ * is a `ContractViolation`. The guards and the approval of a listed tool apply even if the handler calls it without them.
  *
  * The handler need not catch the errors of its fan-outs. If a person has refused the call that decided the fan-out, the
  * outcome is `Denied`. Otherwise the call fails with a `CallError` (`InnerFailed`).
@@ -499,7 +513,7 @@ export const composite: {
   const wrong = wrongTools(options.tools) ?? ((handler ?? execute) ? undefined : "handler is required")
   if (wrong !== undefined) throw new TypeError(`Tool.composite(${show(name)}): ${wrong}`)
   const tools = [...new Set(options.tools)]
-  const handle = handler ?? promiseHandler(execute!)
+  const handle = handler ?? promiseHandler(withGenerators(execute!))
   const tool = build(
     name,
     { ...options, timeout, contract: contractOf(tools) },
@@ -565,13 +579,11 @@ export type Guard = <A, E, R>(reach: Effect.Effect<A, E, R>, params: unknown) =>
 export const guarded: {
   <T extends Any>(self: T, guard: Guard): T
   (guard: Guard): <T extends Any>(self: T) => T
-} = dual(
-  2,
-  (self: Any, guard: Guard): Any =>
-    Object.assign(Object.create(Object.getPrototypeOf(self) as object), self, {
-      handler: Effect.map(self.handler, (handle) => guardedHandler(handle, guard))
-    }) as Any
-)
+} = dual(2, (self: Any, guard: Guard): Any => {
+  const handler = Effect.map(self.handler, (handle) => guardedHandler(handle, guard))
+  guards.set(handler, [...guardsOf(self), guard])
+  return copyOf(self, { handler })
+})
 
 /**
  * @since 0.1.0

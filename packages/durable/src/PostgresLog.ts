@@ -3,7 +3,8 @@
  *
  * @since 0.1.0
  */
-import { LogError, Unavailable } from "@toolscope/core/Log"
+import { Current, LogError, Unavailable } from "@toolscope/core/Log"
+import type * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
@@ -45,3 +46,21 @@ export const make = (
     const context = yield* Effect.mapError(Layer.build(client), toLogError)
     return yield* Effect.provideContext(SqlLog.make(options), context)
   })
+
+/**
+ * Provides the log as `Log.Current`. It connects by itself, so no transaction of your `SqlClient` includes its writes.
+ *
+ * @since 0.4.0
+ */
+export const layer = (url: string | Redacted.Redacted, options: SqlLog.Options = {}): Layer.Layer<Current, LogError> =>
+  Layer.effect(Current, make(url, options))
+
+/**
+ * Like {@link layer}, with `url` from a `Config` such as `Config.Redacted("DATABASE_URL")`.
+ *
+ * @since 0.4.0
+ */
+export const layerConfig = (
+  url: Config.Config<string | Redacted.Redacted>,
+  options: SqlLog.Options = {}
+): Layer.Layer<Current, LogError | Config.ConfigError> => Layer.unwrap(Effect.map(url, (url) => layer(url, options)))

@@ -14,6 +14,7 @@
 import { PeekKey } from "@toolscope/core/internal/shared/chats"
 import { IndexKey, watchTicks } from "@toolscope/core/internal/shared/inbox"
 import { type Gap, type Log, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
+import { BlocksKey } from "@toolscope/core/internal/shared/transactions"
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -28,6 +29,7 @@ import type { SqlError } from "effect/sql/SqlError"
 import { randomInt } from "node:crypto"
 import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
+import { makeBlocks } from "./internal/blocks.ts"
 import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { afterOthers, makeGathering, type Writer } from "./internal/gathering.ts"
 import { mailKey, withCheckedIds } from "./internal/ids.ts"
@@ -544,5 +546,11 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       }
     }
     const index = hasIndex ? (isReadOnly ? readOnlyIndex : makeIndex)(sql, log, encryption) : sessionIds(sql)
-    return { ...withCheckedIds(sql, log), page, [IndexKey]: index, [PeekKey]: makePeek(sql) }
+    return {
+      ...withCheckedIds(sql, log),
+      page,
+      [IndexKey]: index,
+      [PeekKey]: makePeek(sql),
+      [BlocksKey]: yield* makeBlocks(sql)
+    }
   }).pipe(Effect.mapError(toLogError))

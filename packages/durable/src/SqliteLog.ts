@@ -4,7 +4,8 @@
  * @since 0.1.0
  */
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
-import type { LogError } from "@toolscope/core/Log"
+import { Current, type LogError } from "@toolscope/core/Log"
+import type * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
@@ -63,6 +64,25 @@ export const make = (filename: string, options: Options = {}): Effect.Effect<Sql
         context
       )
   )
+
+/**
+ * Provides the log as `Log.Current`. It connects by itself, so no transaction of your `SqlClient` includes its writes.
+ *
+ * @since 0.4.0
+ */
+export const layer = (filename: string, options: Options = {}): Layer.Layer<Current, LogError> =>
+  Layer.effect(Current, make(filename, options))
+
+/**
+ * Like {@link layer}, with `filename` from a `Config` such as `Config.String("LOG_FILE")`.
+ *
+ * @since 0.4.0
+ */
+export const layerConfig = (
+  filename: Config.Config<string>,
+  options: Options = {}
+): Layer.Layer<Current, LogError | Config.ConfigError> =>
+  Layer.unwrap(Effect.map(filename, (filename) => layer(filename, options)))
 
 const clientOf = (filename: string, { readOnly = false }: Options) =>
   readOnly ? layerReader({ filename, busyTimeout }) : SqliteClient.layer({ filename, busyTimeout })

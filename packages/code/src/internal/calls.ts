@@ -4,7 +4,7 @@
 import { ExactJson, Fanout, Judgement, PlanDocument, type PlanError, Report, type Tool } from "@toolscope/core"
 import { Guard } from "@toolscope/core/internal/shared/guard"
 import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
-import { hidesValue } from "@toolscope/core/internal/shared/programs"
+import { hidesValue, ownOutputOf } from "@toolscope/core/internal/shared/programs"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { Scope } from "effect/Scope"
@@ -165,9 +165,10 @@ export class Calls {
       taken: take(call.effects.length === 0 ? ended : { ...ended, shown }),
       event: { id, isOk: true, json, at: call.settledAt }
     })
+    const shown = { ...tool, ...ownOutputOf(outcome) }
     // a program can return whatever it gets, so it must not get more than its model may read
-    if (this.rules.isByModel === true && hidesValue(tool)) {
-      const text = Result.try(() => JSON.stringify(modelTextOf(tool, outcome.value)))
+    if (this.rules.isByModel === true && hidesValue(shown)) {
+      const text = Result.try(() => JSON.stringify(modelTextOf(shown, outcome.value)))
       if (Result.isSuccess(text)) return answer(text.success, text.success)
       warnOfThrow(`toModelOutput of "${tool.name}"`, "the program gets no value", text.failure)
       const message = `${tool.name}: the call succeeded, so do not repeat it. Its toModelOutput failed, so it has no value`

@@ -124,6 +124,20 @@ export const rules: ReadonlyArray<Rule> = [
       assert.include(chat.read(), "pay is done")
     }
   },
+  {
+    name: "a tool that is a generator runs to its end",
+    cells: { ...oneTurn, turns: "the framework runs the function" },
+    check: async (path, { did, write }) => {
+      async function* execute() {
+        yield "sending"
+        await sleep(10)
+        yield `sent ${did.push("mail")}`
+      }
+      await using chat = await path.open({ tools: [write("mail", { execute })] })
+      await chat.turn(call("mail"))
+      assert.include(chat.read(), "sent 1")
+    }
+  },
   budgetIn("tokens", "tokens"),
   budgetIn("usd", "money"),
   {

@@ -29,19 +29,22 @@ describe.each(places)("an isolated function in a %s", (place) => {
     })
   )
 
-  it.live("may return a value, a promise, nothing or an Effect; by default, the default export is called", () =>
-    Effect.gen(function* () {
-      const { calls } = yield* reportOf(
-        Plan.all({
-          value: call("double", { n: 21 }),
-          byDefault: call("default", {}),
-          nothing: call("nothing", {}, { success: Schema.Void }),
-          zod: call("nothing", {}, { success: z.undefined() as never }),
-          effect: call("addEffect", { n: 1 }, effects)
-        })
-      )
-      assert.deepStrictEqual(calls.map(valueOf), [42, "by default", undefined, undefined, 2])
-    })
+  it.live(
+    "may return a value, a promise, nothing, an Effect or a generator; by default, the default export is called",
+    () =>
+      Effect.gen(function* () {
+        const { calls } = yield* reportOf(
+          Plan.all({
+            value: call("double", { n: 21 }),
+            byDefault: call("default", {}),
+            nothing: call("nothing", {}, { success: Schema.Void }),
+            zod: call("nothing", {}, { success: z.undefined() as never }),
+            effect: call("addEffect", { n: 1 }, effects),
+            generator: call("steps")
+          })
+        )
+        assert.deepStrictEqual(calls.map(valueOf), [42, "by default", undefined, undefined, 2, "sent"])
+      })
   )
 
   it.live("knows its call, its attempt and its idempotency key", () =>

@@ -9,7 +9,8 @@ import type { RunOptions } from "../plan/limits.ts"
 import { type CallSpec, type Compiled, type Node, placeInside } from "../plan/node.ts"
 import { addChildRun, listsChildRuns } from "../report/inner.ts"
 import type { Run } from "../run/runState.ts"
-import { byName } from "../tool/composite.ts"
+import { directlyListed, ofAgents } from "../tool/composite.ts"
+import { roleOf } from "../tool/roles.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
 
 /** Whether this attempt runs a step or an inline Effect, which is part of the code that began its run. */
@@ -41,13 +42,14 @@ export const givenUp: WeakSet<Node> = new WeakSet()
 export const checkListed = ({ typical }: Compiled, composite: Caller, faults: Faults): void => {
   const { name, tools } = composite.own.spec.tool
   for (const call of typical) {
-    const wrong = whyUnlisted(call, byName(tools!).get(call.tool.name))
+    const listed = directlyListed(tools!).get(call.tool.name) ?? ofAgents(tools!).find((tool) => tool === call.tool)
+    const wrong = whyUnlisted(call, listed)
     if (wrong !== undefined) faults.add(`${call.pointer}/call`, "UnknownTool", `${JSON.stringify(name)} ${wrong}`)
   }
 }
 
 const whyUnlisted = ({ contract, node, tool }: CallSpec, listed: Tool.Any | undefined): string | undefined => {
-  if (node.options.isStep === true) return undefined
+  if (node.options.isStep === true || roleOf(tool) !== undefined) return undefined
   if (node.inline)
     return contract.effect === "none"
       ? undefined

@@ -158,6 +158,7 @@ export class TickEngine implements Engine {
     live.state = { _tag: "open" }
     this.opened()
     attempts.enter(live)
+    this.storage?.outage.opened(live)
     if (caller === undefined) this.storage?.opened(live)
     else if (!caller.own.isDone) waiting.childHasBegun(caller.live, caller.own)
     const after = this.storage?.turnsOf(caller).begins(live.run.opening.place, past !== undefined)
@@ -388,6 +389,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   live.state = { _tag: isSuspended ? "suspended" : "closed", result }
   live.answering?.close()
   engine.closed()
+  engine.storage?.outage.closed(live)
   const leftBehind = [...run.leftBehind].sort((a, b) => a.spec.index - b.spec.index)
   // if an earlier process closed the run, it has already journaled the close
   if (run.trace !== undefined) recorder.closed(drained, result.report)

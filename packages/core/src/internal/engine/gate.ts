@@ -33,6 +33,7 @@ import { closeByLateAnswer } from "./lateWork.ts"
 import { type Caller, type LiveRun, placeOfAttempt } from "./liveRun.ts"
 import { IsAtGate } from "./questions.ts"
 import { compensateOf, withServices } from "./recordEnd.ts"
+import { ifBlocked } from "./transactions.ts"
 import { preventRetries, undoOrphan } from "./undo.ts"
 import type { BoundUndo } from "./undoing.ts"
 import { hold, quiet, watchHold } from "./waiting.ts"
@@ -48,6 +49,8 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
       const { number, spec } = attempt
       if (options.timeout !== undefined && Option.isNone(Duration.fromInput(options.timeout)))
         return Effect.die(new Error(`Commit.run: timeout: ${notADuration(options.timeout)}`))
+      const blocked = ifBlocked("this commit", caller, context)
+      if (blocked !== undefined) return blocked
       const gate = (attempt.gate ??= {
         commits: 0,
         passing: 0,

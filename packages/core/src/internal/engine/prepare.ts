@@ -29,10 +29,12 @@ import { checkListed, compositeOf, givenUp, withInheritedLimits } from "./compos
 import { TickEngine } from "./engine.ts"
 import { placeAfterStop, placeOf, placeOfChild, programOf } from "./identity.ts"
 import { reachOf } from "./lateWork.ts"
+import { withListedLimits } from "./listedLimits.ts"
 import { type Caller, callerOf, type Engine, LiveRun, type Request, RunContext } from "./liveRun.ts"
 import { renewedKeys } from "./renewedKeys.ts"
 import { recallWrites, repeatsOf } from "./repeats.ts"
 import { enter } from "./runAttempt.ts"
+import { transactionFault } from "./transactions.ts"
 import { watchCalls } from "./watching.ts"
 
 /** The engine of the enclosing handler or program, or a new one. */
@@ -103,8 +105,12 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
     faults.add("", "BadSetting", twoCopies)
   // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
   const limits = limitsOf(placement?.pause === undefined ? withInheritedLimits(options, composite) : options, faults)
-  const program = compile(plan, faults, prefix)
-  if (program !== undefined && composite !== undefined && !givenUp.has(plan)) checkListed(program, composite, faults)
+  let program = compile(plan, faults, prefix)
+  if (program !== undefined && composite !== undefined && !givenUp.has(plan)) {
+    checkListed(program, composite, faults)
+    const limited = withListedLimits(program, composite.own.spec.tool.tools!)
+    if (limited !== undefined) program = compile(limited, faults, prefix)
+  }
   const scope = atomicOf(fiber)
   if (program !== undefined) checkUndoable(program, scope, caller, faults)
   const permits = ownPermits(options, program, caller !== undefined, faults)
@@ -112,6 +118,9 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const startsNothing = caller !== undefined && startsNothingIn(caller)
   const place = startsNothing && placement === undefined ? placeAfterStop(request, program) : placeOf(request, program)
   const stored = engine.storage?.past.openingOf(place.place)
+  const inTransaction = stored === undefined ? transactionFault(request, program) : undefined
+  if (inTransaction !== undefined)
+    return Exit.fail(new PlanError({ faults: [{ pointer: "/plan", _tag: "Misplaced", message: inTransaction }] }))
   // a stored run keeps its budget, as the reports from its log do
   const kept = stored && { ...limits, budget: stored.opening.budget && new Map(stored.opening.budget) }
   const { budgetSince, concurrency } = stored?.opening ?? { ...limits, budgetSince: undefined }

@@ -79,6 +79,8 @@ export interface LateWorkHost {
 
 export interface ProgramHost<Live extends { readonly caller: unknown }> {
   readonly lateWork: LateWorkHost
+  /** Learns of every run, at any depth. `end` stores the ticks that wait since a model has failed. */
+  readonly outage: { opened(live: Live): void; closed(live: Live): void; end(): void }
   /** Collects effects that the undo of a later owner may have overtaken. */
   readonly overtaken: {
     readonly add: (acted: Acted<Live>) => void

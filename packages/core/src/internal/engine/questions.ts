@@ -25,6 +25,7 @@ import type { Attempt } from "./attempt.ts"
 import type { Asker, Source } from "./board.ts"
 import { type Caller, type LiveRun, placeOfAttempt } from "./liveRun.ts"
 import { withdraw } from "./recordEnd.ts"
+import { ifBlocked } from "./transactions.ts"
 import { closed, opened } from "./waiting.ts"
 
 /** Does this fiber run an effect that has passed the gate? */
@@ -45,6 +46,8 @@ export const ask = (caller: Caller, options: QuestionOptions<any>): Effect.Effec
     if (!mayWait && forbidsSuspension(caller, options)) return violated("asks")
     if (fiber.getRef(IsAtGate)) return violated("asksAtGate")
     if (attempt.hasEnded) return violated("hasEnded")
+    const blocked = ifBlocked("this question", caller, fiber.context)
+    if (blocked !== undefined) return blocked
     live.context.headStart?.giveUp("asks a question")
     const ordinal = caller.questions++
     const asked = () => askAt(caller, ordinal, options, suspends)

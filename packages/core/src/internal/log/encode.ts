@@ -16,6 +16,7 @@ import type { EffectFact, Event, Instant, Note, Over } from "../run/event.ts"
 import type { Compared } from "../run/facts.ts"
 import type { AttemptEnd } from "../run/outcomeRules.ts"
 import type { Run } from "../run/runState.ts"
+import type { ForModel } from "../tool/forModel.ts"
 import { restoreBytes, saveBytes, type WithBytes } from "./bytes.ts"
 import { restoreError, saveCommitError, type SavedError, saveError } from "./errors.ts"
 
@@ -293,6 +294,7 @@ interface SavedEnd extends WithBytes {
   /** The schema already rejected this JSON when we stored it, so a rejection on replay does not mean it has changed. */
   readonly isLossy?: true
   readonly error?: SavedError
+  readonly forModel?: ForModel
 }
 
 const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
@@ -302,6 +304,7 @@ const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
       end: "success",
       ...saved,
       ...(end.shown === undefined ? {} : { shown: sanitize(end.shown) }),
+      ...defined({ forModel: end.forModel }),
       ...(rejects(tool, saved) ? { isLossy: true } : {})
     }
   }
@@ -324,11 +327,11 @@ export const rejectedIn = (compiled: Compiled, parts: ReadonlyArray<Part>): Call
 }
 
 const restoreEnd = (saved: SavedEnd, tool: Tool.Any): AttemptEnd => {
-  const { end, error, shown } = saved
+  const { end, error, forModel, shown } = saved
   const json = restoreBytes(saved)
   if (end !== "success") return { _tag: end, ...defined({ error: error && restoreError(error, tool) }) } as AttemptEnd
   const value = Result.getOrElse(codec.restore(tool.success, json), () => json)
-  return { _tag: end, value, json, ...defined({ shown }) }
+  return { _tag: end, value, json, ...defined({ shown, forModel }) }
 }
 
 /** The rules under which a session began. A session without ticks begins now. */

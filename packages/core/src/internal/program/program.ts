@@ -8,6 +8,7 @@
  * - **The result is final.** A fiber may outlive its program. We store the fiber's runs so that they happen only
  *   once, but a replay does not wait for them, and they do not change the status.
  */
+import type * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -48,6 +49,7 @@ import type { Instant } from "../run/event.ts"
 import type { Reading } from "./bookmarks.ts"
 import { LateWork } from "./lateWork.ts"
 import { Replies } from "./mail.ts"
+import { Outage } from "./outage.ts"
 import { Outdated } from "./outdated.ts"
 import { Overtaken } from "./overtaken.ts"
 import { statusIn, StoredPast } from "./readLog.ts"
@@ -126,6 +128,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   readonly mailbox: Mailbox
   readonly overtaken: Overtaken
   readonly lateWork: LateWork
+  readonly outage: Outage
   private readonly replies: Replies
   private readonly flushing = new Flushing(() => this.engine.now())
   readonly places: Places
@@ -171,6 +174,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     const clock = fiber.getRef(Clock.Clock)
     const guarded = <A>(effect: Effect.Effect<A, LogError>) =>
       this.whileBusy(Effect.provideService(Effect.tapError(effect, halt), Clock.Clock, clock))
+    this.outage = new Outage(clock)
     this.overtaken = new Overtaken(stored, id, ticks.length === 0)
     this.lateWork = new LateWork(stored, id, reading, fiber, guarded)
     this.flush = log.flush === Effect.void ? Effect.void : this.flushing.watch(guarded(this.overtaken.watch(log.flush)))
@@ -219,7 +223,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   }
 
   /** Called when the program ends in this process. A pure replay stores nothing. */
-  finished(status: Status): void {
+  finished(status: Status, cause?: Cause.Cause<unknown>): void {
     this.later?.interruptUnsafe()
     this.lastChance?.interruptUnsafe()
     if (this.hasEnded) return
@@ -230,6 +234,11 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
         cohorts: this.fanouts,
         budget: {}
       })
+    if ((status === "failed" || status === "died") && this.outage.dropFor(cause!)) {
+      this.endAs("halted")
+      return this.turnsOf(undefined).end()
+    }
+    this.outage.end()
     // store no status if the program exits before the replay catches up: stored runs may still be unfinished
     if (status === "open" || !this.turnsOf(undefined).hasCaughtUp) return
     const before = statusIn(this.reading.ticks)
@@ -310,6 +319,12 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   }
 
   append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "input" | "turn">): void {
+    this.outage.offer(parts, rest, () => this.store(parts, now, rest))
+    // a stop is final, and a nested program acts in a log of its own
+    if (this.isEnding || this.stop._tag !== "none" || this.status !== "open" || this.nested.size > 0) this.outage.end()
+  }
+
+  private store(parts: ReadonlyArray<Part>, now: Instant, rest: Pick<Tick, "input" | "turn"> | undefined): void {
     if (this.isHalted) return
     const start = this.seq === 0 ? { salt: this.salt, rules: currentRules } : { isResumed: true as const }
     const first = this.hasAppended ? {} : { ...start, ...this.lateWork.keeper }
@@ -409,6 +424,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   /** A halted program stays halted ("A halt is final"). */
   private endAs(_tag: "ended" | "halted"): void {
     if (!this.isHalted) this.state = { _tag, handover: this.state.handover }
+    this.outage.end()
   }
 
   get hasEnded(): boolean {

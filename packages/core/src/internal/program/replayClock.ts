@@ -86,6 +86,7 @@ export const insideParent = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Ef
       if (storage.isEnding) return Effect.callback((resume) => storage.postpone(() => resume(Effect.interrupt)))
       storage.interruptIfStopped(fiber)
     }
+    storage.outage.end()
     const nested = storage.whileBusy(Effect.provideService(effect, Clock.Clock, engine.clock))
     const place = placeOfSession(fiber)
     return place === undefined ? nested : storage.turnsOf(callerOf(fiber)).waitAt(place, () => nested, { isFinal })

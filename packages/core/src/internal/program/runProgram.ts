@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
-import { type Log, memory, type Opened } from "../../Log.ts"
+import { Current as CurrentLog, type Log, LogError, memory, type Opened, Unavailable } from "../../Log.ts"
 import { atomicOf } from "../engine/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
 import { IsInRun } from "../engine/enclosing.ts"
@@ -16,8 +16,10 @@ import { callerOf } from "../engine/liveRun.ts"
 import { CurrentProgram } from "../engine/places.ts"
 import { tracerOf } from "../engine/prepare.ts"
 import { bounded } from "../engine/timers.ts"
+import { aroundProgram, transient } from "../engine/transactions.ts"
 import { rulesIn, type Status } from "../log/encode.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
+import { transactionsIn } from "../log/transactions.ts"
 import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
 import { DocumentRules } from "../plan/sessionRules.ts"
 import { SessionSpan } from "../telemetry/sessionSpan.ts"
@@ -31,8 +33,12 @@ import type { ProgramOptions } from "./types.ts"
 export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> =>
   Effect.withFiber((fiber) => {
     if (atomicOf(fiber) !== undefined) return Effect.die(new Error(insideAtomic))
+    const log = options.log ?? Context.getOrUndefined(fiber.context, CurrentLog)
+    if (log !== undefined && transactionsIn(fiber.context).length > 0)
+      return Effect.fail(new LogError({ reason: new Unavailable({ cause: aroundProgram }) }))
     const headStart = callerOf(fiber)?.live.context.headStart
-    if (headStart === undefined) return insideParent(runStored(withPauses(program), options))
+    if (headStart === undefined)
+      return insideParent(runStored(withPauses(program), { ...options, ...(log && { log }) }))
     // the program's log would keep the stop of a head start that nobody wants
     headStart.giveUp("runs a durable program")
     return Effect.interrupt
@@ -43,6 +49,7 @@ const insideAtomic =
 
 const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> => {
   const { drain: time = "2 seconds", id, ifRunning = "takeOver", log = memory(), onInterrupt = "stop" } = options
+  if (options.log === undefined) transient.add(log)
   const drain = toMillis(time)
   if (drain === undefined) return Effect.die(new Error(`Session.run: drain: ${notADuration(time)}`))
   if (typeof id !== "string") return Effect.die(new Error(`Session.run: ${mustBe("id", "a string", id)}`))
@@ -111,7 +118,10 @@ const runNow = <A, E, R>(
         running.addObserver((exit) => {
           siblings?.delete(stopWithParent)
           if (end === undefined && exit._tag === "Success") host.hasResult()
-          host.finished(host.isInterrupted ? "interrupted" : statusOf(exit))
+          host.finished(
+            host.isInterrupted ? "interrupted" : statusOf(exit),
+            Exit.isFailure(exit) ? exit.cause : undefined
+          )
           if (end?._tag === "Suspended") span?.end("suspended", Exit.void)
           else span?.end("closed", end === undefined ? exit : Exit.fail(end))
           // a stop ended the last run that waited for an answer; only pauses are still suspended, so run the program again

@@ -22,7 +22,7 @@ export interface ProgramOptions {
    * that asked questions.
    */
   readonly id: string
-  /** Default: a log in memory, which ends with this call. */
+  /** Default: the service `Log.Current`, or else a log in memory, which ends with this call. */
   readonly log?: Log
   /**
    * Decides what an interruption of `Session.run` does:

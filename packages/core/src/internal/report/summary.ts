@@ -24,6 +24,7 @@ import type { KnownEffect } from "../run/effects.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { Conclusion } from "../run/outcomeRules.ts"
 import { jsonOf, type Run, valueOf } from "../run/runState.ts"
+import { forModelOf } from "../tool/forModel.ts"
 import { asLatest, asSettled, type View, viewsInside } from "./inner.ts"
 
 /** The parts of a report that do not follow from the state of the run. */
@@ -149,6 +150,7 @@ const reportOfView = (view: View): CallReport => {
     ...(contract.composite === true ? { calls: viewsInside(view).map(innerReport) } : {})
   }
   const answer = end?._tag === "success" ? codec.shownOf(end) : undefined
+  if (end?._tag === "success" && end.forModel !== undefined) forModelOf.set(outcome, end.forModel)
   encoders.attach(report, { value: () => json.sanitize(answer), error: errorEncoder(tool) })
   json.declaredForms.attach(report, declaredCall)
   return report

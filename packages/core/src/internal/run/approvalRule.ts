@@ -44,7 +44,17 @@ const promptUnder = (spec: CallSpec, ofFanout: Approval<never> | undefined): str
   }
 }
 
-const requires = (rule: Approval<never> | undefined, { contract, params }: CallSpec): boolean => {
+/** The rule that asks if one of two rules does. */
+export const eitherRule = (
+  a: Approval<never> | undefined,
+  b: Approval<never> | undefined
+): Approval<never> | undefined =>
+  a === undefined || a === b ? b : (params, contract) => [a, b].some((rule) => requires(rule, { contract, params }))
+
+const requires = (
+  rule: Approval<never> | undefined,
+  { contract, params }: Pick<CallSpec, "contract" | "params">
+): boolean => {
   switch (rule) {
     case undefined:
     case "never":

@@ -412,6 +412,7 @@ export class Calls {
   /** Packs a settled call, unless there is more to know about it than its answer and its times. */
   pack({ end, history, settledAt, spec: { index }, startedAt, stop }: CallFacts): void {
     if (end?._tag !== "success" || end.shown !== undefined || stop !== undefined || history !== nothing) return
+    if (end.forModel !== undefined) return
     this.unpacked[index] = undefined
     this.packed[4 * index] = end.value
     this.packed[4 * index + 1] = end.json

@@ -13,8 +13,9 @@ import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
 import { withOwnErrors } from "../tool/composite.ts"
+import { type ForModel, ValueForModel } from "../tool/forModel.ts"
 
-type Success = { readonly _tag: "success"; readonly value: unknown } & codec.Encoded
+type Success = { readonly _tag: "success"; readonly value: unknown; readonly forModel?: ForModel } & codec.Encoded
 
 /**
  * How an attempt ended.
@@ -61,6 +62,10 @@ export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): Attem
 const isNotReached = (u: unknown): u is CallError => isCallError(u) && u.reason._tag === "NotReached"
 
 const answered = (tool: Tool.Any, answer: unknown): AttemptEnd => {
+  if (answer instanceof ValueForModel) {
+    const end = answered(tool, answer.value)
+    return end._tag === "success" ? { ...end, forModel: answer.forModel } : end
+  }
   const { decode, encode, isOneWay, mask } = codec.of(tool.success)
   const decoded = tool.answers === "encoded" ? decode(answer) : undefined
   if (decoded?._tag === "Failure") return malformed(decoded.failure)

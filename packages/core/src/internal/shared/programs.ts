@@ -1,6 +1,7 @@
 import * as Effect from "effect/Effect"
 import type * as Tool from "../../Tool.ts"
 import { callerOf } from "../engine/liveRun.ts"
+import { forModelOf } from "../tool/forModel.ts"
 
 /** The `toModelOutput` functions that only change the form of a value, and hide nothing: that of MCP tools. */
 export const onlyFormats: WeakSet<object> = new WeakSet()
@@ -13,3 +14,13 @@ export const hidesValue = ({ toModelOutput, wholeInPrograms }: Tool.Any): boolea
 export const isCalledByModel: Effect.Effect<boolean> = Effect.withFiber((fiber) =>
   Effect.succeed(callerOf(fiber)?.live.context.guard !== undefined)
 )
+
+/** The `toModelOutput` that stands for what the handler of this call has given the model, if it has given anything. */
+export const ownOutputOf = (outcome: object): { readonly toModelOutput: () => Tool.ModelOutput } | undefined => {
+  const parts = forModelOf.get(outcome)?.map((part) => {
+    if (part.type === "text") return part
+    const { data, isUrl, ...rest } = part
+    return { ...rest, data: isUrl === true ? new URL(data) : data }
+  })
+  return parts && { toModelOutput: () => parts }
+}

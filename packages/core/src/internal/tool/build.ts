@@ -59,3 +59,13 @@ export const build = (name: string, options: Options, core: Core): object =>
     wholeInPrograms: options.wholeInPrograms,
     ...core
   })
+
+/** The same tool or call with other fields. */
+export const copyOf = <T extends object>(tool: T, fields: object): T =>
+  Object.assign(Object.create(Object.getPrototypeOf(tool) as object), tool, fields)
+
+/** By `handler`, which every copy of a tool keeps. */
+export const guards: WeakMap<object, ReadonlyArray<unknown>> = new WeakMap()
+
+/** The guards in front of a tool, innermost first. */
+export const guardsOf = ({ handler }: Core): ReadonlyArray<unknown> => guards.get(handler) ?? []

@@ -8,10 +8,12 @@ import { CallError, Denied, describe, InnerFailed, isCallError, setCause } from 
 import * as Contract from "../../Contract.ts"
 import type { Outcome } from "../../Outcome.ts"
 import { defined, describeError, text } from "../data/json.ts"
+import { runInPlace } from "./roles.ts"
 
 interface Listed {
   readonly name: string
   readonly contract: Contract.Contract
+  readonly tools?: ReadonlyArray<Listed> | undefined
 }
 
 const effects = ["none", "additive", "mutating", "destructive"] as const
@@ -58,15 +60,28 @@ export const toolsInside = <T extends { readonly tools?: ReadonlyArray<T> | unde
 ): ReadonlyArray<T> => tools.flatMap(({ tools = [] }) => [...tools, ...toolsInside(tools)])
 
 /** Indexes a list of tools once, because a handler may begin thousands of fan-outs. */
-export const byName: <T extends Listed>(tools: ReadonlyArray<T>) => ReadonlyMap<string, T> = memoize(
+export const directlyListed: <T extends Listed>(tools: ReadonlyArray<T>) => ReadonlyMap<string, T> = memoize(
   (tools: ReadonlyArray<any>) => new Map(tools.map((tool) => [tool.name, tool]))
+)
+
+/** The tools of the listed agents that a handler may run as its own code. */
+export const ofAgents = <T extends Listed>(tools: ReadonlyArray<T>): ReadonlyArray<T> =>
+  tools.flatMap((tool) => (runInPlace.has(tool) ? (tool.tools as ReadonlyArray<T>) : []))
+
+/** Every tool that a handler may call. A name that two agents use for different tools finds neither. */
+export const byName: <T extends Listed>(tools: ReadonlyArray<T>) => ReadonlyMap<string, T> = memoize(
+  (tools: ReadonlyArray<any>) => {
+    const inner = ofAgents<Listed>(tools)
+    const unique = inner.filter((tool) => inner.every((other) => other === tool || other.name !== tool.name))
+    return directlyListed([...unique, ...tools])
+  }
 )
 
 // ---- errors
 
 /** The errors with which Toolscope fails a handler's request. Matched by tag, because higher layers define them. */
 export interface RequestError {
-  readonly _tag: "FanoutError" | "PlanError" | "SessionError" | "CallError"
+  readonly _tag: "FanoutError" | "PlanError" | "SessionError" | "CallError" | "AgentFailure"
 }
 
 /** The errors that a handler may let through, beside those of its `failure` schema. */
@@ -99,7 +114,7 @@ const reasonFor = (error: unknown): Cause.Reason<unknown> => {
     const isExplained = _tag === "Threw" || _tag === "Rejected" || _tag === "InnerFailed"
     return isExplained ? Cause.makeFailReason(error) : failed(error.message, error)
   }
-  if (tag === "PlanError" || tag === "SessionError")
+  if (tag === "PlanError" || tag === "SessionError" || tag === "AgentFailure")
     return failed(text(error, "message") ?? describe(error), error, (error as Partial<InnerFailed>).faults)
   return tag === "FanoutError" ? ofFanout(error as FailedFanout) : Cause.makeFailReason(error)
 }

@@ -6,6 +6,7 @@
  */
 import type * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
+import { isGeneratorObject } from "node:util/types"
 import type { Answer, Identity, ToChild, ToParent } from "./messages.ts"
 import { encode } from "./remoteError.ts"
 import { stringify } from "./strictJson.ts"
@@ -70,11 +71,21 @@ const load = async (module: string, name: string): Promise<Handler | ToParent> =
 const answer = async (handler: Handler, params: Json, identity: Identity, signal: AbortSignal): Promise<Answer> => {
   try {
     const returned = await handler(params, { ...identity, signal })
-    return isEffect(returned) ? await runEffect(returned, signal) : valueOf(returned)
+    return isEffect(returned) ? await runEffect(returned, signal) : valueOf(await toEnd(returned))
   } catch (error) {
     return signal.aborted && isAbort(error, signal.reason)
       ? { type: "stopped" }
       : { type: "error", error: encode(error) }
+  }
+}
+
+/** Runs a generator as the core does, which this process does not load. */
+const toEnd = async (returned: unknown): Promise<unknown> => {
+  if (!isGeneratorObject(returned)) return returned
+  for (let last: unknown; ;) {
+    const next = await (returned as unknown as AsyncGenerator<unknown, unknown>).next()
+    if (next.done === true) return next.value === undefined ? last : next.value
+    last = next.value
   }
 }
 

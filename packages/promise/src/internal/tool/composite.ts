@@ -3,6 +3,7 @@
  */
 import { CallError, Denied, InnerFailed } from "@toolscope/core/CallError"
 import * as Core from "@toolscope/core/Tool"
+import { answerOf } from "@toolscope/core/internal/shared/generators"
 import * as Context from "effect/Context"
 import { checkOptions, mustBe, wrong } from "../arguments.ts"
 import { inComposite } from "../asyncContext.ts"
@@ -10,7 +11,7 @@ import { AtomicError } from "../run/atomicTypes.ts"
 import { checkTools, coreTools, Tools } from "../run/fanout.ts"
 import type { Report } from "../run/report.ts"
 import { RunError } from "../run/unwrap.ts"
-import type { CheckedAgainst } from "./resultType.ts"
+import type { CheckedAgainst, Steps } from "./resultType.ts"
 import type { AnySchema, InputOf, OutputOf, StandardSchema } from "./schema.ts"
 import { type ExecuteContext, knownToolOptions, readTool, type Tool, type ToolOptions } from "./tool.ts"
 
@@ -72,7 +73,7 @@ export const composite: {
   <const Name extends string, A, P extends AnySchema = StandardSchema<{}>>(
     options: CompositeOptions<Name, P> & {
       readonly result?: undefined
-      readonly execute: (params: OutputOf<P>, context: CompositeContext) => A | PromiseLike<A>
+      readonly execute: (params: OutputOf<P>, context: CompositeContext) => A | PromiseLike<A> | Steps<A>
     }
   ): Tool<Name, InputOf<P>, A>
   <const Name extends string, S extends AnySchema, P extends AnySchema = StandardSchema<{}>, Answer = unknown>(
@@ -94,7 +95,8 @@ export const composite: {
   if (typeof own !== "function") throw mustBe(where, "execute", "a function", own)
   const { execute, ...settings } = readTool(where, {
     ...options,
-    execute: (params: unknown, context: ExecuteContext) => inComposite(name, () => own(params, context))
+    execute: (params: unknown, context: ExecuteContext) =>
+      inComposite(name, () => answerOf(own(params, context), context))
   })
   return Core.composite(name, {
     ...settings,

@@ -61,4 +61,7 @@ type Mismatch<Answer, S> = true extends Overlap<Awaited<Answer>, Accepted<S>> ? 
 /** Adds nothing to the options if `Answer` may pass the schema `S`. Otherwise it demands the type that `S` accepts. */
 export type CheckedAgainst<Answer, S> = [Mismatch<Answer, S>] extends [never]
   ? unknown
-  : { readonly execute: (...args: any) => InputOf<S> | PromiseLike<InputOf<S>> }
+  : { readonly execute: (...args: any) => InputOf<S> | PromiseLike<InputOf<S>> | Steps<unknown> }
+
+/** An `async *execute`, whose answer is the value that it returns or the last that it yields. */
+export type Steps<A> = AsyncGenerator<A, A | void>

@@ -1,6 +1,7 @@
 /**
  * `tool`: a function, the schemas of its parameters and result, and a contract.
  */
+import { answerOf } from "@toolscope/core/internal/shared/generators"
 import { withRequestId } from "@toolscope/core/internal/shared/requestId"
 import * as Context from "effect/Context"
 import * as Result from "effect/Result"
@@ -20,7 +21,7 @@ import { toCore } from "./contractOf.ts"
 import { atomicInside, commitIn, fanoutInside } from "./handlerContext.ts"
 import { readSchema } from "./jsonSchema.ts"
 import { busyIn, pauseIn } from "./pausing.ts"
-import type { CheckedAgainst } from "./resultType.ts"
+import type { CheckedAgainst, Steps } from "./resultType.ts"
 import type { AnySchema, InputOf, OutputOf, StandardSchema } from "./schema.ts"
 
 /**
@@ -228,6 +229,8 @@ export const knownToolOptions: ReadonlyArray<string> = [
  * With `result`, the schema checks what the function returns, and may transform it. Without, any value is accepted as it is.
  * A function whose return type can never pass `result` does not compile; `unknown` and wider types do.
  *
+ * An `async *execute` runs to its end. Each `yield` is progress, and the answer is the value that it returns, or else the last that it yields.
+ *
  * When a call is stopped, we abort its `signal` and wait for the promise until the bound (`drain`). A promise that ignores the signal is
  * then left behind, and the report says so.
  *
@@ -255,7 +258,7 @@ export const tool: {
   <const Name extends string, A, P extends AnySchema = StandardSchema<{}>>(
     options: ToolOptions<Name, P> & {
       readonly result?: undefined
-      readonly execute: (params: OutputOf<P>, context: ExecuteContext) => A | PromiseLike<A>
+      readonly execute: (params: OutputOf<P>, context: ExecuteContext) => A | PromiseLike<A> | Steps<A>
     }
   ): Tool<Name, InputOf<P>, A>
   // last, because TypeScript 7 explains only why the last overload does not fit
@@ -340,7 +343,7 @@ export const readTool = (
         signal,
         spend
       }
-      const run = (): unknown => execute(params, withRequestId(given))
+      const run = (): unknown => answerOf(execute(params, withRequestId(given)), context)
       return check(around.session === undefined ? outsideScopes(run) : within(around, run), result).catch(rethrow)
     }
   }

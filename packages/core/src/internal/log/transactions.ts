@@ -1,0 +1,30 @@
+/**
+ * Finds the SQL transactions around a fiber. `effect/sql` is not stable, so the core knows only the keys of its services.
+ */
+import * as Context from "effect/Context"
+import type { Log } from "../../Log.ts"
+
+const Innermost = Context.Service<unknown>("effect/sql/CurrentTransactionService")
+
+export interface Transaction {
+  /** The key of its client's `transactionService`. */
+  readonly key: string
+  readonly connection: object
+}
+
+export const isTransactionKey = (key: string): boolean => key.startsWith("effect/sql/SqlClient/TransactionConnection/")
+
+export const transactionsIn = (services: Context.Context<never>): ReadonlyArray<Transaction> =>
+  Context.getOrUndefined(services, Innermost) === undefined
+    ? []
+    : [...services.mapUnsafe].flatMap(([key, level]) =>
+        isTransactionKey(key) ? [{ key, connection: (level as readonly [object])[0] }] : []
+      )
+
+/** A log may have a function under this key, which says whether it cannot write while a transaction is open. */
+export const BlocksKey: unique symbol = Symbol.for("@toolscope/core/Log/blocks")
+
+export type Blocks = (transaction: Transaction) => boolean
+
+export const blocks = (transaction: Transaction, log: Log): boolean =>
+  (log as { readonly [BlocksKey]?: Blocks })[BlocksKey]?.(transaction) === true

@@ -1,0 +1,144 @@
+/**
+ * `Outage` owns the ticks that follow a failed call of a model, until the program does something that must be stored.
+ *
+ * - **An outage is not a result.** If the program fails first, we drop those ticks. The log then looks as after a crash
+ *   during that call, so the next run asks the model again, at any depth and under any policy.
+ * - **Only reads wait.** A tick that concerns a write, an undo, a question or an input is stored at once, after all that
+ *   wait. So "Stored first" holds for every change.
+ * - **An answer waits for a moment at most**, which gives the failure time to stop its siblings and reach the program.
+ */
+import * as Cause from "effect/Cause"
+import type { Clock } from "effect/Clock"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import { errorsIn } from "../data/causes.ts"
+import type { LiveRun } from "../engine/liveRun.ts"
+import { isPause } from "../engine/places.ts"
+import type { Part, Tick } from "../log/encode.ts"
+import type { Event, Note } from "../run/event.ts"
+import { roleOf } from "../tool/roles.ts"
+
+type Type = (Event | Note)["type"]
+
+/** The fields of a stored event that we read. */
+interface Stored {
+  readonly type: Type
+  readonly node: number
+  readonly end?: { readonly end: string }
+  readonly isOrphan?: true
+}
+
+const ofPolicies: ReadonlyArray<Type> = ["stop", "abandoned", "grace", "stagger", "deadline"]
+const ofAttempts: ReadonlyArray<Type> = [
+  "granted",
+  "timeout",
+  "stopObserved",
+  "childClosed",
+  "ended",
+  "backoff",
+  "retryDue",
+  "gaveUp"
+]
+
+const eventsOf = ({ events }: Part) => events as unknown as ReadonlyArray<Stored>
+
+const hasAnswer = (part: Part): boolean =>
+  !isPause({ place: part.run }) && eventsOf(part).some(({ end }) => end?.end === "success")
+
+const isOutage = (part: Part, { run }: LiveRun): boolean => {
+  const call = run.calls.get(0)
+  if (call === undefined || roleOf(call.spec.tool) !== "model" || hasAnswer(part)) return false
+  return eventsOf(part).some(
+    ({ isOrphan, type }) => type === "timeout" || (type === "ended" && isOrphan !== true && call.stop === undefined)
+  )
+}
+
+const onlyReads = (part: Part, { run }: LiveRun): boolean => {
+  const reads = (node: number): boolean => {
+    const contract = run.compiled.callAt(node)?.contract
+    return contract?.effect === "none" || contract?.composite === true
+  }
+  return (
+    part.starts.every(reads) &&
+    eventsOf(part).every(({ node, type }) => ofPolicies.includes(type) || (ofAttempts.includes(type) && reads(node)))
+  )
+}
+
+const namesOutage = (cause: Cause.Cause<unknown>): boolean =>
+  errorsIn(Cause.squash(cause)).some(({ _tag, end }) => _tag === "ModelFailed" || end === "ModelFailed")
+
+const moment = Duration.seconds(1)
+
+interface Waiting {
+  /** The session whose model has failed. */
+  readonly session: string
+  readonly stores: Array<() => void>
+  /** Present once an answer waits. */
+  timer?: Fiber.Fiber<void>
+}
+
+export class Outage {
+  /** The open runs at any depth, by place. */
+  private readonly runs = new Map<string, LiveRun>()
+  private readonly clock: Clock
+  private waiting: Waiting | undefined
+
+  constructor(clock: Clock) {
+    this.clock = clock
+  }
+
+  opened(live: LiveRun): void {
+    this.runs.set(live.run.opening.place, live)
+  }
+
+  closed(live: LiveRun): void {
+    this.runs.delete(live.run.opening.place)
+  }
+
+  /** Calls `store` now, later or never, but always in the order of the ticks. */
+  offer(parts: ReadonlyArray<Part>, rest: Pick<Tick, "input" | "turn"> | undefined, store: () => void): void {
+    const failed = parts.find((part) => this.holds(isOutage, part))
+    if (failed !== undefined) {
+      // the next run continues at the latest outage, and keeps the answers before it
+      if (this.waiting?.timer !== undefined) this.end()
+      this.waiting ??= { session: this.runs.get(failed.run)!.context.id, stores: [] }
+    }
+    const { waiting } = this
+    if (waiting === undefined) return store()
+    waiting.stores.push(store)
+    const answers = parts.filter(hasAnswer)
+    const isOvercome = answers.some(({ run }) => this.runs.get(run)?.context.id === waiting.session)
+    const isOnlyTurn = rest?.turn !== undefined && rest.input === undefined
+    const mayWait = parts.length === 0 ? isOnlyTurn : parts.every((part) => this.holds(onlyReads, part))
+    if (isOvercome || !mayWait) this.end()
+    else if (answers.length > 0)
+      waiting.timer ??= Effect.runFork(Effect.map(this.clock.sleep(moment), () => this.end()))
+  }
+
+  /** Stores the ticks that wait. */
+  end(): void {
+    for (const store of this.take()) store()
+  }
+
+  /** Drops the ticks that wait, if the outage has caused this failure of the program. Returns whether it has. */
+  dropFor(cause: Cause.Cause<unknown>): boolean {
+    const { runs, waiting } = this
+    // the program may have replaced the error, so we trust the order of events unless something has succeeded since
+    const isCause = waiting !== undefined && runs.size === 0 && (waiting.timer === undefined || namesOutage(cause))
+    if (isCause) this.take()
+    return isCause
+  }
+
+  private take(): ReadonlyArray<() => void> {
+    const { stores = [], timer } = this.waiting ?? {}
+    this.waiting = undefined
+    timer?.interruptUnsafe()
+    return stores
+  }
+
+  private holds(rule: (part: Part, live: LiveRun) => boolean, part: Part): boolean {
+    const live = this.runs.get(part.run)
+    return live !== undefined && rule(part, live)
+  }
+}

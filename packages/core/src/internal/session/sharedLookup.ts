@@ -1,0 +1,54 @@
+/**
+ * A `Cache` runs a lookup in a fiber of its own, with the services of whoever asked first. So a fan-out in the lookup is a
+ * child run of that first call, and stops with it, although other calls may wait for its value.
+ *
+ * - **A shared read starts again**, as a run of its own, if others still wait for it once the first call has ended.
+ * - **A stop is no value.** Any other such fan-out interrupts its fiber, and no cache keeps an interruption.
+ */
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { Current } from "../../Attempt.ts"
+import type { FanoutError } from "../../FanoutError.ts"
+import type { LiveRun } from "../engine/liveRun.ts"
+import { startsNothingIn } from "../engine/prepare.ts"
+
+/** Private fields of Effect. Without them, no fiber counts as shared. */
+interface Observed {
+  readonly _observers?: ReadonlyArray<unknown> | undefined
+  readonly _parent?: Observed | undefined
+}
+
+const rootOf = (fiber: Observed): Observed => (fiber._parent === undefined ? fiber : rootOf(fiber._parent))
+
+const observersOf = (fiber: object): number => rootOf(fiber)._observers?.length ?? 0
+
+/** One observer is the owner of the fiber, such as the cache. */
+const isShared = (fiber: object): boolean => observersOf(fiber) > 1
+
+/** `result` waits for a child run. `again` runs its plan anew. */
+export const unlessShared = <E>(
+  live: LiveRun,
+  result: Effect.Effect<unknown, FanoutError<unknown>>,
+  interruptible: typeof Effect.interruptible,
+  again: () => Effect.Effect<unknown, E>
+): Effect.Effect<unknown, E | FanoutError<unknown>> =>
+  Effect.catchIf(
+    result,
+    ({ reason }) => reason._tag === "Stopped" && startsNothingIn(live.caller!),
+    (error) =>
+      Effect.withFiber((fiber): Effect.Effect<unknown, E | FanoutError<unknown>> => {
+        const { own } = live.caller!
+        // a race or a timeout inside a lookup hides who waits for it
+        const mayBeShared =
+          isShared(fiber) || (own.hasEnded && own.spec.tool.drives === "effect" && observersOf(fiber) > 0)
+        if (rootOf(fiber as object) === own.fiber || !mayBeShared) return Effect.fail(error)
+        const onlyReads = live.run.compiled.typical.every(({ contract }) => contract.effect === "none")
+        // a handler that continues may itself be waiting for this fiber
+        if (!onlyReads || !own.hasEnded || !isShared(fiber)) return Effect.interrupt
+        return Effect.andThen(
+          own.fiber === undefined ? Effect.void : Fiber.await(own.fiber),
+          (): Effect.Effect<unknown, E | FanoutError<unknown>> =>
+            isShared(fiber) ? Effect.provideService(again(), Current, undefined) : Effect.interrupt
+        ).pipe(interruptible)
+      })
+  )

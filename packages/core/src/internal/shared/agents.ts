@@ -1,0 +1,22 @@
+/**
+ * Lets `@toolscope/agent` make agents that are both Effects and tools, and run the handlers of toolkits.
+ */
+import type * as Fiber from "effect/Fiber"
+import { atomicOf } from "../engine/atomic.ts"
+import { programOf } from "../engine/identity.ts"
+import { callerOf } from "../engine/liveRun.ts"
+
+export { errorsIn } from "../data/causes.ts"
+export { incidental } from "../program/lateWork.ts"
+export { type ForModel, ValueForModel } from "../tool/forModel.ts"
+export { runInPlace, withRole } from "../tool/roles.ts"
+
+/** The innermost atomic scope, attempt or stored program around a fiber. Each is undone or replayed as a whole. */
+export const ownerOf = (fiber: Fiber.Fiber<unknown, unknown>): object | undefined =>
+  atomicOf(fiber) ?? callerOf(fiber) ?? programOf(fiber)
+
+/** In a handler: the JSON from which these parameters were decoded, or to which they were encoded. */
+export const jsonOfParams = (fiber: Fiber.Fiber<unknown, unknown>, params: unknown): unknown => {
+  const spec = callerOf(fiber)?.own.spec
+  return spec?.params === params ? spec?.paramsJson : undefined
+}

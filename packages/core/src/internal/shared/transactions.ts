@@ -1,0 +1,1 @@
+export { type Blocks, BlocksKey, isTransactionKey } from "../log/transactions.ts"

@@ -1,0 +1,34 @@
+/** Runs an `execute` that is written as a generator, as tools of the AI SDK are that report progress. */
+import type { Progress } from "../../Format.ts"
+
+type AnyGenerator = AsyncGenerator<unknown, unknown> | Generator<unknown, unknown>
+
+interface Reporter {
+  readonly progress: (progress: Progress) => void
+}
+
+/** Streams and arrays are iterable too, but they are values. */
+const isGenerator = (u: unknown): u is AnyGenerator =>
+  typeof u === "object" &&
+  u !== null &&
+  Symbol.toStringTag in u &&
+  (u[Symbol.toStringTag] === "AsyncGenerator" || u[Symbol.toStringTag] === "Generator")
+
+const toEnd = async (generator: AnyGenerator, { progress }: Reporter): Promise<unknown> => {
+  let last: unknown
+  for (let done = 1; ; done++) {
+    const next = await generator.next()
+    if (next.done === true) return next.value === undefined ? last : next.value
+    last = next.value
+    progress(typeof last === "string" ? { done, message: last } : { done })
+  }
+}
+
+/** A generator answers with the value that it returns, or else with the last one that it yields. Each `yield` is progress. */
+export const answerOf = (returned: unknown, reporter: Reporter): unknown =>
+  isGenerator(returned) ? toEnd(returned, reporter) : returned
+
+export const withGenerators =
+  <P, C extends Reporter>(execute: (params: P, context: C) => unknown) =>
+  (params: P, context: C): PromiseLike<unknown> =>
+    answerOf(execute(params, context), context) as PromiseLike<unknown>

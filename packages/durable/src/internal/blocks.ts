@@ -1,0 +1,37 @@
+/**
+ * Tells the core which transactions of an application keep the log from writing: in SQLite, all those on its file.
+ */
+import type { Blocks } from "@toolscope/core/internal/shared/transactions"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { memoize } from "effect/Function"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { Connection } from "effect/sql/SqlConnection"
+import type { SqlError } from "effect/sql/SqlError"
+import { whenFree } from "./failure.ts"
+
+interface Database {
+  /** The full path, or `""` in memory. */
+  readonly file: string
+}
+
+const filesOf = memoize((connection: object): ReadonlyArray<string> => {
+  // only SQLite's connections load extensions; an unknown statement would abort a transaction of PostgreSQL
+  if (!("loadExtension" in connection)) return []
+  const listed = Effect.runSyncExit(
+    (connection as unknown as Connection).execute("PRAGMA database_list", [], undefined)
+  )
+  return Exit.isSuccess(listed) ? listed.value.map(({ file }: Database) => file).filter((file) => file !== "") : []
+})
+
+export const makeBlocks = (sql: SqlClient): Effect.Effect<Blocks, SqlError> =>
+  sql.onDialectOrElse({
+    pg: () => Effect.succeed<Blocks>(() => false),
+    orElse: () =>
+      Effect.map(
+        whenFree(sql<Database>`PRAGMA database_list`),
+        ([own]): Blocks =>
+          ({ connection, key }) =>
+            key === sql.transactionService.key || filesOf(connection).includes(own!.file)
+      )
+  })

@@ -13,15 +13,22 @@
  */
 import { type Log, Session, type Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import type { ExecutionPlan } from "effect/ExecutionPlan"
+import type * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
+import type * as Types from "effect/Types"
 import type { End, WithValue } from "./End.ts"
 import type { Event } from "./Event.ts"
-import type { LanguageModel } from "./internal/effectAi.ts"
+import type { AiError, AnyToolkit, LanguageModel } from "./internal/effectAi.ts"
 import * as Legacy from "./internal/legacy/resume.ts"
+import type { Failure } from "./internal/loop/failure.ts"
 import { begin } from "./internal/loop/loop.ts"
+import { makeAgent } from "./internal/loop/makeAgent.ts"
 import { messageOf } from "./internal/loop/messages.ts"
 import { type NoAnswer, subAgent } from "./internal/loop/subAgent.ts"
+import { fallback as makeFallback } from "./internal/model/fallback.ts"
+import { priced as makePriced } from "./internal/model/price.ts"
 import { summarize as makeSummarize } from "./internal/model/summarize.ts"
 import type {
   AnyTools,
@@ -35,6 +42,7 @@ import type {
   SummarizeOptions,
   ToolList
 } from "./internal/options/agent.ts"
+import type { MakeOptions, Price } from "./internal/options/make.ts"
 import { loader as makeLoader } from "./internal/tools/loaders.ts"
 
 export type { Event } from "./Event.ts"
@@ -53,7 +61,96 @@ export type {
   ToolList,
   Tools
 } from "./internal/options/agent.ts"
+export type { MakeOptions, Price } from "./internal/options/make.ts"
+export { Failure, type Invalid, type LooseEnd, type Reason } from "./internal/loop/failure.ts"
 export { NoAnswer } from "./internal/loop/subAgent.ts"
+
+/**
+ * An agent that turns an `I` into an `A`, and needs the services `R`. As a tool it fails with {@link NoAnswer}, which a log can store.
+ *
+ * @since 0.4.0
+ */
+export interface Agent<out Name extends string, in I, out A, out R> extends Tool.Tool<Name, I, A, NoAnswer, R> {
+  /**
+   * Runs the agent until it answers.
+   *
+   * Under `Effect.retry` or an `ExecutionPlan`, the next try continues at the turn that failed or was interrupted, so no call runs again. Each try
+   * has its own `maxTurns` and budget. A run that has changed something also continues if the same fiber, handler or durable program runs the
+   * agent again, with the same input and services. A run after a success starts afresh, and so does one in a new `Fanout.atomic`.
+   *
+   * The retry of a run that has changed something dies if its services differ, because they may belong to another user. Provide all but the model
+   * outside the retry.
+   */
+  readonly run: (input: I) => Effect.Effect<A, Failure, R>
+}
+
+/**
+ * Makes an agent. `run` makes an Effect of it. It is also a tool made of tools, as with {@link asTool}, so it can stand in a plan or in another agent's `tools`.
+ *
+ * If a durable program fails because no model has answered, the log does not store that: run the program again, and it continues at that turn. The
+ * failure is final only if the program has changed or undone something since, or asked a person.
+ *
+ * Throws a `TypeError` if `input` or `output` is no schema, or if a tool is named `model`.
+ *
+ * @example
+ * ```ts
+ * import { Agent, ScriptedModel } from "@toolscope/agent"
+ * import * as Effect from "effect/Effect"
+ * import * as Schema from "effect/Schema"
+ *
+ * const Rate = Agent.make("rate", { instructions: "Rate the review.", output: Schema.Struct({ stars: Schema.Int }) })
+ * const rated = Effect.provide(Rate.run("A fine teapot."), ScriptedModel.layer(['{"stars":4}']))
+ * console.log(await Effect.runPromise(rated)) // => { stars: 4 }
+ * ```
+ *
+ * @since 0.4.0
+ */
+export const make = <
+  const Name extends string,
+  T extends ToolList | AnyToolkit<any> = readonly [],
+  I = string,
+  A = string,
+  R = LanguageModel.LanguageModel
+>(
+  name: Name,
+  options: MakeOptions<T, I, A, R> = {}
+): Agent<Name, Types.NoInfer<I>, Types.NoInfer<A>, Services<T> | Types.NoInfer<R>> =>
+  makeAgent(name, options as MakeOptions<any, any, any, any>) as never
+
+/**
+ * Makes one model of an `ExecutionPlan` of models. If a call fails or times out, the next model takes over that one call, at its own
+ * price ({@link priced}). No tool runs again, and the next turn begins with the first model.
+ *
+ * No model takes over an answer whose text a reader of events has begun to receive. The layer builds all models at once.
+ *
+ * @example
+ * ```ts
+ * import { Agent, ScriptedModel } from "@toolscope/agent"
+ * import { Effect, ExecutionPlan } from "effect"
+ *
+ * const silent = ScriptedModel.layer([{ text: "Too late.", after: "1 hour" }])
+ * const models = Agent.fallback(ExecutionPlan.make({ provide: silent }, { provide: ScriptedModel.layer(["Hello."]) }))
+ * const Greeter = Agent.make("greeter", { model: { timeout: "1 second" } })
+ * console.log(await Effect.runPromise(Effect.provide(Greeter.run("Hi"), models))) // => Hello.
+ * ```
+ *
+ * @since 0.4.0
+ */
+export const fallback = <Provides, Input, E, R>(
+  plan: ExecutionPlan<{ provides: Provides; input: Input; error: E; requirements: R }> &
+    ([LanguageModel.LanguageModel, AiError.AiError] extends [Provides, Input]
+      ? unknown
+      : "each step must provide a LanguageModel, and accept an AiError")
+): Layer.Layer<LanguageModel.LanguageModel, E, R> => makeFallback(plan)
+
+/**
+ * Gives a model a price, which every agent pays for it. Its amounts replace those of the same name in an agent's option `model`.
+ * Throws a `TypeError` if `ceiling` or `charge` is wrong.
+ *
+ * @since 0.4.0
+ */
+export const priced = <A, E, R>(model: Layer.Layer<A, E, R>, price: Price): Layer.Layer<A, E, R> =>
+  makePriced(model, price)
 
 /**
  * Makes a `shorten` that has a model summarise the older messages whenever the conversation grows too long.

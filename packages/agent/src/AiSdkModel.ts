@@ -3,9 +3,11 @@
  *
  * @since 0.3.0
  */
+import * as ExecutionPlan from "effect/ExecutionPlan"
 import type * as Layer from "effect/Layer"
 import { layerOf } from "./internal/aiSdk/languageModel.ts"
 import type { LanguageModel } from "./internal/effectAi.ts"
+import { fallback } from "./internal/model/fallback.ts"
 
 /**
  * A language model of AI SDK 7, such as `anthropic("claude-sonnet-4-5")`, or the result of `wrapLanguageModel`.
@@ -45,7 +47,7 @@ export interface Options {
 }
 
 /**
- * Makes the model of an agent from a model of the AI SDK.
+ * Makes the model of an agent from a model of the AI SDK. In a list, each model takes over the failed calls of those before it: see `Agent.fallback`.
  *
  * The agent retries, and the SDK does not. A stop aborts the request. The URL of a file goes to the provider as it is: nothing is downloaded.
  * Throws a `TypeError` for a model of an earlier SDK, and for a tool that the provider does not run.
@@ -62,5 +64,11 @@ export interface Options {
  *
  * @since 0.3.0
  */
-export const layer = (model: Model, options: Options = {}): Layer.Layer<LanguageModel.LanguageModel> =>
-  layerOf(model, options)
+export const layer = (
+  model: Model | ReadonlyArray<Model>,
+  options: Options = {}
+): Layer.Layer<LanguageModel.LanguageModel> => {
+  const [first, ...others] = [model].flat().map((one) => ({ provide: layerOf(one, options) }))
+  if (first === undefined) throw new TypeError("AiSdkModel.layer: the list of models is empty")
+  return others.length === 0 ? first.provide : fallback(ExecutionPlan.make(first, ...others))
+}

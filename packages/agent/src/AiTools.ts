@@ -6,7 +6,8 @@
  * | the annotation {@link Contract} | the contract |
  * | without it: `Readonly`, `Destructive`, `Idempotent`, `OpenWorld` | a contract with `asserted: "hint"` |
  * | none of these | `Contract.unknown` |
- * | `needsApproval` | the approval rule; asks if it cannot be evaluated before the call is planned |
+ * | `needsApproval` | the approval rule; inside a plan or a program, it asks if it has to wait |
+ * | `modelOutput` of a handler | read by the model of an agent in place of the value, and stored with it |
  * | `failureMode` | ignored: a failure is always the typed error of the call |
  * | `success` | checked: a result that does not fit fails its own call, and no other |
  *

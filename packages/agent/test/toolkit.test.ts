@@ -9,6 +9,7 @@ import * as Context from "effect/Context"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Prompt, Tool, Toolkit } from "effect/ai"
+import { inTime } from "./office.ts"
 import { calls, resultsOf } from "./support.ts"
 
 class NotFound extends Schema.TaggedError<NotFound>()("NotFound", { id: Schema.String }) {}
@@ -115,6 +116,8 @@ describe("a toolkit of effect/ai", () => {
         byParams: ({ id }: { readonly id: string }) => id === "x",
         byEffect: () => Effect.succeed(false),
         waits: () => Effect.as(Effect.sleep("1 second"), false),
+        hangs: () => Effect.never,
+        dies: () => Effect.die("no database"),
         reads: (_: unknown, { messages }) => messages.length > 100,
         looks: (_: unknown, { toolCallId }) => toolCallId === ""
       }
@@ -125,10 +128,11 @@ describe("a toolkit of effect/ai", () => {
       const turn = calls(...Object.keys(rules).map((name) => [name, name, strictly({ id: "x" })] as const))
       const end = yield* Agent.run({ prompt: "go", tools: all }).pipe(
         Effect.provide(layer),
-        Effect.provide(ScriptedModel.layer([turn]))
+        Effect.provide(ScriptedModel.layer([turn])),
+        inTime
       )
       const asked = end._tag === "Suspended" ? end.questions.map(({ call }) => call) : []
-      assert.deepStrictEqual(asked, ["/always", "/byParams", "/waits", "/looks"])
+      assert.deepStrictEqual(asked, ["/always", "/byParams", "/hangs", "/dies"])
     })
   )
 

@@ -9,4 +9,4 @@
 export { createChats } from "./internal/chat/createChats.ts"
 export { currentChat } from "./internal/chat/context.ts"
 export type { ChatContext } from "./internal/chat/context.ts"
-export type { Chats, ChatsOptions, ChatSettings, ChatTools } from "./internal/chat/types.ts"
+export type { ChatModels, Chats, ChatsOptions, ChatSettings, ChatTools, ListedModel } from "./internal/chat/types.ts"

@@ -17,10 +17,12 @@ import { endingOf, mayRunCalls } from "../provider/ending.ts"
 import { fanoutName } from "../provider/names.ts"
 import type { Watch } from "../provider/request.ts"
 import { rulesOf } from "../rules.ts"
+import { withVerdicts } from "../tools/approvalRules.ts"
 import { readTurn } from "../turn/readTurn.ts"
 import { readMore } from "../turn/resultLimits.ts"
 import { refuseAll } from "../turn/results.ts"
 import { checkPrompt } from "./checkPrompt.ts"
+import { continueAt, type Continuing } from "./checkpoint.ts"
 import { converse } from "./converse.ts"
 import { deliver } from "./deliver.ts"
 import { EarlyReads } from "./earlyReads.ts"
@@ -37,17 +39,21 @@ import { whyHalted } from "./signals.ts"
 export const begin = (
   options: Options<any>,
   reader: Sink | undefined,
-  link?: Link
+  link?: Link,
+  continuing?: Continuing
 ): Effect.Effect<End.End, RunError, any> =>
   Effect.gen(function* () {
-    const history = Ai.Prompt.make(options.prompt ?? [])
-    yield* checkPrompt(history)
-    const run = yield* open(options, history, reader, link)
+    const from = continuing?.from
+    const history = from?.history ?? Ai.Prompt.make(options.prompt ?? [])
+    if (from === undefined) yield* checkPrompt(history)
+    const run = yield* open(options, history, reader, link, continuing !== undefined)
     // a session that the application passes may have counted failures before this message
     const isAsked = isFromPerson(history.content.at(-1))
     if (isAsked) yield* run.session.forgetFailures
     if (isAsked && options.chat !== true && (yield* Attempt.Current) === undefined) run.guard.hear()
     const state = stateOf(history)
+    if (from !== undefined) continueAt(from, run, state)
+    continuing?.onOpen?.(run, state)
     const ended = Effect.flatMap(converse(run, state, loop(run, state)), (end) => withValue(run, end))
     return yield* toEnd(run, state, ended)
   }).pipe(Effect.tapError(warnInTool), Effect.provideService(WarnsByDefault, true), (run) =>
@@ -159,6 +165,7 @@ const ask = (
         }
   const called: Effect.Effect<Ai.Answer | End.End, FanoutError.FanoutError<unknown> | RunError, any> = Effect.map(
     callModel(
+      (report) => countTokens(state, report),
       session,
       offerOf(run, isClosing),
       model,
@@ -178,7 +185,6 @@ const ask = (
     }
   )
   return Effect.catch(called, (error) => {
-    if (error._tag === "FanoutError") countTokens(state, error.report)
     const common = commonOf(run, state)
     if (error._tag === "PlanError" && error.faults.every(({ _tag }) => _tag === "OverBudget"))
       return Effect.succeed(new End.BudgetExceeded({ ...common, why: error.faults[0]?.message ?? error.message }))
@@ -238,5 +244,5 @@ const afterAnswer = (
       const why = `your answer was cut off (${finish}), so this call may be incomplete. Make fewer or shorter calls at a time.`
       return yield* addResults(run, state, refuseAll({ ...turn, refused: new Map() }, why))
     }
-    return yield* runTurn(run, state, turn)
+    return yield* withVerdicts(turn.planned, state.history.content, runTurn(run, state, turn))
   })

@@ -14,6 +14,8 @@ import type { Options } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
 import { loadedBy } from "../tools/loaders.ts"
+import type { Places } from "../turn/places.ts"
+import type { Turn } from "../turn/readTurn.ts"
 import { boundResults, type CutTexts } from "../turn/resultLimits.ts"
 import type { Emit, Sink } from "./eventSinks.ts"
 import type { Link } from "./link.ts"
@@ -64,6 +66,8 @@ export interface State {
   read: number
   /** The calls of the current turn, if their refusals count as a loop. */
   calls?: ReadonlyArray<Ai.ModelCall> | undefined
+  /** The latest turn that asked for a fan-out, the epoch of that fan-out, and the conversation before its results. */
+  running?: { readonly turn: Turn; readonly places: Places; readonly epoch: number; readonly history: Ai.Prompt.Prompt }
   /** Whether somebody has stopped the chat since its last message. */
   isHalted?: boolean
   /** The keys of the messages that the agent has read. */

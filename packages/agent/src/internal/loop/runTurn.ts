@@ -56,6 +56,7 @@ export const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.E
     if (begun !== undefined) return addResults(run, state, refuseAll(turn, "an earlier process has refused this call"))
     const settings = { ...run.options.fanout, ...(turn.planned.length === 1 ? turn.planned[0]!.settings : {}) }
     const places = placesOf(plan, turn.planned)
+    state.running = { turn, places, epoch: run.session.epoch() + 1, history: state.history }
     const fanout: Effect.Effect<unknown, FanoutError.FanoutError<unknown> | RunError, any> = run.session.replan(plan, {
       ...settings,
       ...run.guard.options,

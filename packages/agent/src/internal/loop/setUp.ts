@@ -22,7 +22,8 @@ export const open = (
   options: Options<any>,
   history: Ai.Prompt.Prompt,
   reader: Sink | undefined,
-  link?: Link
+  link?: Link,
+  isResumable = false
 ): Effect.Effect<Run, RunError, any> =>
   Effect.gen(function* () {
     yield* checkOptions(options)
@@ -55,9 +56,10 @@ export const open = (
       refusals: new Refusals((isSession(session) ? undefined : session.loop) ?? 3),
       options,
       model: {
-        ...priceOf(model, price),
+        ...priceOf(price),
         timeout: model.timeout ?? "2 minutes",
         retries: retriesOf(model.retries ?? NaN),
+        isResumable,
         repair: options.repair,
         shorten: options.shorten,
         summaries: { latest: undefined },
@@ -83,7 +85,7 @@ export const toolsAtHand = (options: Options<any>): Effect.Effect<ReadonlyArray<
   Effect.map(toolsOf(options.tools, [], declarationsOf(options)), ({ byName }) => withLoaded([...byName.values()]))
 
 /** With `NaN`, the retries would never end. */
-const retriesOf = (given: number): number => (given > -Infinity ? given : 2)
+const retriesOf = (given: number): number | undefined => (given > -Infinity ? given : undefined)
 
 const declarationsOf = ({ code, declares = {}, plan, strict = true }: Omit<Options<any>, "prompt">) => ({
   plans: declares.plans ?? (plan ?? code) === undefined,

@@ -4,14 +4,17 @@
 import { Excerpt, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
 import type * as End from "../../End.ts"
 import { modelDefinition } from "../model/callModel.ts"
 import { withoutModelNames } from "../model/spans.ts"
-import type { AsToolOptions } from "../options/agent.ts"
+import type { AsToolOptions, RunError } from "../options/agent.ts"
 import { writtenIn } from "../provider/ai.ts"
 import { withLoaded } from "../tools/loaders.ts"
 import { asWritten } from "../turn/findings.ts"
 import { readMore } from "../turn/resultLimits.ts"
+import type { Continuing } from "./checkpoint.ts"
+import { whyOf } from "./failure.ts"
 import { begin } from "./loop.ts"
 
 /**
@@ -25,78 +28,61 @@ export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {
   written: Schema.optionalKey(Schema.String)
 }) {}
 
-const Task = Schema.Struct({
+export const Task = Schema.Struct({
   task: Schema.String.annotate({ description: "The whole task. The agent sees nothing else of this conversation" })
 })
 
-export const subAgent = (name: string, options: AsToolOptions<any, any>): Tool.Any => {
-  const {
-    approval,
-    approvalExpires,
-    approver,
-    description = "",
-    instructions,
-    languageModel,
-    timeout,
-    totalTimeout,
-    ...agent
-  } = options
-  // the agent calls two tools of its own, and a tool made of tools may call only those that it lists
-  const own = [Tool.make("model", modelDefinition), readMore(new Map(), Excerpt.defaultLimits)]
-  if (!Array.isArray(agent.tools)) throw new TypeError(`Agent.asTool("${name}"): tools must be an array of tools`)
-  const tools = withLoaded(agent.tools)
-  const taken = own.find(({ name }) => tools.some((tool) => tool.name === name))
-  if (taken !== undefined)
-    throw new TypeError(`Agent.asTool("${name}"): the agent needs the name "${taken.name}": rename that tool`)
-  const system = instructions === undefined ? [] : [{ role: "system", content: instructions } as const]
-  return Tool.composite(name, {
-    description,
-    tools: [...tools, ...own],
-    parameters: Task,
-    success: (agent.output ?? Schema.String) as Schema.Codec<unknown, unknown>,
-    failure: NoAnswer,
-    ...(timeout === undefined ? {} : { timeout }),
-    ...(totalTimeout === undefined ? {} : { totalTimeout }),
-    ...(approval === undefined ? {} : { approval }),
-    ...(approvalExpires === undefined ? {} : { approvalExpires }),
-    ...(approver === undefined ? {} : { approver }),
-    handler: ({ task }) => {
-      const prompt = [...system, { role: "user", content: task } as const]
-      const run = Effect.scoped(begin({ ...agent, name, prompt }, undefined))
-      return Effect.flatMap(
-        languageModel === undefined ? run : withoutModelNames(Effect.provide(run, languageModel)),
-        (end) =>
-          end._tag === "Answered"
-            ? Effect.succeed("value" in end ? end.value : end.text)
-            : Effect.fail(
-                new NoAnswer({
-                  end: end._tag,
-                  message: `the agent ${whyOf(end)}`,
-                  ...asWritten(writtenIn(end.history))
-                })
-              )
-      )
-    }
-  })
+/** The parameters of the tool, and the message that its model reads for them. */
+export interface Input {
+  readonly parameters: Schema.Codec<any, any>
+  readonly taskOf: (params: any) => Effect.Effect<string, RunError>
 }
 
-const whyOf = (end: Exclude<End.End, End.Answered>): string => {
-  switch (end._tag) {
-    case "Suspended":
-      return "asked a person, but nobody can answer here"
-    case "BudgetExceeded":
-      return `ran out of budget (${end.why})`
-    case "TurnsExceeded":
-      return `used all of its ${end.maxTurns} turns`
-    case "Stopped":
-      return `was stopped (${end.by.reason})`
-    case "LoopDetected":
-      return `kept repeating calls that fail (${end.calls.map(({ error, tool }) => `${tool}: ${error}`).join("; ")})`
-    case "NotDrained":
-      return `waited for a call that is still running (${end.leftBehind.map(({ tool }) => tool).join(", ")})`
-    case "ModelFailed":
-      return `could not use its model (${end.error.message})`
-    case "CutOff":
-      return `was cut off in its answer (${end.reason})`
-  }
+const asTask: Input = { parameters: Task, taskOf: ({ task }: typeof Task.Type) => Effect.succeed(task) }
+
+const ofTool = ["approval", "approvalExpires", "approver", "description", "timeout", "totalTimeout"] as const
+
+export const answerTask = (
+  name: string,
+  options: AsToolOptions<any, any>,
+  task: string,
+  continuing?: Continuing
+): Effect.Effect<End.End, RunError, any> => {
+  const { instructions, languageModel, ...agent } = Struct.omit(options, ofTool)
+  const system = instructions === undefined ? [] : [{ role: "system", content: instructions } as const]
+  const prompt = [...system, { role: "user", content: task } as const]
+  const run = Effect.scoped(begin({ ...agent, name, prompt }, undefined, undefined, continuing))
+  return languageModel === undefined ? run : withoutModelNames(Effect.provide(run, languageModel))
+}
+
+export const answerIn = (end: End.Answered): unknown => ("value" in end ? end.value : end.text)
+
+const noAnswer = (end: Exclude<End.End, End.Answered>): NoAnswer =>
+  new NoAnswer({ end: end._tag, message: `the agent ${whyOf(end)}`, ...asWritten(writtenIn(end.history)) })
+
+/** `made` is present for `Agent.make`. */
+export const subAgent = (
+  name: string,
+  options: AsToolOptions<any, any>,
+  made?: { readonly where: string; readonly input: Input }
+): Tool.Any => {
+  const { input = asTask, where = `Agent.asTool("${name}")` } = made ?? {}
+  // a replay finds the schemas of the agent's own two tools in this list
+  const own = [Tool.make("model", modelDefinition), readMore(new Map(), Excerpt.defaultLimits)]
+  if (!Array.isArray(options.tools)) throw new TypeError(`${where}: tools must be an array of tools`)
+  const tools = withLoaded(options.tools)
+  const taken = own.find(({ name }) => tools.some((tool) => tool.name === name))
+  if (taken !== undefined) throw new TypeError(`${where}: the agent needs the name "${taken.name}": rename that tool`)
+  return Tool.composite(name, {
+    ...Struct.pick(options, ofTool),
+    tools: [...tools, ...own],
+    parameters: input.parameters,
+    success: (options.output ?? Schema.String) as Schema.Codec<unknown, unknown>,
+    failure: NoAnswer,
+    handler: (params) =>
+      input.taskOf(params).pipe(
+        Effect.flatMap((task) => answerTask(name, options, task, made && {})),
+        Effect.flatMap((end) => (end._tag === "Answered" ? Effect.succeed(answerIn(end)) : Effect.fail(noAnswer(end))))
+      )
+  })
 }

@@ -2,7 +2,19 @@
  * Calls the model as a fan-out of the session. So the budget and the journal include the call, and it stops with the
  * session. If the session is stored, the answer is read from its log when the program runs again.
  */
-import { Attempt, type CallError, Contract, type FanoutError, Plan, type Session, Tool } from "@toolscope/core"
+import {
+  Attempt,
+  type CallError,
+  Contract,
+  type FanoutError,
+  Plan,
+  type Report,
+  type Session,
+  Tool
+} from "@toolscope/core"
+import { withRole } from "@toolscope/core/internal/shared/agents"
+import { addToTally, tallyOf } from "@toolscope/core/internal/shared/tally"
+import type * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -15,7 +27,8 @@ import { request, type Watch } from "../provider/request.ts"
 import { respectingPause, retryModel } from "../provider/retries.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
 import { hidingIn } from "../tools/modelOutput.ts"
-import { charged, type Price } from "./price.ts"
+import { withFallback } from "./fallback.ts"
+import { charged, type Price, priceIn } from "./price.ts"
 import { afterOverflow, shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
 import { keepingText } from "./stoppedAnswer.ts"
@@ -30,7 +43,10 @@ export interface Written {
 
 export interface ModelOptions extends Price {
   readonly timeout: Duration.Input
-  readonly retries: number
+  /** Default: 2, but none if another model can take over. */
+  readonly retries: number | undefined
+  /** Whether a stored program that fails for lack of an answer asks again in its next run. */
+  readonly isResumable: boolean
   readonly repair: Repair
   readonly shorten: Shorten | undefined
   readonly summaries: Summaries
@@ -101,7 +117,39 @@ const writer =
       return isCutOff ? yield* unusable(`the summary was cut off (${answer.finish})`) : answer.text
     })
 
+/** Another model may take over after an error or a timeout, unless somebody has read a part of the answer. */
+const outageOf = (error: Effect.Error<Called>): Ai.AiError.AiError | undefined => {
+  if (error._tag !== "FanoutError" || error.reason._tag === "Stopped" || error.reason._tag === "BudgetExceeded")
+    return undefined
+  if (tallyOf(error.report)?.["shown"] !== undefined) return undefined
+  const own = error.reason.calls[0]?.error
+  if (Ai.AiError.isAiError(own)) return own
+  const reason = new Ai.AiError.InternalProviderError({ description: (own instanceof Error ? own : error).message })
+  return Ai.AiError.make({ module: "Agent", method: "callModel", reason })
+}
+
+/** `onFailed` gets the report of each model that has given no answer. */
 export const callModel = (
+  onFailed: (report: Report.Report) => void,
+  ...[session, tools, options, ...rest]: Parameters<typeof callOne>
+): Called =>
+  withFallback(
+    (isLast) =>
+      Effect.contextWith((services: Context.Context<Ai.LanguageModel.LanguageModel>) => {
+        const own = {
+          ...options,
+          ...priceIn(services, options),
+          hasFallback: !isLast,
+          retries: options.retries ?? (isLast ? 2 : 0)
+        }
+        return Effect.tapErrorTag(callOne(session, tools, own, ...rest), "FanoutError", ({ report }) =>
+          Effect.sync(() => onFailed(report))
+        )
+      }),
+    outageOf
+  )
+
+const callOne = (
   session: Session.Session,
   tools: AgentTools,
   options: ModelOptions,
@@ -135,18 +183,20 @@ export const callModel = (
         return request(history, prompt, tools, options.repair, onPart, shorter, watch)
       })
     )
+    // the log stores a tally, so a replay knows that no other model took over
+    const noteShown = () => (hasEmitted ? addToTally({ shown: 1 }) : Effect.void)
     const Model = Tool.make("model", {
       ...modelDefinition,
       cost: options.ceiling,
       timeout: options.timeout,
       // Text that has been emitted cannot be taken back.
-      retry: retryModel(options.retries, () => !hasEmitted),
+      retry: retryModel(options.retries ?? 0, () => !hasEmitted),
       handler: () =>
         Effect.gen(function* () {
           options.onAsk()
           options.onWritten?.(turn)
           soFar = ""
-          const received = yield* respectingPause(provider, asked)
+          const received = yield* Effect.onError(respectingPause(provider, asked), noteShown)
           const usage = written.reduce(addUsage, received.usage)
           return {
             ...received,
@@ -158,7 +208,8 @@ export const callModel = (
     })
     // The model only reads, so calls that were left behind do not prevent it from answering.
     const despite = session.quarantine.list().flatMap(({ id, mayAct }) => (mayAct ? [id] : []))
-    const plan = Plan.call(options.limit(Model) as typeof Model, { turn, epoch: session.epoch() + 1 })
+    const limited = withRole(options.limit(Model), options.isResumable ? "model" : "builtIn")
+    const plan = Plan.call(limited as typeof Model, { turn, epoch: session.epoch() + 1 })
     return Effect.tap(
       showingLife(turn, asChat(session.fanout(plan, { despite, approval: "never", ...(stopFor && { stopFor }) }))),
       ({ summary, text }) =>

@@ -5,18 +5,22 @@
  * - **No request is free.** A request that ends before the provider has reported its usage is charged by an estimate.
  */
 import { Attempt, type Budget } from "@toolscope/core"
-import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import { mustBe, warnOnce, wrongAmounts } from "@toolscope/core/internal/shared/mistakes"
 import { addToTally } from "@toolscope/core/internal/shared/tally"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Record from "effect/Record"
 import * as Ai from "../provider/ai.ts"
 import { estimate } from "./estimate.ts"
 
 export interface Price {
   readonly ceiling: Budget.Amounts
   readonly charge: (usage: Ai.Usage) => Budget.Amounts
+  /** A refused request costs its ceiling, unless another model may need that money to answer. */
+  readonly hasFallback?: boolean
 }
 
 /** The price that an application has stated for a model service. */
@@ -42,7 +46,8 @@ export const statedPrice = ({ ceiling, charge }: Partial<Price> = {}): Effect.Ef
     const provider = Option.getOrUndefined(yield* Effect.serviceOption(Ai.LanguageModel.LanguageModel))
     const around = yield* PriceAround
     const inherited = around?.provider === provider ? around : undefined
-    if (around?.charge !== undefined && inherited === undefined && charge === undefined)
+    const isPriced = charge !== undefined || (yield* PriceOfModel)?.provider === provider
+    if (around?.charge !== undefined && inherited === undefined && !isPriced)
       warnOnce(
         "a sub-agent has its own model but no price, so it costs only tokens: pass it model: { ceiling, charge }"
       )
@@ -55,15 +60,43 @@ export const statedPrice = ({ ceiling, charge }: Partial<Price> = {}): Effect.Ef
 
 const inTokens: Price["charge"] = ({ inputTokens, outputTokens }) => ({ tokens: inputTokens + outputTokens })
 
-/** An agent without a price of its own also counts tokens, because its own budget may limit them. */
-export const priceOf = (own: Partial<Price>, { ceiling, charge }: Stated): Price => ({
-  ceiling: { ...(own.ceiling == null && { tokens: 1 }), ...ceiling },
-  charge: charge === undefined ? inTokens : own.charge == null ? both(inTokens, charge) : charge
+/** The amounts of `own` replace those of the same name. */
+const over = (base: Price, own: Omit<Stated, "provider">): Price => ({
+  ceiling: { ...base.ceiling, ...own.ceiling },
+  charge: own.charge == null ? base.charge : both(base.charge, own.charge)
 })
+
+/** Tokens count beside any price, because a budget may limit both. */
+export const priceOf = (stated: Stated): Price => over({ ceiling: { tokens: 1 }, charge: inTokens }, stated)
+
+/** The price that the layer of a model has given it. */
+const PriceOfModel = Context.Reference<Stated | undefined>("@toolscope/agent/PriceOfModel", {
+  defaultValue: () => undefined
+})
+
+export const priced = <A, E, R>(
+  model: Layer.Layer<A, E, R>,
+  { ceiling, charge }: Partial<Price>
+): Layer.Layer<A, E, R> => {
+  const wrong = ceiling === undefined ? undefined : wrongAmounts(ceiling)
+  if (wrong !== undefined) throw new TypeError(`the price of a model: ceiling: ${wrong}`)
+  if (charge !== undefined && typeof charge !== "function")
+    throw new TypeError(`the price of a model: ${mustBe("charge", "a function", charge)}`)
+  return Layer.flatMap(model, (services) => {
+    const provider = Context.getOrUndefined(services, Ai.LanguageModel.LanguageModel)
+    return Layer.succeedContext(Context.add(services, PriceOfModel, { provider, ceiling, charge }))
+  })
+}
+
+/** The price of the model among these services, over that of its agent. */
+export const priceIn = (services: Context.Context<Ai.LanguageModel.LanguageModel>, ofAgent: Price): Price => {
+  const own = Context.get(services, PriceOfModel)
+  return own?.provider === Context.get(services, Ai.LanguageModel.LanguageModel) ? over(ofAgent, own) : ofAgent
+}
 
 /** Charges a request to the current attempt ("No request is free"). `ask` reports everything that the model writes. */
 export const charged = <E, R>(
-  { ceiling, charge }: Price,
+  { ceiling, charge, hasFallback }: Price,
   prompt: Ai.Prompt.Prompt,
   tools: Ai.Toolkit.WithHandler<Ai.AiTools>,
   ask: (onWritten: (delta: string) => void) => Effect.Effect<Ai.Answer, E, R>
@@ -78,8 +111,9 @@ export const charged = <E, R>(
       ask((delta) => void (written += delta.length)),
       (exit) => {
         if (Exit.isSuccess(exit)) return exit.value.isMeasured ? pay(exit.value.usage) : Attempt.spend(ceiling)
+        if (written > 0 || Exit.hasInterrupts(exit)) return pay(estimate(prompt, tools.tools, written))
         // providers do not bill a request that they refuse
-        return written > 0 || Exit.hasInterrupts(exit) ? pay(estimate(prompt, tools.tools, written)) : Effect.void
+        return hasFallback === true ? Attempt.spend(Record.map(ceiling, () => 0)) : Effect.void
       }
     )
   })

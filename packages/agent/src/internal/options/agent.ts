@@ -215,11 +215,11 @@ export interface Options<T extends AnyTools, A = never> {
   /** Settings for the tool calls of every turn. */
   readonly fanout?: Session.FanoutOptions
   readonly model?: {
-    /** The most that one call of the model may cost, reserved before the call. Default: `{ tokens: 1 }`. */
+    /** The most that one call of the model may cost, reserved before the call. `tokens` defaults to 1. */
     readonly ceiling?: Budget.Amounts
     /**
      * Computes the actual cost of a call. The tokens that were read from the provider's cache, or written to it, are parts of
-     * `inputTokens`, and absent if zero. Default: `{ tokens: inputTokens + outputTokens }`.
+     * `inputTokens`, and absent if zero. `tokens` defaults to `inputTokens + outputTokens`.
      *
      * If the provider reports no tokens, the whole `ceiling` counts. An answer that is stopped, times out or breaks off
      * is charged by an estimate: four characters a token, and 1,000 tokens a file.
@@ -234,7 +234,8 @@ export interface Options<T extends AnyTools, A = never> {
     readonly timeout?: Duration.Input
     /**
      * How many further attempts may follow an error that the provider marks as temporary, after 0.5 s, 1 s, 2 s, … If the
-     * provider says how long to wait, none follows earlier. None follows once text has been streamed. Default 2.
+     * provider says how long to wait, none follows earlier. None follows once text has been streamed. Default 2,
+     * but 0 for a model of `Agent.fallback` that is not the last.
      *
      * Reasoning does not count as text, so a reader may see the thinking of two attempts. All agents that use one model
      * service respect its `Retry-After`; above 10 minutes, the run ends as `ModelFailed`. If you build a service per

@@ -24,7 +24,7 @@ import { withCallIds } from "../model/spans.ts"
 import type { Settings } from "../options/chat.ts"
 import type { Place, Requests } from "../options/host.ts"
 import { type Result, textPart } from "../provider/ai.ts"
-import { modelOutput, type Output } from "../tools/modelOutput.ts"
+import { type Output, outputOfCall } from "../tools/modelOutput.ts"
 import { caveatOf, explain, isSuccess, notRun } from "../turn/explain.ts"
 import { forStoredValue } from "../turn/givenUpResults.ts"
 import { ChildRuns } from "../turn/innerCalls.ts"
@@ -59,7 +59,7 @@ type Told = Pick<Result, "modelOutput" | "result">
 const resultIn = (tool: Output, report: Report.Report, guard: Guard): Told => {
   const [call, { outcome }] = [Report.toJson(report).calls[0]!, report.calls[0]!]
   if (!isSuccess(call)) return { result: explain(call, outcome, (text) => text) }
-  const shown = outcome._tag === "Succeeded" ? modelOutput(tool, outcome.value) : undefined
+  const shown = outputOfCall(tool, outcome)
   const told = { outcome: "Succeeded", message: caveatOf(call, (text) => text, guard.noticeOf(report.runId, call.id)) }
   return shown === undefined
     ? { result: { ...told, value: call.value ?? null } }

@@ -12,7 +12,7 @@ import { toolOfReport } from "../loop/observe.ts"
 import { backgroundKey } from "../loop/signals.ts"
 import type { Written } from "../model/callModel.ts"
 import type { Result } from "../provider/ai.ts"
-import { modelOutput } from "../tools/modelOutput.ts"
+import { outputOfCall } from "../tools/modelOutput.ts"
 import { bound } from "../turn/resultLimits.ts"
 import type { ChatEvent } from "./chatEvent.ts"
 import type { Draft } from "./feed.ts"
@@ -49,7 +49,7 @@ const maxInner = 1_000
 /** The value of a call that has succeeded, as the model will read it. */
 const valueOf = (call: Report.CallReport, { call: most }: Excerpt.Limits): { readonly result?: Schema.Json } => {
   if (call.outcome._tag !== "Succeeded") return {}
-  const shown = modelOutput(toolOfReport.get(call)!, call.outcome.value)
+  const shown = outputOfCall(toolOfReport.get(call)!, call.outcome)
   const whole = { id: call.id, name: call.tool, isFailure: false, result: Report.callToJson(call).value }
   return { result: shownOf(bound(shown === undefined ? whole : { ...whole, modelOutput: shown }, most, call.id)) }
 }

@@ -8,8 +8,6 @@
  * tools come last, in the order of their loading.
  */
 import { Excerpt, PlanDocument, PlanError, Tool } from "@toolscope/core"
-import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as StrictSchema from "../../StrictSchema.ts"
@@ -19,10 +17,12 @@ import { isToolkit, offer, type Offered } from "../provider/ai.ts"
 import { fanoutName, namesOf } from "../provider/names.ts"
 import type { Offer } from "../provider/request.ts"
 import { toolsFor } from "../provider/schemas.ts"
+import type { ApprovalContext } from "./approvalRules.ts"
 import { byTools } from "./listCache.ts"
 import { isLoader, withLoaded } from "./loaders.ts"
 import { readMoreDefinition } from "./readMore.ts"
-import { type ApprovalContext, fromToolkit } from "./toolkit.ts"
+import { fromToolkit } from "./toolkit.ts"
+import { withUnstoredPauses } from "./unstoredPauses.ts"
 
 const fanoutTool: Offered = {
   name: fanoutName,
@@ -213,23 +213,6 @@ const programsOver = (
 
 const listOf = (input: unknown): Effect.Effect<ReadonlyArray<Tool.Any>, never, any> =>
   (Effect.isEffect(input) ? withUnstoredPauses(input) : Effect.succeed(input)) as Effect.Effect<ReadonlyArray<Tool.Any>>
-
-/**
- * Keeps an effect's timeouts and retry delays out of the log, because a replay may not repeat them. `Session.run` stores
- * a pause only if the sleeping fiber's context contains the program, so we sleep with an empty context.
- */
-const withUnstoredPauses = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.clockWith((clock) =>
-    Effect.provideService(effect, Clock.Clock, {
-      currentTimeMillisUnsafe: () => clock.currentTimeMillisUnsafe(),
-      currentTimeMillis: clock.currentTimeMillis,
-      currentTimeNanosUnsafe: () => clock.currentTimeNanosUnsafe(),
-      currentTimeNanos: clock.currentTimeNanos,
-      monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe(),
-      monotonicTimeNanos: clock.monotonicTimeNanos,
-      sleep: (duration) => Effect.setContext(clock.sleep(duration), Context.empty())
-    })
-  )
 
 const faultsOf = (tools: ReadonlyArray<Tool.Any>, { plans, policies }: Declarations): ReadonlyArray<PlanError.Fault> =>
   tools.flatMap((tool, i) => {

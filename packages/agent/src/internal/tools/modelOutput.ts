@@ -1,9 +1,10 @@
 /**
  * Applies the `toModelOutput` of a tool.
  */
-import { Tool } from "@toolscope/core"
+import { type Report, Tool } from "@toolscope/core"
+import type { ForModel } from "@toolscope/core/internal/shared/agents"
 import { warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
-import { hidesValue } from "@toolscope/core/internal/shared/programs"
+import { hidesValue, ownOutputOf } from "@toolscope/core/internal/shared/programs"
 import * as Schema from "effect/Schema"
 import { Prompt } from "../effectAi.ts"
 import { textPart } from "../provider/ai.ts"
@@ -40,6 +41,19 @@ export const modelOutput = (
     return notShown(error instanceof Error ? String(error) : "it threw")
   }
 }
+
+/** Like {@link modelOutput}, but prefers the parts that the handler of a toolkit has given. */
+export const outputOfCall = (tool: Output, outcome: Report.CallReport["outcome"]): ReturnType<typeof modelOutput> =>
+  outcome._tag === "Succeeded" ? modelOutput(ownOutputOf(outcome) ?? tool, outcome.value) : undefined
+
+export const storedOutput = (parts: ReadonlyArray<Prompt.ToolModelOutputPart>): ForModel =>
+  parts.map((part) => {
+    if (part.type === "text") return { type: "text", text: part.text }
+    const { data, fileName, mediaType } = part
+    const file = { type: "file", mediaType, ...(fileName !== undefined && { fileName }) } as const
+    if (data instanceof URL) return { ...file, data: data.href, isUrl: true }
+    return { ...file, data: typeof data === "string" ? data : Schema.encodeSync(Schema.Uint8ArrayFromBase64)(data) }
+  })
 
 /** The field `hiding` of an answer with these calls. A call that names no tool may be a plan, which can use any. */
 export const hidingIn = (

@@ -1,7 +1,8 @@
 /**
  * Converts tools between Toolscope and `effect/ai`.
  */
-import { Attempt, Contract, Tool } from "@toolscope/core"
+import { Attempt, Contract, ExactJson, Tool } from "@toolscope/core"
+import { jsonOfParams, ValueForModel } from "@toolscope/core/internal/shared/agents"
 import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -9,18 +10,14 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import * as Stream from "effect/Stream"
-import { AiError, AiTool, type AiTools, type AnyToolkit, Prompt, type Toolkit } from "../effectAi.ts"
-import { modelOutput } from "./modelOutput.ts"
+import { AiError, AiTool, type AiTools, type AnyToolkit, Toolkit } from "../effectAi.ts"
+import { type ApprovalContext, approvalOf } from "./approvalRules.ts"
+import { modelOutput, storedOutput } from "./modelOutput.ts"
 
 /** Annotates a tool of `effect/ai` with a contract. */
 export const ContractOf: Context.Reference<Contract.Contract | undefined> = Context.Reference<
   Contract.Contract | undefined
 >("@toolscope/agent/Contract", { defaultValue: () => undefined })
-
-/** The information that an approval rule may read besides the parameters. */
-export interface ApprovalContext {
-  messages: ReadonlyArray<Prompt.Message> | undefined
-}
 
 /** The provider's ids of the calls of a plan, by their paths. */
 export const CallIds: Context.Reference<ReadonlyMap<string, string>> = Context.Reference<ReadonlyMap<string, string>>(
@@ -67,41 +64,47 @@ const unchecked = (schema: object): StandardSchemaV1<unknown, unknown> =>
     }
   }) as never
 
-/**
- * Toolscope evaluates approval rules before a call is part of a plan. A rule that has to wait, or needs the id of the
- * call, asks.
- */
-const approvalOf = ({ needsApproval }: AiTool.Any, context: ApprovalContext): Tool.Approval<never> | undefined => {
-  if (needsApproval === undefined || needsApproval === false) return undefined
-  if (needsApproval === true) return "always"
-  const unknowable = (what: string): never => {
-    throw new Error(`${what} is not known before the call is part of a plan`)
-  }
-  const options = {
-    get toolCallId() {
-      return unknowable("the id of the call")
-    },
-    get messages() {
-      return context.messages ?? unknowable("the conversation")
-    }
-  }
-  return (params) => {
-    const answer = needsApproval(params, options)
-    if (typeof answer === "boolean") return answer
-    const exit = Effect.runSyncExit(answer)
-    return exit._tag === "Success" ? exit.value : true
-  }
-}
-
 const hasHandler = (tool: AiTool.Any): boolean =>
   !AiTool.isProviderDefined(tool) || (tool as AiTool.AnyProviderDefined).requiresHandler
 
+type Kit = Toolkit.WithHandler<AiTools>
+
+/** Runs a handler with parameters that Toolscope has decoded. */
+type Handle = (tool: AiTool.Any, params: unknown, id: string) => ReturnType<Kit["handle"]>
+
+/** A toolkit with its handlers decodes for itself, so it gets the JSON of the call. */
+const withJson =
+  (kit: Kit): Handle =>
+  (tool, params, id) =>
+    Effect.withFiber((fiber) => {
+      const json = jsonOfParams(fiber, params)
+      const encoded =
+        json === undefined
+          ? Effect.orDie(
+              Schema.encodeUnknownEffect(Schema.toCodecJson(tool.parametersSchema as Schema.Codec<unknown>))(params)
+            )
+          : Effect.succeed(ExactJson.toJson(json) as Schema.Json)
+      return Effect.flatMap(encoded, (json) => kit.handle(tool.name, json, id))
+    })
+
+/** Finds the handlers of a toolkit. They belong to the ids of its tools, so copies that do less can use them too. */
+const handleOf = (toolkit: AnyToolkit<any>): Effect.Effect<Handle, never, any> => {
+  if (!Effect.isEffect(toolkit)) return Effect.succeed(withJson(toolkit as Kit))
+  const less = { parametersSchema: { value: undefined }, toModelOutput: { value: undefined } }
+  const copies = Object.values(toolkit.tools as AiTools).map((tool) => Object.create(tool, less) as AiTool.Any)
+  return Effect.map(
+    Toolkit.make(...copies),
+    (kit): Handle =>
+      (tool, params, id) =>
+        kit.handle(tool.name, params as Schema.Json, id)
+  )
+}
+
 /** Converts a tool of a toolkit. Each attempt runs the handler through `handle`. */
-const fromAiTool = (kit: Toolkit.WithHandler<AiTools>, tool: AiTool.Any, context: ApprovalContext): Tool.Any => {
+const fromAiTool = (handle: Handle, tool: AiTool.Any, context: ApprovalContext): Tool.Any => {
   const raw = AiTool.isDynamic(tool) ? (tool as AiTool.AnyDynamic).jsonSchema : undefined
   const isUnchecked = raw !== undefined
   const approval = approvalOf(tool, context)
-  const encode = Schema.encodeUnknownEffect(Schema.toCodecJson(tool.parametersSchema as Schema.Codec<unknown>))
   const isValidResult = Schema.is(tool.successSchema as Schema.Codec<unknown>)
   return Tool.make(tool.name as string, {
     description: AiTool.getDescription(tool) ?? "",
@@ -110,13 +113,12 @@ const fromAiTool = (kit: Toolkit.WithHandler<AiTools>, tool: AiTool.Any, context
     success: tool.successSchema as Schema.Codec<unknown>,
     failure: Schema.Union([tool.failureSchema as Schema.Codec<unknown>, AiError.AiError]),
     contract: contractOf(tool),
-    ...(approval === undefined ? {} : { approval: approval as Tool.Approval<unknown> }),
+    ...(approval === undefined ? {} : { approval }),
     handler: (params: unknown) =>
       Effect.gen(function* () {
         const { call, progress } = yield* Attempt.current
         const id = (yield* CallIds).get(call) ?? call
-        const encoded = isUnchecked ? (params as Schema.Json) : yield* Effect.orDie(encode(params))
-        const results = yield* kit.handle(tool.name, encoded, id)
+        const results = yield* handle(tool, params, id)
         let done = 0
         const final = Stream.filter(results, ({ preliminary }) => {
           if (preliminary) progress({ done: ++done })
@@ -124,8 +126,9 @@ const fromAiTool = (kit: Toolkit.WithHandler<AiTools>, tool: AiTool.Any, context
         })
         const last = yield* Stream.runLast(final)
         if (Option.isNone(last)) return yield* Effect.die(new Error(`the toolkit returned no result for ${tool.name}`))
-        const { isFailure, result } = last.value
-        return isFailure ? yield* Effect.fail(result) : result
+        const { isFailure, modelOutput: parts, result } = last.value
+        if (isFailure) return yield* Effect.fail(result)
+        return parts === undefined ? result : new ValueForModel(result, storedOutput(parts))
       }).pipe(
         Effect.catch((error: unknown) => {
           // The result does not fit the schema. Toolscope checks it again, and reports where it is wrong.
@@ -147,16 +150,23 @@ export const fromToolkit = (
   never,
   any
 > =>
-  Effect.map(
-    Effect.isEffect(toolkit) ? (toolkit as Effect.Effect<Toolkit.WithHandler<AiTools>>) : Effect.succeed(toolkit),
-    (kit) => {
-      const all = Object.values(kit.tools as AiTools)
-      return {
-        tools: all.filter(hasHandler).map((tool) => fromAiTool(kit as Toolkit.WithHandler<AiTools>, tool, context)),
-        provided: all.filter((tool) => !hasHandler(tool))
-      }
+  Effect.map(handleOf(toolkit), (handle) => {
+    const all = Object.values(toolkit.tools as AiTools)
+    return {
+      tools: all.filter(hasHandler).map((tool) => fromAiTool(handle, tool, context)),
+      provided: all.filter((tool) => !hasHandler(tool))
     }
-  )
+  })
+
+/** Converts a toolkit before its handlers exist: each call looks for them. */
+export const listOfToolkit = (where: string, toolkit: AnyToolkit<any>): ReadonlyArray<Tool.Any> => {
+  const found = handleOf(toolkit)
+  const handle: Handle = (...call) => Effect.flatMap(found, (handle) => handle(...call)) as ReturnType<Handle>
+  return Object.values(toolkit.tools as AiTools).map((tool) => {
+    if (hasHandler(tool)) return fromAiTool(handle, tool, { messages: undefined })
+    throw new TypeError(`${where}: only the provider can run "${tool.name}", so no contract covers it: use Agent.run`)
+  })
+}
 
 /** Converts a tool of Toolscope, without its handler. */
 export const toAiTool = (tool: Tool.Any): AiTool.Any => {

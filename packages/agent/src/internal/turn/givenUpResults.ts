@@ -2,6 +2,7 @@
  * Makes the results of a turn that began under other tools, from its stored plan and its report.
  */
 import { Report, type Tool } from "@toolscope/core"
+import { ownOutputOf } from "@toolscope/core/internal/shared/programs"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { ModelCall, Result } from "../provider/ai.ts"
@@ -93,7 +94,7 @@ export const resultsOfBegun = (
       return { id, name, ...resultOfPlan(root, runs, json, readable, outputs) }
     if (!isSuccess(first.call))
       return { id, name, isFailure: true, result: explain(first.call, first.outcome, readable) }
-    const shown = modelOutput(outputs.get(first.call.id)!, first.call.value ?? null)
+    const shown = modelOutput(ownOutputOf(first.outcome) ?? outputs.get(first.call.id)!, first.call.value ?? null)
     return { id, name, ...resultOfSuccess(first.call, shown, readable) }
   })
 }

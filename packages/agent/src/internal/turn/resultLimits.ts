@@ -2,6 +2,7 @@
  * Limits how much the model reads of the results of a turn. The conversation keeps the rest, and the model reads that with a tool of its own.
  */
 import { Excerpt, Tool } from "@toolscope/core"
+import { withRole } from "@toolscope/core/internal/shared/agents"
 import * as Effect from "effect/Effect"
 import { type Result, textPart } from "../provider/ai.ts"
 import { type Place, readMoreDefinition } from "../tools/readMore.ts"
@@ -23,7 +24,7 @@ export const readMore = (texts: CutTexts, limits: Excerpt.Limits): Tool.Any =>
     // Used for calls inside a plan, whose result is then cut as a whole.
     toModelOutput: ({ from, id }) => Excerpt.read(texts.get(id)!, from, limits.call, id),
     handler: (place) => (texts.has(place.id) ? Effect.succeed(place) : Effect.fail(noText(place, texts)))
-  })
+  }).pipe((tool) => withRole(tool, "builtIn"))
 
 const noText = ({ id }: typeof Place.Type, texts: CutTexts): string =>
   `no text has the id ${id}. Ids: ${[...texts.keys()].join(", ") || "none"}`

@@ -5,7 +5,7 @@ import { Report } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
 import type { Prompt } from "../effectAi.ts"
 import { type Result, textPart } from "../provider/ai.ts"
-import { modelOutput, type Output } from "../tools/modelOutput.ts"
+import { type Output, outputOfCall } from "../tools/modelOutput.ts"
 import { caveatOf, explain, gravity, isSuccess, notRun } from "./explain.ts"
 import { readableIn } from "./pathNames.ts"
 import type { Places } from "./places.ts"
@@ -46,7 +46,7 @@ export const resultsOf = (turn: Turn, places: Places, report: Report.Report, gua
       runs.find(({ call }) => isSuccess(call)) ??
       runs.reduce((one, other) => (gravity(other.call) > gravity(one.call) ? other : one))
     if (!isSuccess(call)) return { id, name, isFailure: true, result: explain(call, outcome, readable) }
-    const shown = outcome._tag === "Succeeded" ? modelOutput(planned.tool, outcome.value) : undefined
+    const shown = outputOfCall(planned.tool, outcome)
     return { id, name, ...resultOfSuccess(call, shown, readable, notice) }
   })
 }
@@ -82,7 +82,7 @@ export const resultOfPlan = (
   const files: Array<Prompt.ToolModelOutputPart> = []
   const show = ({ call: { id, value = null }, outcome }: Run): unknown => {
     const tool = tools.get(id)
-    const parts = tool !== undefined && outcome._tag === "Succeeded" ? modelOutput(tool, outcome.value) : undefined
+    const parts = outputOfCall(tool ?? {}, outcome)
     const text = parts
       ?.map((part) => (part.type === "text" ? part.text : `[attached file ${files.push(part)}]`))
       .join("\n")

@@ -34,7 +34,9 @@ const expectBoolean = expecting("true or false", (u) => typeof u === "boolean")
 const expectObject = expecting("an object", isObject)
 
 const own = {
-  model: expecting('a model of the AI SDK, such as anthropic("claude-sonnet-4-5")', isObject),
+  model: expecting('a model of the AI SDK, such as anthropic("claude-sonnet-4-5"), or a list of them', (u) =>
+    Array.isArray(u) ? u.length > 0 && u.every(isObject) : isObject(u)
+  ),
   modelSettings: expectObject,
   tools: expecting("an object of tools by name", (u) => isObject(u) && Object.values(u).every(isObject)),
   offer: expectFunction,

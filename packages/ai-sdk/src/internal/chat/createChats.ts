@@ -2,7 +2,7 @@
  * `createChats`: builds the service and its routes in one scope, and hands them out as promises.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { AiSdkModel, Chat, ChatRoutes } from "@toolscope/agent"
+import { Chat, ChatRoutes } from "@toolscope/agent"
 import { CallError, Tool } from "@toolscope/core"
 import type { InboxEntry } from "@toolscope/promise"
 import * as Cause from "effect/Cause"
@@ -16,12 +16,11 @@ import * as Scope from "effect/Scope"
 import * as Struct from "effect/Struct"
 import { check, ofService } from "./check.ts"
 import { contextOf } from "./context.ts"
+import { modelOf, ofModelCalls } from "./models.ts"
 import { hostOf, mcpToolsOf } from "./optional.ts"
 import { convert } from "./tools.ts"
-import type { Chats, ChatsOptions, ChatTools } from "./types.ts"
+import type { ChatModels, Chats, ChatsOptions, ChatTools } from "./types.ts"
 import { Verdicts } from "./verdicts.ts"
-
-const ofModelCalls = ["ceiling", "charge", "limit", "retries", "timeout"] as const
 
 /** The service offers its background tools to every chat, so we refuse the call instead. */
 const unlessWithheld = (tool: Tool.Any, offer: NonNullable<ChatsOptions["offer"]>): Tool.Any =>
@@ -32,7 +31,7 @@ const unlessWithheld = (tool: Tool.Any, offer: NonNullable<ChatsOptions["offer"]
     })
   )
 
-const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions) {
+export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions) {
   const {
     clientTools = true,
     code,
@@ -51,10 +50,7 @@ const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions) {
     const chat = contextOf(yield* Chat.current)
     return all.slice(background.length).filter(({ name }) => offer?.(name, chat) ?? true)
   })
-  const model = AiSdkModel.layer(verdicts.watching(options.model), {
-    ...Struct.omit(modelSettings, ofModelCalls),
-    tools: provided
-  })
+  const model = modelOf(options, provided, verdicts)
   const settings = {
     strict: false,
     ...Struct.pick(options, ofService),
@@ -122,7 +118,7 @@ const run = async <A>(effect: Effect.Effect<A, unknown>): Promise<A> => {
  *
  * @since 0.3.0
  */
-export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<TOOLS>): Promise<Chats> => {
+export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<TOOLS, ChatModels>): Promise<Chats> => {
   const options = given as ChatsOptions
   check(options)
   const scope = Scope.makeUnsafe()

@@ -2,7 +2,7 @@
  * The options of `createChats`, and what it returns.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { AiSdkModel, Chat, ChatRoutes } from "@toolscope/agent"
+import type { Agent, AiSdkModel, Chat, ChatRoutes } from "@toolscope/agent"
 import type { SqliteLog } from "@toolscope/durable"
 import type { Contract, Duration, InboxEntry, Json, Tool as PromiseTool } from "@toolscope/promise"
 import type { Tool } from "ai"
@@ -28,6 +28,22 @@ export interface ChatSettings extends Omit<Settings, "streams"> {
   readonly background?: boolean
 }
 
+/**
+ * A model in a list, with a price and settings that replace those of `modelSettings`.
+ *
+ * @since 0.4.0
+ */
+export interface ListedModel extends Agent.Price, Omit<AiSdkModel.Options, "tools"> {
+  readonly model: AiSdkModel.Model
+}
+
+/**
+ * One model, or several in the order in which they are asked.
+ *
+ * @since 0.4.0
+ */
+export type ChatModels = AiSdkModel.Model | ReadonlyArray<AiSdkModel.Model | ListedModel>
+
 type Service = Chat.Options<readonly []>
 
 interface Address {
@@ -40,13 +56,13 @@ interface Address {
  *
  * @since 0.3.0
  */
-export interface ChatsOptions<TOOLS extends ChatTools = ChatTools>
+export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends ChatModels = AiSdkModel.Model>
   extends
     Omit<Service, "background" | "code" | "host" | "inbox" | "instructions" | "model" | "strict" | "tools">,
     Omit<ChatRoutes.Options, "user">,
     SqliteLog.Options {
-  /** A model of the AI SDK, such as `anthropic("claude-sonnet-4-5")`. */
-  readonly model: AiSdkModel.Model
+  /** A model of the AI SDK, such as `anthropic("claude-sonnet-4-5")`. In a list, each model takes over the failed calls of those before it. */
+  readonly model: MODEL
   /** The settings of each request, as in `streamText`, and the agent's `timeout`, `retries` and price for the model. */
   readonly modelSettings?: Omit<AiSdkModel.Options, "tools"> & Service["model"]
   /**

@@ -1,0 +1,48 @@
+/**
+ * The point at which a run without an answer can continue: its conversation, in which every call has a result.
+ */
+import type * as End from "../../End.ts"
+import * as Ai from "../provider/ai.ts"
+import { boundResults } from "../turn/resultLimits.ts"
+import { resultsOf } from "../turn/results.ts"
+import { commonOf, keepReport, type Run, type State } from "./runState.ts"
+
+export interface Checkpoint extends End.Common {
+  readonly guard: Run["guard"]
+  readonly summary: Run["model"]["summaries"]["latest"]
+}
+
+/** Lets a run begin where an earlier one has ended. Only the agents of `Agent.make` have this. */
+export interface Continuing {
+  readonly from?: Checkpoint | undefined
+  readonly onOpen?: (run: Run, state: State) => void
+}
+
+/** An interruption leaves the calls of its turn without results, although their fan-out has a report. */
+const afterInterruption = (run: Run, state: State): Ai.Prompt.Prompt => {
+  const { history, running } = state
+  const report = run.session.reports().at(-1)
+  if (running?.epoch !== run.session.epoch() || running.history !== history || report === undefined) return history
+  if (!state.reports.includes(report)) keepReport(run, state, report)
+  const results = resultsOf(running.turn, running.places, report, run.guard)
+  return Ai.withResults(history, boundResults(results, run.limits, run.texts))
+}
+
+/** Without an `end`, the run was interrupted. */
+export const checkpointOf = (run: Run, state: State, end: End.End | undefined): Checkpoint => {
+  const { content } = end?.history ?? afterInterruption(run, state)
+  // the model gives an answer again if it was cut off, or if none of its calls began
+  const history = Ai.Prompt.fromMessages(
+    content.slice(0, content.findLastIndex(({ role }) => role !== "assistant") + 1)
+  )
+  return { ...commonOf(run, state), history, guard: run.guard, summary: run.model.summaries.latest }
+}
+
+export const continueAt = ({ guard, reports, summary, tokens, turns }: Checkpoint, run: Run, state: State): void => {
+  Object.assign(run, { guard })
+  Object.assign(state, { ...tokens, turns, reports: [...reports] })
+  run.model.summaries.latest = summary
+}
+
+export const hasWritten = ({ reports }: Checkpoint): boolean =>
+  reports.some(({ calls }) => calls.some(({ effects }) => effects.some(({ state }) => state !== "compensated")))

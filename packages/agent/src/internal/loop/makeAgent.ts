@@ -1,0 +1,127 @@
+/**
+ * An agent as a value: the tool of `subAgent.ts`, and a `run` that uses the same loop in place.
+ */
+import { PlanError, Tool } from "@toolscope/core"
+import { runInPlace } from "@toolscope/core/internal/shared/agents"
+import { mustBe } from "@toolscope/core/internal/shared/mistakes"
+import { isTransactionKey } from "@toolscope/core/internal/shared/transactions"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Schema from "effect/Schema"
+import * as SchemaGetter from "effect/SchemaGetter"
+import type * as End from "../../End.ts"
+import type { AsToolOptions, RunError } from "../options/agent.ts"
+import { badSetting } from "../options/checks.ts"
+import type { MakeOptions } from "../options/make.ts"
+import * as Ai from "../provider/ai.ts"
+import { listOfToolkit } from "../tools/toolkit.ts"
+import { checkpointOf } from "./checkpoint.ts"
+import { type Failure, failureOf } from "./failure.ts"
+import { commonOf, type Run, type State } from "./runState.ts"
+import { answerIn, answerTask, type Input, subAgent, Task } from "./subAgent.ts"
+import { type Try, Unfinished } from "./unfinished.ts"
+
+type Settings = AsToolOptions<any, any>
+
+/** Code passes the text itself, and a model passes `{ task }`. */
+const Text = Task.pipe(
+  Schema.decodeTo(Schema.String, {
+    decode: SchemaGetter.transform(({ task }) => task),
+    encode: SchemaGetter.transform((task) => ({ task }))
+  })
+)
+
+const refusal = (option: string, why: string) => new PlanError.PlanError({ faults: [badSetting(option, why)] })
+
+const inputOf = (schema: Schema.Codec<unknown, unknown> = Schema.String): Input => {
+  const encode = Schema.encodeUnknownEffect(Schema.toCodecJson(schema))
+  return {
+    parameters: schema === Schema.String ? Text : schema,
+    taskOf: (input) =>
+      Effect.mapBoth(encode(input), {
+        onFailure: ({ message }) => refusal("input", `the input does not fit its schema: ${message}`),
+        onSuccess: (json) => (typeof json === "string" ? json : JSON.stringify(json))
+      })
+  }
+}
+
+const nothing: End.Common = {
+  history: Ai.Prompt.empty,
+  turns: 0,
+  tokens: { input: 0, output: 0 },
+  usage: {},
+  reports: []
+}
+
+const invalid = (name: string, error: RunError, common = nothing): Failure =>
+  failureOf(name, { _tag: "Invalid", ...common, error })
+
+const cannotRetry = (name: string, key: string): Error => {
+  const why = isTransactionKey(key)
+    ? "its SQL transaction has ended: retry inside the transaction"
+    : `the service ${key} has changed: provide it outside the retry`
+  return new Error(`the agent "${name}" has made changes, so a retry must continue its run, but ${why}`)
+}
+
+const runOnce = (
+  name: string,
+  settings: Settings,
+  unfinished: Unfinished,
+  own: Try
+): Effect.Effect<unknown, Failure, any> => {
+  const found = unfinished.find(own)
+  if (found?.hindrance !== undefined) return Effect.die(cannotRetry(name, found.hindrance))
+  const from = found?.checkpoint
+  let opened: readonly [Run, State] | undefined
+  const leave = (end?: End.End, failure?: Failure): void => {
+    const checkpoint = opened === undefined ? from : checkpointOf(...opened, end)
+    if (checkpoint !== undefined) unfinished.leave(own, checkpoint, failure)
+  }
+  const fail = (failure: Failure, end?: End.End) => (leave(end, failure), Exit.fail(failure))
+  return answerTask(name, settings, own.task, { from, onOpen: (...both) => (opened = both) }).pipe(
+    Effect.onInterrupt(() => Effect.sync(() => leave())),
+    Effect.matchEffect({
+      onFailure: (error) => fail(invalid(name, error, opened && commonOf(...opened))),
+      onSuccess: (end) => (end._tag === "Answered" ? Exit.succeed(answerIn(end)) : fail(failureOf(name, end), end))
+    })
+  )
+}
+
+/** The limits that only a call of the tool can enforce. */
+const limitOfCall = ({ approval = "never", timeout, totalTimeout }: Settings): string | undefined => {
+  if (approval !== "never") return "approval"
+  if (timeout !== undefined) return "timeout"
+  return totalTimeout === undefined ? undefined : "totalTimeout"
+}
+
+export const makeAgent = (name: string, options: MakeOptions<any, any, any, any>): Tool.Any => {
+  const where = `Agent.make(${JSON.stringify(name)})`
+  if (typeof name !== "string" || name === "")
+    throw new TypeError(`Agent.make: ${mustBe("name", "a non-empty string", name)}`)
+  for (const end of ["input", "output"] as const)
+    if (options[end] !== undefined && !Schema.isSchema(options[end]))
+      throw new TypeError(`${where}: ${mustBe(end, "a Schema of effect", options[end])}`)
+  const { input: schema, tools = [], ...rest } = options
+  const settings = {
+    ...rest,
+    tools: Ai.isToolkit(tools) && !Tool.isTool(tools) ? listOfToolkit(where, tools) : tools
+  } as Settings
+  const input = inputOf(schema)
+  const tool = subAgent(name, settings, { where, input })
+  const unfinished = new Unfinished()
+  if (limitOfCall(settings) === undefined) runInPlace.add(tool)
+  // a guarded copy of the tool has this method too
+  function run(this: Partial<Tool.Any> | undefined, given: unknown): Effect.Effect<unknown, Failure, any> {
+    const limit = (this?.handler ?? tool.handler) === tool.handler ? limitOfCall(settings) : "guard"
+    if (limit !== undefined)
+      return Effect.fail(
+        invalid(name, refusal(limit, `its ${limit} applies only to a call: use Fanout.call(agent, input)`))
+      )
+    const effect: Effect.Effect<unknown, Failure, any> = Effect.matchEffect(input.taskOf(given), {
+      onFailure: (error) => Effect.fail(invalid(name, error)),
+      onSuccess: (task) => Effect.withFiber((fiber) => runOnce(name, settings, unfinished, { effect, fiber, task }))
+    })
+    return effect
+  }
+  return Object.assign(tool, { run })
+}

@@ -1,0 +1,63 @@
+import { Agent, ScriptedModel } from "@toolscope/agent"
+import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Context, Effect, ExecutionPlan, type Layer, Schema } from "effect"
+import type { LanguageModel } from "effect/ai"
+import { same } from "../../core/typetest/expect.ts"
+
+type Model = LanguageModel.LanguageModel
+class Bank extends Context.Service<Bank, number>()("Bank") {}
+class Keys extends Context.Service<Keys, string>()("Keys") {}
+declare const remote: Layer.Layer<Model, never, Keys>
+declare const flaky: Layer.Layer<Model, "no key">
+
+const Pay = Tool.make("pay", {
+  parameters: Schema.Struct({ id: Schema.Int }),
+  contract: Contract.irreversible,
+  handler: () => Effect.service(Bank)
+})
+
+export const text = Agent.make("text").run("Hi")
+same<typeof text, Effect.Effect<string, Agent.Failure, Model>>(true)
+
+const Clerk = Agent.make("clerk", { tools: [Pay], input: Schema.Struct({ id: Schema.Int }), output: Schema.Boolean })
+export const typed = Clerk.run({ id: 1 })
+same<typeof typed, Effect.Effect<boolean, Agent.Failure, Bank | Model>>(true)
+// @ts-expect-error the input is no text
+export const wrong = Clerk.run("Hi")
+
+export const own = Agent.make("own", { tools: [Pay], languageModel: remote }).run("Hi")
+same<Effect.Services<typeof own>, Bank | Keys>(true)
+
+export const nested = Agent.make("boss", {
+  tools: [Clerk, Agent.make("inline")],
+  languageModel: ScriptedModel.layer([])
+}).run("Hi")
+same<Effect.Services<typeof nested>, Bank | Model>(true)
+
+export const raced = Fanout.run(Plan.firstSuccess([Plan.call(Clerk, { id: 1 })]))
+same<[Effect.Success<typeof raced>, Effect.Services<typeof raced>], [boolean, Bank | Model]>(true)
+
+export const caught = Effect.catchTag(text, "AgentFailure", () => Effect.succeed(""))
+same<Effect.Error<typeof caught>, never>(true)
+export const byReason = Effect.catchReason(text, "AgentFailure", "TurnsExceeded", ({ looseEnds, maxTurns }) =>
+  Effect.succeed(maxTurns + looseEnds.length)
+)
+same<Effect.Success<typeof byReason>, string | number>(true)
+same<Extract<Agent.Reason["_tag"], "Answered">, never>(true)
+
+const tools: Tool.List<Bank> = [Pay]
+export const listed = Agent.run({ prompt: "Hi", tools })
+same<Effect.Services<typeof listed>, Bank | Model>(true)
+// @ts-expect-error the list would hide the bank
+export const hiding: Tool.List = [Pay]
+
+export const models = Agent.fallback(ExecutionPlan.make({ provide: Agent.priced(remote, {}) }, { provide: flaky }))
+same<typeof models, Layer.Layer<Model, "no key", Keys>>(true)
+// @ts-expect-error the plan provides no model
+export const noModel = Agent.fallback(ExecutionPlan.make({ provide: Log.layerMemory }))
+
+export const stored = text.pipe(Session.run({ id: "a" }))
+same<Effect.Services<typeof stored>, Model | Log.Current>(true)
+same<Effect.Error<typeof stored>["_tag"], "AgentFailure" | "Suspended" | "Diverged" | "LogError">(true)
+export const withLog = text.pipe(Session.run({ id: "a", log: Log.memory() }))
+same<Effect.Services<typeof withLog>, Model>(true)

@@ -15,7 +15,9 @@ const mail = tool({
 it("reports the early values of a generator as progress, and checks its last", async () => {
   const events: Array<unknown> = []
   const report = await run(call(mail), {
-    onEvent: (event) => void (event.type === "attempt.progress" && events.push(event))
+    onEvent: (event) => {
+      if (event.type === "attempt.progress") events.push(event)
+    }
   })
   assert.strictEqual(report.value, 7)
   assert.include(events[0] as object, { done: 1, message: "sending" })

@@ -80,7 +80,7 @@ export const withVerdicts = <A, E, R>(
     return [Effect.catchCause(verdicts, () => Effect.succeed([]))]
   })
   if (judged.length === 0) return turn
-  return Effect.flatMap(withUnstoredPauses(Effect.all(judged, { concurrency: "unbounded" })), (all) =>
+  return Effect.flatMap(withUnstoredPauses(Effect.all(judged, { concurrency: 16 })), (all) =>
     Effect.provideService(turn, Verdicts, all.flat())
   )
 }

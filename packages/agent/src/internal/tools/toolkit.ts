@@ -161,7 +161,7 @@ export const fromToolkit = (
 /** Converts a toolkit before its handlers exist: each call looks for them. */
 export const listOfToolkit = (where: string, toolkit: AnyToolkit<any>): ReadonlyArray<Tool.Any> => {
   const found = handleOf(toolkit)
-  const handle: Handle = (...call) => Effect.flatMap(found, (handle) => handle(...call)) as ReturnType<Handle>
+  const handle: Handle = (...call) => Effect.flatMap(found, (handle) => handle(...call))
   return Object.values(toolkit.tools as AiTools).map((tool) => {
     if (hasHandler(tool)) return fromAiTool(handle, tool, { messages: undefined })
     throw new TypeError(`${where}: only the provider can run "${tool.name}", so no contract covers it: use Agent.run`)

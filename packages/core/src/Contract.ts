@@ -24,6 +24,12 @@ export type { FailureMeaning } from "./Format.ts"
 export interface Done<out A = unknown, out P = unknown> {
   /** The idempotency key that the effect itself was given. */
   readonly key: string
+  /**
+   * `key` as a UUID: the `requestId` of the effect.
+   *
+   * @since 0.4.0
+   */
+  readonly requestId: string
   /** The parameters of the call. They are typed if `compensate` and `probe` are options of the tool. */
   readonly params: P
   /**

@@ -79,7 +79,9 @@ describe("a probe", () => {
         const ofCommit = whose === "the commit" ? { probe } : {}
         const handler = Effect.andThen(Commit.run(Effect.void), Commit.run(Effect.fail("no"), ofCommit))
         yield* ran(callWith(acting(whose === "the contract" ? { probe } : {}), handler))
-        assert.deepStrictEqual(told, [{ key: "r/#1", params: { room: 7 }, value: Option.none() }])
+        assert.deepStrictEqual(told, [
+          { key: "r/#1", requestId: Commit.requestIdOf("r/#1"), params: { room: 7 }, value: Option.none() }
+        ])
       }
     })
   )
@@ -233,7 +235,9 @@ describe("the undo of an effect", () => {
       assert.strictEqual(run.report.calls[0]!.effects[0]!.state, "compensated")
       return told
     })
-  const told = (by: string, value: Option.Option<unknown>) => [{ by, key: "r/call#0", params: { room: 7 }, value }]
+  const told = (by: string, value: Option.Option<unknown>) => [
+    { by, key: "r/call#0", requestId: Commit.requestIdOf("r/call#0"), params: { room: 7 }, value }
+  ]
 
   it.effect("is the one that the commit declares; it receives the key, the parameters and the answer", () =>
     Effect.gen(function* () {

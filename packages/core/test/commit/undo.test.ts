@@ -112,8 +112,8 @@ describe("atomic", () => {
       const doubt = Plan.effect(Effect.die("bug"), Contract.compensable({ compensate }))
       yield* ran(Plan.atomic(Plan.all({ known, doubt })))
       assert.deepStrictEqual(told, [
-        { key: "r/doubt#0", params: {}, value: Option.none() },
-        { key: "r/known#0", params: {}, value: Option.some(7) }
+        { key: "r/doubt#0", requestId: Commit.requestIdOf("r/doubt#0"), params: {}, value: Option.none() },
+        { key: "r/known#0", requestId: Commit.requestIdOf("r/known#0"), params: {}, value: Option.some(7) }
       ])
     })
   )

@@ -30,11 +30,12 @@ const schemas = {
 }
 
 /** Holds a chat whose model passes the secret on every path, and which ends at an approval. */
-const holdChat = Effect.fnUntraced(function* (file: string, parameters: Tool.AnySchema) {
+const holdChat = Effect.fnUntraced(function* (file: string, parameters: (typeof schemas)[keyof typeof schemas]) {
   const tool = (name: string, result: Effect.Effect<string>, approval: "always" | "never" = "never") =>
     Tool.make(name, { parameters, approval, contract: Contract.irreversible, handler: () => result })
   const done = Effect.succeed("done")
   const Set = tool("set", done)
+  const Clerk = Agent.asTool("clerk", { tools: [Set] })
   const turns = [
     [{ call: "set", params }],
     [{ call: "set", params: { pin: secret } }],
@@ -50,12 +51,7 @@ const holdChat = Effect.fnUntraced(function* (file: string, parameters: Tool.Any
   const chat = yield* Chat.make({
     serviceName: "Doors",
     host: Chat.local(Effect.succeed(log)),
-    tools: [
-      Set,
-      tool("lose", Effect.die("lost")),
-      tool("ask", done, "always"),
-      Agent.asTool("clerk", { tools: [Set] })
-    ],
+    tools: [Set, tool("lose", Effect.die("lost")), tool("ask", done, "always"), Clerk],
     background: [tool("later", Effect.repeat(Effect.delay(done, 10), { until: () => turns.length < 2 }))]
   }).pipe(Effect.provide(ScriptedModel.layer(() => turns.shift() ?? "Hello.")))
   const until = (end: string) =>

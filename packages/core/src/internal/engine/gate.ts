@@ -19,6 +19,7 @@ import { Current } from "../../Attempt.ts"
 import { CallError, ContractViolation, NotRepeated, TimedOut } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import { warnOfThrow } from "../data/mistakes.ts"
+import { withRequestId } from "../data/requestId.ts"
 import { warnOfValue } from "../log/lostTypes.ts"
 import { notADuration } from "../plan/faults.ts"
 import { keyOf } from "../plan/node.ts"
@@ -276,8 +277,8 @@ const stateBy = {
 } as const
 
 /** Asks a probe whether an effect happened. Like an undo, a probe is no part of the attempt. */
-export const asks = (probe: Contract.Probe, done: Contract.Done): Effect.Effect<ProbeAnswer> =>
-  Effect.suspend(() => harnessed("probe", probe)(done)).pipe(
+export const asks = (probe: Contract.Probe, done: Omit<Contract.Done, "requestId">): Effect.Effect<ProbeAnswer> =>
+  Effect.suspend(() => harnessed("probe", probe)(withRequestId(done))).pipe(
     Effect.provideService(Current, undefined),
     Effect.tapDefect((defect) => Effect.sync(() => warnOfThrow("a probe", "its change stays in doubt", defect))),
     Effect.exit,
@@ -307,7 +308,7 @@ const undoOf = (
 ): ((context: Context.Context<never>) => BoundUndo) | undefined => {
   const undo = compensate ? harnessed("undo", compensate as Contract.Compensate) : compensateOf(contract)
   if (undo === undefined) return undefined
-  const bound: BoundUndo = (value) => undo({ key, params, value })
+  const bound: BoundUndo = (value) => undo(withRequestId({ key, params, value }))
   return (context) => withServices(bound, context)
 }
 

@@ -12,6 +12,7 @@ import type { Compensate, Contract } from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import { ceiling, counted } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
+import { withRequestId } from "../data/requestId.ts"
 import { warnOfEnd } from "../log/lostTypes.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
 import { answeredAfter } from "../run/answers.ts"
@@ -201,7 +202,7 @@ export const compensateOf = (contract: Contract): Compensate | undefined =>
 export const undoByContract = (live: LiveRun, { contract, params }: CallSpec, key: string): BoundUndo | undefined => {
   const compensate = compensateOf(contract)
   if (compensate === undefined) return undefined
-  const undo: BoundUndo = (value) => compensate({ key, params, value })
+  const undo: BoundUndo = (value) => compensate(withRequestId({ key, params, value }))
   // an outer run may undo the call, but lacks the services that the handler gave its child run
   return live.caller === undefined ? undo : withServices(undo, withoutTransactions(live.context.services))
 }

@@ -14,7 +14,7 @@ import type { Attempt } from "../../Attempt.ts"
 import { CallError, ContractViolation, type Denied, isCallError, Rejected } from "../../CallError.ts"
 import type { Done } from "../../Contract.ts"
 import type { AnySchema, Value } from "../data/codec.ts"
-import { requestIdOf, withRequestId } from "../data/requestId.ts"
+import { withRequestId } from "../data/requestId.ts"
 import { type QuestionOptions, type Running, running } from "./running.ts"
 
 /**
@@ -183,9 +183,9 @@ const begun = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> => 
 /** Turns a function, which may return a promise, into an Effect that nothing can interrupt. */
 const fromFunction = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> => Effect.suspend(() => begun(call))
 
-const plainDone = ({ key, params, value }: Done): PromiseDone<never> => ({
+const plainDone = ({ key, params, requestId, value }: Done): PromiseDone<never> => ({
   key,
-  requestId: requestIdOf(key),
+  requestId,
   params,
   ...(Option.isSome(value) ? { value: value.value as never } : {})
 })

@@ -9,7 +9,6 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { asCallback, within } from "../asyncContext.ts"
 import { fromFunction } from "../promises.ts"
-import { requestIdOf } from "./requestId.ts"
 
 const AnyFunction = Schema.declare((u: unknown): u is (done: PromiseDone) => unknown => typeof u === "function", {
   expected: "a function"
@@ -42,12 +41,10 @@ const read = Schema.decodeUnknownResult(
 
 const asEffect =
   (call: (done: PromiseDone) => unknown) =>
-  ({ key, params, value }: Core.Done): Effect.Effect<any, unknown> =>
+  ({ key, params, requestId, value }: Core.Done): Effect.Effect<any, unknown> =>
     asCallback((around) =>
       fromFunction(() =>
-        within(around, () =>
-          call({ key, requestId: requestIdOf(key), params, ...(Option.isSome(value) ? { value: value.value } : {}) })
-        )
+        within(around, () => call({ key, requestId, params, ...(Option.isSome(value) ? { value: value.value } : {}) }))
       )
     )
 

@@ -2,7 +2,7 @@
  * Collects the evidence about a tool. Runs it without a stop, stopped at every point, again under the same key, undone, and with provoked
  * errors. Looks at the world before and after each run. Judges nothing.
  */
-import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
@@ -310,6 +310,7 @@ const doneOf = (stage: Stage, { params }: Subject): Gathering<Contract.Done> => 
   })
   return Effect.map(Effect.orDie(Fanout.run(Plan.call(echo as never, params as never))), (params) => ({
     key: stage.key,
+    requestId: Commit.requestIdOf(stage.key),
     params,
     value: Option.none()
   }))

@@ -336,7 +336,44 @@ describe("the result of a contract test", () => {
     })
   )
 
-  it.effect("notes whether a second undo does harm, without judging it", () =>
+  it.effect.each([true, false])(
+    "fails an undo that refunds twice, with the services of world.layer (remembers: %s)",
+    (remembers) =>
+      Effect.gen(function* () {
+        const Till = Context.Service<{ balance: number; readonly keys: Set<string> }>("Till")
+        const Charge = Tool.make("charge", {
+          contract: Contract.make({ effect: "additive" }),
+          handler: () =>
+            Effect.flatMap(Attempt.current, ({ idempotencyKey }) =>
+              Till.useSync((till) => {
+                till.keys.add(idempotencyKey)
+                till.balance -= 30
+              })
+            ),
+          probe: ({ key }) => Till.useSync(({ keys }) => keys.has(key)),
+          compensate: ({ key }) =>
+            Till.useSync((till) => {
+              if (till.keys.has(key)) till.balance += 30
+              if (remembers) till.keys.delete(key)
+            })
+        })
+        const { checks } = yield* ContractTest.check(Charge, {
+          params: {},
+          clock: "test",
+          world: {
+            make: Effect.sync(() => ({ balance: 100, keys: new Set<string>() })),
+            look: ({ balance }) => Effect.succeed(balance),
+            layer: (till) => Layer.succeed(Till, till)
+          }
+        })
+        assert.deepStrictEqual(
+          checks.flatMap(({ name, status }) => (status === "failed" ? name : [])),
+          remembers ? [] : ["undo"]
+        )
+      })
+  )
+
+  it.effect("only notes a second undo that fails and changes nothing", () =>
     Effect.gen(function* () {
       const { checks: _, notes } = yield* ContractTest.check(
         (bank: Bank) =>

@@ -222,7 +222,9 @@ const undos = (
       undoneFailures: yield* undoFailures(subject, provoked),
       undoOfNothing: callable ? yield* onStage(subject, (stage) => call(stage, subject)) : undefined,
       undoneTwice: callable
-        ? yield* onStage(subject, (stage) => Effect.andThen(undo(stage, {}), call(stage, subject)))
+        ? yield* onStage(subject, (stage) =>
+            Effect.flatMap(undo(stage, {}), ({ played }) => call(stage, subject, valueOf(stage, played)))
+          )
         : undefined,
       cameLate: subject.world.refusesAfterUndo === true ? yield* late(subject, callable) : []
     }
@@ -270,16 +272,23 @@ const late = (subject: Subject, callable: boolean): Gathering<Evidence["cameLate
 /** The time limit for a direct call of an undo or a probe. */
 const bound = "5 seconds"
 
+/** The value that a repeated undo gets. We do not know that of a commit. */
+const valueOf = ({ tool }: Stage, { call: { outcome } }: Played): Option.Option<unknown> =>
+  outcome._tag === "Succeeded" && Contract.actsAtStart(tool.contract) ? Option.some(outcome.value) : Option.none()
+
 /** Calls the undo directly. Uses the tool of this stage, because its undo may refer to the stage's world. */
-const call = (stage: Stage, subject: Subject): Gathering<Called> =>
+const call = (stage: Stage, subject: Subject, value: Option.Option<unknown> = Option.none()): Gathering<Called> =>
   Effect.gen(function* () {
     const { contract } = stage.tool
     const compensate = (contract as Contract.Acting).compensate as Contract.Compensate
-    const done = yield* doneOf(stage, subject)
+    const done = { ...(yield* doneOf(stage, subject)), value }
     const before = yield* stage.look
     const exit = yield* Effect.exit(
       Effect.timeout(
-        Effect.suspend(() => compensate(done)),
+        Effect.provideContext(
+          Effect.suspend(() => compensate(done)),
+          stage.services
+        ),
         bound
       )
     )
@@ -294,7 +303,10 @@ const probe = (stage: Stage, subject: Subject): Gathering<Answer | undefined> =>
     const done = yield* doneOf(stage, subject)
     const exit = yield* Effect.exit(
       Effect.timeout(
-        Effect.suspend(() => probe(done)),
+        Effect.provideContext(
+          Effect.suspend(() => probe(done)),
+          stage.services
+        ),
         bound
       )
     )

@@ -21,13 +21,19 @@ const begin = (undone: Undone & { readonly tag?: string }): string =>
       ? "after a success"
       : where(undone.played.moment)
 
-export const undo = ({ undone, undoneFailures }: Evidence): Judgement => {
+export const undo = ({ undone, undoneFailures, undoneTwice }: Evidence): Judgement => {
   const tried = [...undone, ...undoneFailures.filter(({ acted }) => acted)].filter(
     ({ played }) => !played.call.leftBehind
   )
   if (!tried.some(({ played }) => played.call.effects.length > 0)) {
     return notTried("there was nothing to undo: pass params with which the tool changes something")
   }
+  if (undoneTwice !== undefined && didChange(undoneTwice) && !tried.some(didChange))
+    return firstOf([undoneTwice], ({ after, before }) => ({
+      declared,
+      seen: `its undo ran a second time, as it may after a crash, and ${changed(before, after)}`,
+      todo: "make compensate remember its key, or send that key to the service"
+    }))
   return firstOf(tried, (run): Contradiction | undefined => {
     if (!didChange(run)) return undefined
     const error = failureOf(run)
@@ -81,7 +87,7 @@ export const undoFirst = ({ cameLate }: Evidence): Judgement =>
       : undefined
   )
 
-/** Only a note, not a fault: what a second undo did. */
+/** What a second undo did. One that only fails is no fault: it passes to a person. */
 export const noteOf = ({ undoneTwice }: Evidence): ReadonlyArray<string> => {
   if (undoneTwice === undefined) return []
   const wrong = wrongCall("if it is undone twice", undoneTwice)

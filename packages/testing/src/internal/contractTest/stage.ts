@@ -51,6 +51,8 @@ export type Snapshot = unknown
 export interface Stage {
   readonly world: any
   readonly tool: Tool.Any
+  /** The services of `world.layer`. */
+  readonly services: Context.Context<any>
   /** The default idempotency key of calls. */
   readonly key: string
   /** Milliseconds within which the tool must end after a stop. */
@@ -140,6 +142,7 @@ const run = async <A>(
     })
     return yield* script({
       world: made,
+      services,
       tool,
       key: chosen,
       within,

@@ -11,7 +11,7 @@ const mayImport = {
   node: ["core", "support"],
   agent: ["core"],
   mcp: ["core", "support"],
-  testing: ["core"],
+  testing: ["core", "promise", "ai-sdk"],
   proof: ["core", "testing"],
   adapter: ["promise"],
   "ai-sdk": ["promise", "adapter", "core", "agent", "durable", "cluster", "mcp"],
@@ -71,7 +71,7 @@ const agentBase = "^packages/agent/src/internal/(effectAi|rules)\\.ts"
 const agentLegacy = "^packages/agent/src/internal/legacy/"
 
 // `@toolscope/ai-sdk/chat` builds on `@toolscope/agent`, and accepts the same versions of `effect`.
-const aiSdkChat = "^packages/ai-sdk/src/(chat\\.ts|internal/chat/)"
+const aiSdkChat = "^packages/ai-sdk/src/(chat\\.ts|internal/chat/|internal/shared/sweep\\.ts)"
 
 const legacy = "^packages/core/src/internal/legacy/"
 // The deprecated snapshots hook into these files, beside the public modules that export their names.

@@ -37,7 +37,8 @@ const manifests = new Set([
 const subpaths = {
   "@toolscope/ai-sdk": ["chat"],
   "@toolscope/code": ["promise"],
-  "@toolscope/support": ["text", "processes"]
+  "@toolscope/support": ["text", "processes"],
+  "@toolscope/testing": ["promise", "chat"]
 }
 /** The name under which users import each entry point, by its file. */
 const entries = new Map(

@@ -7,7 +7,8 @@ export const purposes = {
       "@toolscope/agent @toolscope/code @toolscope/code/promise @toolscope/ai-sdk @toolscope/langgraph @toolscope/openai-agents @toolscope/adk @toolscope/adapter",
     "Connect tools": "@toolscope/mcp @toolscope/node",
     "Survive restarts": "@toolscope/durable @toolscope/cluster",
-    "Observe and test": "@toolscope/trace @toolscope/testing @toolscope/eval @toolscope/lint",
+    "Observe and test":
+      "@toolscope/trace @toolscope/testing @toolscope/testing/promise @toolscope/testing/chat @toolscope/eval @toolscope/lint",
     "The command": "toolscope",
     Helpers: "@toolscope/support/text @toolscope/support/processes"
   },

@@ -3,12 +3,14 @@
  *
  * @since 0.1.0
  */
+import { Harness, SweepRun } from "@toolscope/core/internal/shared/sweep"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { type AiError, LanguageModel, type Prompt } from "./internal/effectAi.ts"
 import { type AnswerPart, finishPart, type StreamedPart } from "./internal/provider/ai.ts"
+import { checkScript, nextIn, type Said, turnAt } from "./internal/shared/script.ts"
 
 /**
  * A call that the model makes. The default `id` consists of the turn and the position: `call_2_1`.
@@ -94,7 +96,8 @@ const answerOf = (turn: Turn, number: number): Effect.Effect<Answer, AiError.AiE
 }
 
 /**
- * Provides the model.
+ * Provides the model. It counts its requests, and begins anew in each run of `Sweep.everyStep`. For a script that must survive a
+ * restart, use {@link byPlace}.
  *
  * @example
  * ```ts
@@ -122,17 +125,98 @@ export const make = (
   readonly prompts: () => ReadonlyArray<Prompt.Prompt>
 } => {
   const prompts: Array<Prompt.Prompt> = []
-  const next = (prompt: Prompt.Prompt): Effect.Effect<Answer, AiError.AiError> =>
-    Effect.suspend(() => {
+  const counts = new WeakMap<object, number>()
+  const layer = layerOf((prompt) =>
+    Effect.withFiber((fiber) => {
+      if (typeof script !== "function" || script.length > 1) fiber.getRef(Harness)?.refuse(losesItsPlace)
       prompts.push(prompt)
-      const turn =
-        typeof script === "function"
-          ? script(prompt, prompts.length)
-          : (script[prompts.length - 1] ?? script.at(-1) ?? "")
-      return Effect.flatMap(answerOf(turn, prompts.length), (answer) =>
-        Effect.delay(Effect.succeed(answer), answer.after)
+      const run = fiber.getRef(SweepRun) ?? prompts
+      const number = (counts.get(run) ?? 0) + 1
+      counts.set(run, number)
+      return answerOf(
+        typeof script === "function" ? script(prompt, number) : (script[number - 1] ?? script.at(-1) ?? ""),
+        number
       )
     })
+  )
+  return { layer, prompts: () => [...prompts] }
+}
+
+const losesItsPlace =
+  "this scripted model counts its requests, so its script loses its place at a restart: use ScriptedModel.byPlace"
+
+/**
+ * The options of {@link byPlace}.
+ *
+ * @since 0.4.0
+ */
+export interface ByPlaceOptions {
+  /**
+   * Makes each call that did not succeed again, at most twice, before the script continues. `"repeat"` keeps its parameters.
+   * `"reword"` changes their texts of four words or more. A function returns the new parameters.
+   */
+  readonly stubborn?:
+    "repeat" | "reword" | ((failed: { readonly call: string; readonly params: unknown }) => unknown) | undefined
+}
+
+/**
+ * Provides a model that answers by its place in the conversation: after two answers, it gives the third. It has no memory, so
+ * one script serves any number of chats, and survives restarts.
+ *
+ * A function gets that place, counted from 1. A list repeats its last answer, but dies if that would repeat calls. A `fail`
+ * takes no place, so it fails every time. A summary of the conversation shifts the places.
+ *
+ * @example
+ * ```ts
+ * import { Agent, ScriptedModel } from "@toolscope/agent"
+ * import { Contract, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ * import * as Schema from "effect/Schema"
+ *
+ * let tries = 0
+ * const Find = Tool.make("find", { contract: Contract.readOnly, failure: Schema.String, handler: () => Effect.fail(`try ${++tries}`) })
+ * const model = ScriptedModel.byPlace([[{ call: "find" }], "Sorry."], { stubborn: "repeat" })
+ * await Agent.run({ prompt: "Find it", tools: [Find] }).pipe(Effect.provide(model), Effect.runPromise)
+ * console.log(tries) // => 3
+ * ```
+ *
+ * @since 0.4.0
+ */
+export const byPlace = (
+  script: Script,
+  { stubborn }: ByPlaceOptions = {}
+): Layer.Layer<LanguageModel.LanguageModel> => {
+  checkScript("ScriptedModel.byPlace", typeof script === "function" ? [script] : script, stubborn)
+  return layerOf((prompt) =>
+    Effect.withFiber((fiber) => {
+      const { number, place, repeats } = nextIn(prompt.content.flatMap(saidIn), stubborn)
+      if (repeats.length > 0) return answerOf(repeats, number)
+      return answerOf(
+        typeof script === "function" ? script(prompt, place) : turnAt(script, place, fiber.getRef(Harness)),
+        number
+      )
+    })
+  )
+}
+
+const saidIn = ({ content, role }: Prompt.Message): ReadonlyArray<Said> => {
+  if (role === "tool")
+    return [{ failed: content.flatMap((part) => (part.type === "tool-result" && part.isFailure ? part.id : [])) }]
+  if (role !== "assistant") return []
+  return [
+    {
+      calls: content.flatMap((part) =>
+        part.type === "tool-call" ? { id: part.id, call: part.name, params: part.params } : []
+      )
+    }
+  ]
+}
+
+const layerOf = (
+  answerTo: (prompt: Prompt.Prompt) => Effect.Effect<Answer, AiError.AiError>
+): Layer.Layer<LanguageModel.LanguageModel> => {
+  const next = (prompt: Prompt.Prompt): Effect.Effect<Answer, AiError.AiError> =>
+    Effect.flatMap(answerTo(prompt), (answer) => Effect.delay(Effect.succeed(answer), answer.after))
   const service = LanguageModel.make({
     generateText: ({ prompt }) =>
       Effect.map(next(prompt), ({ parts, text }) => [
@@ -155,5 +239,5 @@ export const make = (
         })
       )
   })
-  return { layer: Layer.effect(LanguageModel.LanguageModel, service), prompts: () => [...prompts] }
+  return Layer.effect(LanguageModel.LanguageModel, service)
 }

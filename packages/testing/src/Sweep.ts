@@ -1,6 +1,8 @@
 /**
- * A **sweep** interrupts a program at every step, in one run per step, and checks your invariant after each run: the lock is free, the
- * connection was returned, nothing was half written.
+ * A **sweep** runs a program many times, disturbs each run at another point, and checks your invariant after each.
+ *
+ * - {@link everyFault} crashes a durable program, an agent or a chat, and loses its answers: nothing is paid twice.
+ * - {@link everyStep} interrupts any Effect at every step: the lock is free, and the connection was returned.
  *
  * A step is a moment at which another fiber could interrupt: before each operation of each fiber of the program, and each time that the program
  * waits. Every run has a new scope and its own clock. The clock jumps ahead whenever nothing is ready, so a program that sleeps for an hour
@@ -23,6 +25,11 @@ import {
   type Settings,
   type Subject as AnySubject
 } from "./internal/sweep/once.ts"
+
+export { everyFault, request } from "./internal/faults/everyFault.ts"
+export type { FaultSubject, Started, SweptChat } from "./internal/faults/everyFault.ts"
+export { FaultError } from "./internal/faults/error.ts"
+export type { Aftermath, FaultOptions, FaultsSwept, People } from "./internal/faults/types.ts"
 
 /**
  * The moment of an interruption: its call and function, the time since the start of the program in milliseconds, and if it came before an

@@ -18,6 +18,8 @@ const answerTo = (prompt: Prompt): Answer => {
       : ['I only follow a script. Try "Pay the hall".']
   const paid = last.content.find((part) => part.type === "tool-result" && part.toolName === "pay")
   if (paid?.type !== "tool-result") return [explanation, { pay: { to: "the town hall", euros: 120 } }]
+  if (/"outcome":"Unknown"/.test(JSON.stringify(paid.output)))
+    return ["The payment may have happened. Please check the account."]
   return [paid.output.type.startsWith("error") ? "I have made no payment." : "The hall is paid."]
 }
 
@@ -26,19 +28,23 @@ const usage = {
   outputTokens: { total: 5, text: 5, reasoning: 0 }
 }
 
-export const model = new MockLanguageModelV4({
-  doStream: ({ prompt }) => {
-    const [text, calls] = answerTo(prompt)
-    const chunks = [
-      { type: "text-start", id: "text" },
-      ...text.split(/(?<= )/).map((delta) => ({ type: "text-delta", id: "text", delta }) as const),
-      { type: "text-end", id: "text" },
-      ...Object.entries(calls ?? {}).map(
-        ([toolName, input]) =>
-          ({ type: "tool-call", toolCallId: crypto.randomUUID(), toolName, input: JSON.stringify(input) }) as const
-      ),
-      { type: "finish", finishReason: { unified: calls ? "tool-calls" : "stop", raw: undefined }, usage }
-    ] as const
-    return Promise.resolve({ stream: simulateReadableStream({ chunks: [...chunks], chunkDelayInMs: 100 }) })
-  }
-})
+/** `pause` is the time between two words, in milliseconds. */
+export const modelOf = (pause: number | null): MockLanguageModelV4 =>
+  new MockLanguageModelV4({
+    doStream: ({ prompt }) => {
+      const [text, calls] = answerTo(prompt)
+      const chunks = [
+        { type: "text-start", id: "text" },
+        ...text.split(/(?<= )/).map((delta) => ({ type: "text-delta", id: "text", delta }) as const),
+        { type: "text-end", id: "text" },
+        ...Object.entries(calls ?? {}).map(
+          ([toolName, input]) =>
+            ({ type: "tool-call", toolCallId: crypto.randomUUID(), toolName, input: JSON.stringify(input) }) as const
+        ),
+        { type: "finish", finishReason: { unified: calls ? "tool-calls" : "stop", raw: undefined }, usage }
+      ] as const
+      return Promise.resolve({ stream: simulateReadableStream({ chunks: [...chunks], chunkDelayInMs: pause }) })
+    }
+  })
+
+export const model = modelOf(100)

@@ -9,6 +9,7 @@
  * - **Only a courtesy.** If a living host is taken for dead, the log and the feed refuse what it writes next.
  */
 import type { Log } from "@toolscope/core"
+import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -25,9 +26,12 @@ const isHolder = Schema.is(Holder)
 const claimsOf = (session: string): string => `${session}#claims`
 const beatsOf = ({ token }: Holder): string => `#beats-${token}`
 
-/** Other processes live in real time, whatever the clock of the application says. */
+/** Other processes live in real time, whatever the clock of the application says. Only a sweep simulates them too. */
 export const reallySleep = (millis: number): Effect.Effect<void> =>
-  Effect.provideService(Effect.sleep(millis), Clock.Clock, Clock.Clock.defaultValue())
+  Effect.withFiber((fiber) => {
+    if (fiber.getRef(Harness) !== undefined) return Effect.sleep(millis)
+    return Effect.provideService(Effect.sleep(millis), Clock.Clock, Clock.Clock.defaultValue())
+  })
 
 export interface Claims {
   /** Waits until no other host works on the session, and keeps the others waiting while `work` runs. */

@@ -4,10 +4,12 @@
  * - **Stored first.** A request is stored before its work begins, and removed after that work has ended.
  * - **No request is orphaned.** We take over the requests of other processes if nobody works on them.
  */
+import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import type { Host, Place, Requests } from "../options/host.ts"
+import { starting } from "./backgroundCalls.ts"
 import { type Claims, makeClaims, reallySleep } from "./claims.ts"
 import { record } from "./records.ts"
 
@@ -31,6 +33,8 @@ export const localHost = ({ log, ...rest }: Place): Host => ({
     const waiting = new Map<string, Array<Request>>()
 
     const claims = yield* makeClaims(log)
+    const harness = yield* Harness
+    harness?.spare(starting)
 
     // a closed scope starts no fiber, so nobody would answer these requests
     let isClosed = false

@@ -2,6 +2,7 @@
  * Tells whether the host behind a claim is gone, where the operating system knows that. So a restart after a crash need not
  * wait for a lease.
  */
+import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -46,9 +47,10 @@ const thisProcess = (): Holder["process"] => {
 
 /** Names a host until the scope closes. */
 export const enter: Effect.Effect<Holder, never, Scope.Scope> = Effect.acquireRelease(
-  Effect.sync(() => {
+  Effect.map(Effect.service(Harness), (harness) => {
     const [token, process] = [crypto.randomUUID(), thisProcess()]
     tokens().add(token)
+    harness?.onDeath(() => tokens().delete(token))
     return { token, ...(process === undefined ? {} : { process }) }
   }),
   ({ token }) => Effect.sync(() => tokens().delete(token))

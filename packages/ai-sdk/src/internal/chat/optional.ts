@@ -6,6 +6,7 @@ import type * as Cluster from "@toolscope/cluster"
 import type { Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import type * as Mcp from "@toolscope/mcp"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
@@ -19,12 +20,20 @@ const load = <A>(name: string, advice: string): Effect.Effect<A, Error> =>
     catch: (cause) => new Error(`createChats(): ${advice} (${String(cause)})`, { cause })
   })
 
+/** The log of a sweep, which replaces the option `log`. */
+export const SweptLog: Context.Reference<Chat.Store | undefined> = Context.Reference<Chat.Store | undefined>(
+  "@toolscope/ai-sdk/internal/SweptLog",
+  { defaultValue: () => undefined }
+)
+
 export const hostOf = Effect.fnUntraced(function* (
   options: ChatsOptions
 ): Effect.fn.Return<Chat.Host, Error, Scope.Scope> {
   const { cluster, log } = options
   const timing = Struct.pick(options, ["drain"]) as object
   const storage = Struct.pick(options, ["encryption", "maxBytes"])
+  const swept = yield* SweptLog
+  if (swept !== undefined) return yield* Chat.local(Effect.succeed(swept), timing)
   if (!isPostgres(log)) return yield* Chat.local(SqliteLog.make(log, storage), timing)
   const { ChatHost, Runner } = yield* load<typeof Cluster>(
     "@toolscope/cluster",

@@ -100,21 +100,19 @@ export const runSession = async <A>(
   }
 }
 
-/** Runs the program from the top, once. */
-const runOnce = <A>(
+/** The program as an Effect. Once it has ended, its requests settle as `over` does. */
+export const bodyOf = <A>(
   program: (session: SessionContext) => A | PromiseLike<A>,
-  options: RunSessionOptions,
-  onInterrupt: () => OnAbort,
-  stop = false
-): Promise<A> => {
-  const { id, log, signal } = options
+  id: string,
+  isHandingOver: () => boolean,
+  over: () => Promise<never>
+): Effect.Effect<A, { readonly _tag: "Thrown"; readonly error: unknown }> => {
   const identity = {}
-  const isHandingOver = () => signal?.aborted === true && onInterrupt() === "handOver"
   const body = Effect.flatMap(Effect.context<Scope.Scope>(), (ofProgram) => {
     let isOver = false
     /** Nothing reaches a program that has ended, or that was left because its session does not continue here. */
     const unlessOver = <B>(promise: () => Promise<B>): Promise<B> =>
-      isOver ? over : handled(promise().finally(() => (isOver || isHandingOver() ? over : undefined)))
+      isOver ? over() : handled(promise().finally(() => (isOver || isHandingOver() ? over() : undefined)))
     /** Throws if a replay would skip the request. Returns the services of the atomic scope or the program that makes it. */
     const servicesFor = (where: string) => {
       checkCaller(where, identity)
@@ -172,6 +170,19 @@ const runOnce = <A>(
       })
     )
   })
+  return Effect.provideService(Effect.scoped(body), CurrentSession, identity)
+}
+
+/** Runs the program from the top, once. */
+const runOnce = <A>(
+  program: (session: SessionContext) => A | PromiseLike<A>,
+  options: RunSessionOptions,
+  onInterrupt: () => OnAbort,
+  stop = false
+): Promise<A> => {
+  const { id, log, signal } = options
+  const isHandingOver = () => signal?.aborted === true && onInterrupt() === "handOver"
+  const body = bodyOf(program, id, isHandingOver, () => over)
   const settings = {
     id,
     log: coreLog(log),
@@ -180,13 +191,10 @@ const runOnce = <A>(
     stop,
     ...pick(options, ["drain", "ifRunning"])
   }
-  const ran = Effect.mapError(
-    Core.run(Effect.provideService(Effect.scoped(body), CurrentSession, identity), settings),
-    (error) => {
-      if (error._tag === "Thrown") return error.error
-      return error._tag === "Suspended" ? new SuspendedError(error.questions, error.message) : logError(error)
-    }
-  )
+  const ran = Effect.mapError(Core.run(body, settings), (error) => {
+    if (error._tag === "Thrown") return error.error
+    return error._tag === "Suspended" ? new SuspendedError(error.questions, error.message) : logError(error)
+  })
   const exited = Effect.runPromiseExit(provideOwner(ran, options), pick({ signal }, ["signal"]))
   const ended = exited.then((exit) => {
     if (Exit.isSuccess(exit)) return exit.value

@@ -11,6 +11,11 @@ class Answer {
   constructor(result: StandardResult<unknown>) {
     this.result = result
   }
+
+  /** The report of a sweep shows what a handler returned. */
+  [Symbol.for("nodejs.util.inspect.custom")](): unknown {
+    return "value" in this.result ? this.result.value : this.result
+  }
 }
 
 /** Waits for an answer and checks it. Rejects only if the answer does. */

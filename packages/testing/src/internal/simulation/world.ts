@@ -34,6 +34,8 @@ export interface Options {
   readonly maxTasks?: number
   /** Called before each task, and before time moves. */
   readonly onTurn?: () => void
+  /** Time stands still while this returns `true`. */
+  readonly isHeld?: () => boolean
   /** Ends every run as `"stuck"`. */
   readonly signal?: AbortSignal
 }
@@ -120,6 +122,10 @@ export class World {
       await new Promise<void>((resume) => void turn(resume))
       if (signal?.aborted === true) return "stuck"
       if (this.tasks.length > 0 || done()) continue
+      if (this.options.isHeld?.() === true) {
+        await new Promise<void>((resume) => void setTimeout(resume, 1))
+        continue
+      }
       if (clock !== "live" && this.advance()) {
         this.tasksRun++
         continue

@@ -5,6 +5,7 @@
  * waits.
  */
 import { Attempt } from "@toolscope/core"
+import { SweepRun } from "@toolscope/core/internal/shared/sweep"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -96,7 +97,11 @@ export const once = async (
     signal
   })
   const scope = Scope.makeUnsafe()
-  const context = Context.add(Context.add(outer, Random.Random, seeded(settings.seed)), Scope.Scope, scope)
+  const context = outer.pipe(
+    Context.add(Random.Random, seeded(settings.seed)),
+    Context.add(Scope.Scope, scope),
+    Context.add(SweepRun, world)
+  )
   const finish = (ended: Ended): Run => ({ ended, moment, steps: steps.count })
   const hung = (during: Extract<Ended, { during: string }>["during"], hang: Hang) =>
     finish({ type: "hung", during, hang })

@@ -1,0 +1,28 @@
+/**
+ * Lets `@toolscope/testing` start the service of `createChats` under its own clock and log.
+ */
+import type { Chat } from "@toolscope/agent"
+import { Harness } from "@toolscope/core/internal/shared/sweep"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import { check } from "../chat/check.ts"
+import { serviceOf } from "../chat/createChats.ts"
+import { SweptLog } from "../chat/optional.ts"
+import { type Scripted, scriptedModel } from "../chat/scriptedModel.ts"
+import type { ChatModels, ChatsOptions, ChatTools } from "../chat/types.ts"
+
+export type ChatEvent = Chat.Event
+
+export const chatOf = Effect.fnUntraced(function* (
+  given: Partial<ChatsOptions<ChatTools, ChatModels>>,
+  scripted: Scripted,
+  log: Chat.Store
+): Effect.fn.Return<Chat.Service, unknown, Scope.Scope> {
+  if (given.mcp !== undefined)
+    throw new TypeError("everyFault(): a sweep would repeat its calls on real MCP servers: replace mcp with fake tools")
+  const isScripted = scripted.script !== undefined || scripted.stubborn !== undefined
+  const model = (isScripted ? undefined : given.model) ?? scriptedModel(scripted, yield* Harness)
+  const options = { log: ":memory:", user: () => undefined, ...given, model } as ChatsOptions
+  check(options)
+  return yield* Effect.provideService(serviceOf(options), SweptLog, log)
+})

@@ -1,0 +1,13 @@
+/**
+ * Lets the sweeps of `@toolscope/testing` reach tools, scripted models and hosts of chats.
+ */
+import * as Context from "effect/Context"
+
+export { messageOf } from "../data/json.ts"
+export { Harness, type Site, type SiteCall } from "../run/harness.ts"
+
+/** Identifies one run of `Sweep.everyStep`, for fakes that must begin anew in each. */
+export const SweepRun: Context.Reference<object | undefined> = Context.Reference<object | undefined>(
+  "@toolscope/core/internal/SweepRun",
+  { defaultValue: () => undefined }
+)

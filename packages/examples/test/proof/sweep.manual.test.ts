@@ -1,0 +1,134 @@
+/**
+ * Sweeps the manual's examples that pay or book. Their definitions come from the pages, and what they print is their ledger.
+ */
+import { assert, it } from "@effect/vitest"
+import { Sweep } from "@toolscope/testing"
+import * as Chats from "@toolscope/testing/chat"
+import * as Promises from "@toolscope/testing/promise"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { readFileSync } from "node:fs"
+import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
+import { modelOf } from "../../src/chat/model.ts"
+import { root, write } from "../programs.ts"
+
+useVirtualTime()
+
+interface Example {
+  readonly printed: ReadonlyArray<string>
+  readonly started: never
+  readonly size: () => number
+}
+
+/** The code block of a page that contains `mark`, up to `end`. */
+const codeOf = (page: string, mark: string, end = "```"): string => {
+  const blocks = readFileSync(`${root}docs/${page}.md`, "utf8").match(/(?<=^```ts.*\n)[^]*?^```/gm)!
+  const block = blocks.find((block) => block.includes(mark) && block.includes(end))
+  assert.isDefined(block, `${page} has no example with ${mark} and ${end}`)
+  return block.slice(0, block.indexOf(end))
+}
+
+let count = 0
+
+/** Turns definitions into a function that evaluates them anew. `started` and `size` are expressions in their scope. */
+const load = async (definitions: string, started: string, size = "0"): Promise<() => Example> => {
+  const imports = /^import .*\n/gm
+  const code = `${[...new Set(definitions.match(imports))].filter((line) => !line.includes('"./')).join("")}
+    export default () => {
+      const printed = [], console = { log: (line) => void printed.push(line) }, files = new Map()
+      const [existsSync, readFileSync, writeFileSync] = [files.has, files.get, files.set].map((f) => f.bind(files))
+      ${definitions.replace(imports, "").replaceAll(/^export /gm, "")}
+      return { printed, started: ${started}, size: () => ${size} }
+    }`
+  const [written] = write(`swept/${++count}`, [{ name: "example", code, prints: undefined, isLive: false }])
+  return (await import(written!.file)).default
+}
+
+const quiet = { traces: false } as const
+const start = ({ started }: Example) => started
+const atMostOnce =
+  (word: string) =>
+  ({ printed }: Example) =>
+    printed.filter((line) => line.startsWith(word)).length <= 1
+const atMost =
+  (limit: number) =>
+  ({ size }: Example) =>
+    size() <= limit
+/** A change may remain only if a person is told. */
+const leavesNothing = ({ size }: Example, _: unknown, { looseEnds }: Sweep.Aftermath) => size() <= looseEnds.length
+
+it.each([
+  ["durable/programs", "const Book", "const program", "trip", "0", atMostOnce("book")],
+  ["guide/contracts", "const receipts", "console.log(", "Fanout.run(plan)", "receipts.size", atMost(1)],
+  ["guide/gate", "const ledger", "const error", "Fanout.run(Plan.effect(pay, contract))", "ledger.size", atMost(1)],
+  [
+    "guide/steps",
+    "const RefundOrder",
+    "const approveAll",
+    'Fanout.call(RefundOrder, { id: "A-17" })',
+    "0",
+    atMostOnce("refunded")
+  ],
+  [
+    "start/effect",
+    "const soldOut",
+    "const error",
+    'Fanout.run(Plan.atomic(Plan.all([book("204"), soldOut])))',
+    "rooms.size",
+    leavesNothing
+  ]
+] as const)("%s survives every fault", async (page, mark, end, started, size, invariant) => {
+  const setup = Effect.sync(await load(codeOf(page, mark, end), started, size))
+  await Effect.runPromise(Sweep.everyFault({ setup, start, invariant }, quiet))
+})
+
+it.each([
+  [
+    "guide/approvals",
+    "const refund",
+    "({ run }) => run(all([call(refund, { euros: 800 }), call(mail)]))",
+    "0",
+    atMostOnce("refunded")
+  ],
+  [
+    "start/promises",
+    "const rooms",
+    "{ program: ({ run }) => run(atomic(all([rome, oslo, call(train)]))), tools: [book, train] }",
+    "rooms.size",
+    atMost(0)
+  ]
+] as const)("%s survives every fault", async (page, mark, started, size, invariant) => {
+  await Promises.everyFault(
+    { setup: await load(codeOf(page, mark, "const report"), started, size), start, invariant },
+    quiet
+  )
+})
+
+it("the walkthrough pays once, and never denies a refund that it has paid", async () => {
+  const page = "start/walkthrough"
+  const code =
+    codeOf(page, "const payBack") + codeOf(page, "ScriptedModel.") + codeOf(page, "const agent", "const main")
+  const setup = Effect.sync(await load(code, "{ program: agent, tools, layer: model }", "files.size"))
+  const invariant = (example: Example, exit: Exit.Exit<{ readonly text: string }>) => {
+    assert.isTrue(atMostOnce("[payments]")(example))
+    if (example.size() > 0 && Exit.isSuccess(exit)) assert.notInclude(exit.value.text, "cannot refund")
+  }
+  await Effect.runPromise(Sweep.everyFault({ setup, start, invariant, messages: ["My teapot arrived broken."] }, quiet))
+})
+
+it("the chat app pays once, and never denies a payment that it has made", async () => {
+  const contracts = /contracts: \{.*\}/.exec(codeOf("start/chat-app", "createChats("))![0]
+  await Chats.everyFault(
+    {
+      setup: await load(codeOf("start/chat-app", "// app/tools.ts"), `{ tools, ${contracts} }`),
+      start: ({ started }) => ({ ...(started as object), model: modelOf(null) }),
+      messages: ["Pay the hall"],
+      invariant: ({ printed }, events) => {
+        assert.isAtMost(printed.length, 1)
+        if (printed.length > 0)
+          assert.notInclude(events.map((event) => (event._tag === "Text" ? event.delta : "")).join(""), "no payment")
+      }
+    },
+    quiet
+  )
+})

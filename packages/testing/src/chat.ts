@@ -1,0 +1,70 @@
+/**
+ * `Sweep.everyFault` for the tools and contracts of `createChats`. Works in any test runner.
+ *
+ * @since 0.4.0
+ */
+import type { ChatModels, ChatsOptions, ChatTools } from "@toolscope/ai-sdk/chat"
+import { type ChatEvent, chatOf } from "@toolscope/ai-sdk/internal/shared/sweep"
+import * as Effect from "effect/Effect"
+import { isFunction } from "effect/Predicate"
+import { check } from "./internal/faults/checks.ts"
+import { awaited } from "./internal/faults/promises.ts"
+import type { Subject as AnySubject } from "./internal/faults/runTrial.ts"
+import { search } from "./internal/faults/search.ts"
+import type { Aftermath, FaultOptions, FaultsSwept, People } from "./internal/faults/types.ts"
+
+export { FaultError } from "./internal/faults/error.ts"
+export { request } from "./internal/faults/promises.ts"
+export type { Aftermath, FaultOptions, FaultsSwept } from "./internal/faults/types.ts"
+
+/**
+ * The test that {@link everyFault} runs.
+ *
+ * @since 0.4.0
+ */
+export interface Subject<World> extends People {
+  /** Makes the world of one run: the fake services, which survive a crash. */
+  readonly setup: () => World | PromiseLike<World>
+  /** Called for each process. Returns options of `createChats`. The sweep has its own `log` and `user`, and refuses `mcp`. */
+  readonly start: (
+    world: World
+  ) => Partial<ChatsOptions<ChatTools, ChatModels>> | PromiseLike<Partial<ChatsOptions<ChatTools, ChatModels>>>
+  readonly messages: ReadonlyArray<string>
+  /**
+   * The answers of the model, by their place in the conversation: a text, or calls. Without a script, every run asks the
+   * `model` of `start`, which should be a fake that reads only its prompt.
+   */
+  readonly script?: ReadonlyArray<string | ReadonlyArray<{ readonly call: string; readonly params?: unknown }>>
+  /**
+   * Makes each call that did not succeed again, at most twice, before the script continues. `"repeat"` keeps its parameters.
+   * `"reword"` changes their texts of four words or more. A function returns the new parameters.
+   */
+  readonly stubborn?: "repeat" | "reword" | ((failed: { readonly call: string; readonly params: unknown }) => unknown)
+  /** Throws, rejects or returns `false` if the world is wrong. */
+  readonly invariant: (world: World, events: ReadonlyArray<ChatEvent>, aftermath: Aftermath) => unknown
+}
+
+/**
+ * Plays a chat once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
+ * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
+ *
+ * @since 0.4.0
+ */
+export const everyFault = async <World>(subject: Subject<World>, options: FaultOptions = {}): Promise<FaultsSwept> => {
+  await Effect.runPromise(
+    check(subject, options, {
+      script: ["a list of answers", Array.isArray],
+      stubborn: ['"repeat", "reword" or a function', (u) => u === "repeat" || u === "reword" || isFunction(u)]
+    })
+  )
+  const swept: AnySubject = {
+    ...subject,
+    setup: awaited(subject.setup),
+    start: (world: World, log) => awaited(async () => ({ chat: chatOf(await subject.start(world), subject, log) })),
+    invariant: (world: World, exit, aftermath) =>
+      Effect.flatMap(exit, (events: ReadonlyArray<ChatEvent>) =>
+        awaited(() => subject.invariant(world, events, aftermath))
+      )
+  }
+  return Effect.runPromise(search(swept, options))
+}

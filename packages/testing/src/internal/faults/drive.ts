@@ -1,0 +1,232 @@
+/**
+ * Plays everything around the swept code in one process: the server that runs it, its user, and the people who answer.
+ * `Progress` is what they remember when that process dies.
+ */
+import { Inbox, Session, type Tool } from "@toolscope/core"
+import type { Json, Question } from "@toolscope/core/Format"
+import { never, type Row } from "@toolscope/core/internal/shared/inbox"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import { hasProperty, isTagged } from "effect/Predicate"
+import type { Finding } from "./error.ts"
+import { endOf } from "./harness.ts"
+import type { Process } from "./process.ts"
+import { sessionId, show, textOf } from "./trial.ts"
+import type { People } from "./types.ts"
+
+type Any<A = unknown> = Effect.Effect<A, unknown, any>
+
+/**
+ * The methods of the `Chat` service that a sweep uses.
+ *
+ * @since 0.4.0
+ */
+export interface SweptChat<Events> {
+  readonly send: (
+    id: string,
+    text: string,
+    options: { readonly key: string; readonly owner: string; readonly context: Json | undefined }
+  ) => Effect.Effect<unknown, unknown>
+  readonly answer: (id: string, question: string, answer: Json) => Effect.Effect<unknown, unknown>
+  readonly stop: (id: string) => Effect.Effect<unknown, unknown>
+  readonly history: (id: string) => Effect.Effect<Events, unknown>
+}
+
+interface Parts {
+  readonly program?: Any
+  readonly chat?: Any<SweptChat<ReadonlyArray<{ readonly _tag: string; readonly end?: string; readonly why?: string }>>>
+  readonly tools?: ReadonlyArray<Tool.Any>
+  readonly layer?: Layer.Layer<any, unknown, any>
+}
+
+export interface Progress {
+  sent: number
+  /** The ids of the questions, once for each answer. */
+  readonly answered: Array<string>
+  isStopping: boolean
+  exit?: Exit.Exit<unknown, unknown>
+}
+
+interface Scene {
+  readonly process: Process
+  readonly people: People
+  readonly progress: Progress
+}
+
+/** In virtual milliseconds. The inbox gives an undo ten minutes. */
+const limits = { inbox: 11 * 60_000, chat: 3_600_000 }
+const maxAnswers = { each: 5, all: 1_000 }
+
+const giveUp = ({ trial }: Process, tag: Finding["_tag"], why: string): Effect.Effect<never> =>
+  Effect.andThen(
+    Effect.sync(() => trial.fail(tag, why)),
+    Effect.never
+  )
+
+/** Returns `false` if the limit came first. */
+const waitWhile = Effect.fnUntraced(function* (isBusy: Any<boolean>, limit: number) {
+  for (let waited = 0; yield* isBusy;) {
+    if (waited > limit) return false
+    const pause = Math.ceil(50 + waited / 4)
+    yield* Effect.sleep(pause)
+    waited += pause
+  }
+  return true
+})
+
+const isDue = ({ due }: Row): boolean => due < never
+
+const hasLateWork = ({ trial, working }: Process): Any<boolean> =>
+  Effect.map(trial.storage.rows, (rows) => working.size > 0 || rows.some(isDue))
+
+const answerTo = Effect.fnUntraced(function* ({ people, process, progress }: Scene, question: Question) {
+  const { kind, prompt, tool } = question
+  const isRepeat = hasProperty(question, "warning")
+  let answer = people.answer?.(question)
+  if (answer === undefined && kind === "approval") answer = !isRepeat
+  if (answer === undefined || answer instanceof Promise)
+    return yield* giveUp(
+      process,
+      "BadTest",
+      `\`${tool}\` asks ${show(prompt)}: pass answer, a function that returns its answer as JSON`
+    )
+  if (progress.answered.push(question.id) > maxAnswers.all)
+    return yield* giveUp(process, "Hung", `the run still asks after ${maxAnswers.all} answers`)
+  if (progress.answered.filter((id) => id === question.id).length > maxAnswers.each)
+    return yield* giveUp(process, "BadTest", `\`${tool}\` keeps asking: does ${show(answer)} fit its schema?`)
+  process.trial.tell(`a person answered ${show(answer)} to the ${kind} of ${isRepeat ? "a repeat of " : ""}\`${tool}\``)
+  return answer
+})
+
+/** Sends the next message. Its key makes it count once, if a crash makes the user send it again. */
+const sendNext = Effect.fnUntraced(function* (
+  { people, process, progress }: Scene,
+  send: (text: string, key: string) => Any
+) {
+  const text = people.messages?.[progress.sent]
+  if (text === undefined) return false
+  process.trial.tell(`the user sent ${show(text)}`)
+  yield* send(text, `message-${progress.sent + 1}`)
+  progress.sent++
+  return true
+})
+
+const runOnce = Effect.fnUntraced(function* (
+  { process, progress }: Scene,
+  program: Any,
+  tools: ReadonlyArray<Tool.Any>
+) {
+  const options = { id: sessionId, log: process.log, tools, stop: progress.isStopping }
+  const running = yield* Effect.forkChild(Session.run(Effect.scoped(program), options))
+  yield* Effect.raceFirst(
+    Fiber.await(running),
+    Effect.map(process.stop.await, () => (progress.isStopping = true))
+  )
+  yield* Fiber.interrupt(running)
+  return yield* Fiber.await(running)
+})
+
+const driveProgram = Effect.fnUntraced(function* (scene: Scene, program: Any, tools: ReadonlyArray<Tool.Any>) {
+  const { process, progress } = scene
+  const { log, trial } = process
+  const send = sendNext(scene, (text, key) => Session.send(log, sessionId, { text, key }))
+  if (progress.sent === 0) yield* send
+  while (progress.exit === undefined) {
+    const exit = yield* runOnce(scene, program, tools)
+    const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
+    const error = Cause.squash(cause)
+    if (isTagged(error, "Diverged")) return yield* giveUp(process, "Diverged", `the replay diverged: ${textOf(cause)}`)
+    if (isTagged(error, "Suspended") && hasProperty(error, "questions")) {
+      for (const question of error.questions as ReadonlyArray<Question>)
+        yield* Session.answer(log, sessionId, question.id, yield* answerTo(scene, question))
+      continue
+    }
+    trial.tell(
+      `the program ${Exit.isSuccess(exit) && hasProperty(exit.value, "_tag") ? `returned ${show(exit.value._tag)}` : endOf(exit)}`
+    )
+    if (trial.only.length === 0 && Cause.hasDies(cause)) trial.fail("BadTest", "the program died", cause)
+    if (Exit.isFailure(exit) || !(yield* send)) progress.exit = exit
+  }
+  if (!(yield* hasLateWork(process))) return
+  yield* Effect.forkScoped(Inbox.work(log, tools))
+  yield* waitWhile(hasLateWork(process), limits.inbox)
+})
+
+const driveChat = Effect.fnUntraced(function* (scene: Scene, make: NonNullable<Parts["chat"]>) {
+  const { people, process, progress } = scene
+  const { storage } = process.trial
+  const { context, id: owner } = people.user ?? { id: "user" }
+  if ((people.messages ?? []).length === 0)
+    return yield* giveUp(process, "BadTest", 'a chat needs messages, such as ["Pay the hall"]')
+  const chat = yield* make
+  const stop = Effect.gen(function* () {
+    if (!progress.isStopping) yield* process.stop.await
+    progress.isStopping = true
+    yield* process.stop.close
+    yield* chat.stop(sessionId)
+    progress.isStopping = false
+  })
+  yield* Effect.forkScoped(Effect.forever(stop))
+  const isBusy = Effect.gen(function* () {
+    if (progress.isStopping || (yield* storage.hasRequests)) return true
+    // the inbox wakes a chat whose process died just after a reply
+    return (yield* storage.rows).some((row) => row.entry.question !== undefined && isDue(row))
+  })
+  do {
+    if (!(yield* waitWhile(isBusy, limits.chat)))
+      return yield* giveUp(process, "Hung", "the chat still works after an hour")
+    const { question, session } =
+      (yield* storage.rows).find(({ entry, state }) => state === "open" && entry.question)?.entry ?? {}
+    if (question !== undefined) yield* chat.answer(session!, question.id, yield* answerTo(scene, question))
+    else if (!(yield* sendNext(scene, (text, key) => chat.send(sessionId, text, { key, owner, context })))) break
+  } while (!process.isDead)
+  if (storage.sessions.size === 0)
+    return yield* giveUp(
+      process,
+      "BadTest",
+      "the chat does not use the log that start receives: pass host: Chat.local(Effect.succeed(log))"
+    )
+  yield* waitWhile(hasLateWork(process), limits.inbox)
+  const events = yield* chat.history(sessionId)
+  const { end, why = "" } = events.findLast(({ _tag }) => _tag === "Ended") ?? {}
+  if (end === "Failed")
+    return yield* giveUp(
+      process,
+      why.includes("differs from its log") ? "Diverged" : "Hung",
+      `the chat cannot continue: ${why}`
+    )
+  process.trial.tell(`the chat ended as ${String(end)} ${why}`)
+  progress.exit = Exit.succeed(events)
+})
+
+/** Ends when the program or chat, and the work of the inbox, have ended. */
+export const drive = Effect.fnUntraced(function* (
+  scene: Scene,
+  started: unknown
+): Effect.fn.Return<void, unknown, any> {
+  const {
+    chat,
+    layer = Layer.empty,
+    program,
+    tools = []
+  } = (Effect.isEffect(started) ? { program: started } : Object(started)) as Parts
+  if (!Effect.isEffect(chat ?? program))
+    return yield* giveUp(
+      scene.process,
+      "BadTest",
+      `start must return an Effect, { program, tools } or { chat }, got ${show(started)}`
+    )
+  // a new process shares no service with the last one
+  const services = yield* Layer.buildWithMemoMap(
+    layer as NonNullable<Parts["layer"]>,
+    Layer.makeMemoMapUnsafe(),
+    yield* Effect.scope
+  )
+  yield* Effect.provideContext(
+    chat === undefined ? driveProgram(scene, program!, tools) : driveChat(scene, chat),
+    services
+  )
+})

@@ -1,0 +1,30 @@
+import * as Data from "effect/Data"
+
+export interface Finding {
+  readonly _tag: "InvariantFailed" | "Diverged" | "Hung" | "NoCall" | "NotReached" | "BadTest"
+  readonly why: string
+}
+
+/**
+ * A sweep of faults has failed. The message is a bug report, and `cause` is the error of your own code, if there is one.
+ *
+ * | `reason._tag` | means |
+ * | --- | --- |
+ * | `InvariantFailed` | the invariant failed, threw or returned `false` |
+ * | `Diverged` | after a restart, the program asked for other calls than its log has |
+ * | `Hung` | the run did not end |
+ * | `NoCall` | the undisturbed run called no tool |
+ * | `NotReached` | the run never came to a fault of `only`, or the runs share state |
+ * | `BadTest` | an option, the setup, the start, the script or an answer is wrong, or the undisturbed program died |
+ *
+ * @since 0.4.0
+ */
+export class FaultError extends Data.TaggedError("FaultError")<{
+  readonly reason: Finding
+  readonly message: string
+  /** The faults of the run, for the option `only`. */
+  readonly only: ReadonlyArray<string>
+  /** The file with the journal of the run, for `toolscope trace`. */
+  readonly trace?: string
+  readonly cause?: unknown
+}> {}

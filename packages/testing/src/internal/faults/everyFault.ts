@@ -1,0 +1,115 @@
+/**
+ * The sweep of faults for Effect, which the module `Sweep` exports.
+ */
+import type { Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import type * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
+import { check } from "./checks.ts"
+import type { SweptChat } from "./drive.ts"
+import type { FaultError } from "./error.ts"
+import { effectRequest } from "./requests.ts"
+import { search } from "./search.ts"
+import type { Store } from "./storage.ts"
+import type { Aftermath, FaultOptions, FaultsSwept, People } from "./types.ts"
+
+export type { SweptChat } from "./drive.ts"
+
+/**
+ * What one process runs: a program for `Session.run`, or a chat service. `tools` are those of `Session.run` and `Inbox.work`;
+ * without them, each failed undo passes to a person. `layer` is built for each process, and provided around both.
+ *
+ * @since 0.4.0
+ */
+export type Started<A, E, R, S = never, RS = never> =
+  | Effect.Effect<A, E, R>
+  | {
+      readonly program: Effect.Effect<A, E, R>
+      readonly tools?: ReadonlyArray<Tool.Any>
+      readonly layer?: Layer.Layer<S, unknown, RS>
+    }
+  | { readonly chat: Effect.Effect<SweptChat<A>, unknown, R>; readonly layer?: Layer.Layer<S, unknown, RS> }
+
+/**
+ * The test that {@link everyFault} runs.
+ *
+ * @since 0.4.0
+ */
+export interface FaultSubject<
+  World,
+  A,
+  E = never,
+  R = never,
+  S = never,
+  RS = never,
+  RW = never,
+  RI = never
+> extends People {
+  /** Makes the world of one run: the fake services, which survive a crash. Its scope closes after the invariant. */
+  readonly setup: Effect.Effect<World, unknown, RW>
+  /** Called for each process. Make everything here that a crash would lose. A chat needs `host: Chat.local(Effect.succeed(log))`. */
+  readonly start: (world: World, log: Store) => Started<A, E, R, S, RS>
+  /**
+   * Fails, throws or returns `false` if the world is wrong. Runs after the recovery and the work of the inbox, which gets 11
+   * virtual minutes. The value of a chat is the list of its events.
+   */
+  readonly invariant: (
+    world: World,
+    exit: Exit.Exit<A, E>,
+    aftermath: Aftermath
+  ) => Effect.Effect<unknown, unknown, RI> | boolean | void
+}
+
+/**
+ * Runs a durable program, an agent or a chat once undisturbed, and then once for each fault, in virtual time:
+ *
+ * - a crash before and after each write of the log, and a restart;
+ * - a lost answer, a late answer and a stop at each write of a tool;
+ * - a failure of each undo and probe, including those that only another fault leads to;
+ * - each {@link request}, lost before or after it acts.
+ *
+ * Fails with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Tool } from "@toolscope/core"
+ * import { Sweep } from "@toolscope/testing"
+ * import * as Effect from "effect/Effect"
+ *
+ * const sweep = Sweep.everyFault({
+ *   setup: Effect.sync(() => ({ paid: 0 })),
+ *   start: (bank) => Fanout.call(Tool.make("pay", { contract: Contract.irreversible, handler: () => Effect.sync(() => ++bank.paid) }), {}),
+ *   invariant: (bank) => bank.paid <= 1
+ * })
+ * console.log((await Effect.runPromise(sweep)).tried[0]) // => [ 'crash before log write #1' ]
+ * ```
+ *
+ * @since 0.4.0
+ */
+export const everyFault = <World, A, E = never, R = never, S = never, RS = never, RW = never, RI = never>(
+  subject: FaultSubject<World, A, E, R, S, RS, RW, RI>,
+  options: FaultOptions = {}
+): Effect.Effect<FaultsSwept, FaultError, Exclude<Exclude<R, S> | RS | RW | RI, Scope.Scope>> =>
+  Effect.andThen(check(subject, options, { setup: ["an Effect", Effect.isEffect] }), () =>
+    search(
+      {
+        ...subject,
+        start: (world: World, log) => Effect.sync(() => subject.start(world, log)),
+        invariant: (world: World, exit, aftermath) => {
+          const verdict = subject.invariant(world, exit, aftermath)
+          return Effect.isEffect(verdict) ? verdict : Effect.promise(() => Promise.resolve(verdict))
+        }
+      },
+      options
+    )
+  )
+
+/**
+ * Marks a request of a fake service. {@link everyFault} loses it once before it runs and once after, and fails it with `error()`:
+ * the error that your real client has for a broken connection. Outside a sweep, this is `effect` itself.
+ *
+ * @since 0.4.0
+ */
+export const request: <A, E, R, E2>(effect: Effect.Effect<A, E, R>, error: () => E2) => Effect.Effect<A, E | E2, R> =
+  effectRequest

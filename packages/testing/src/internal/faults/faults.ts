@@ -1,0 +1,56 @@
+/**
+ * The faults that each kind of point can suffer, and their names. Pure.
+ */
+
+/** Each fault has its group in the summary, and its words in a report. A crash gets its words from what it kept from the log. */
+const table = {
+  log: {
+    "crash before": ["crashes", "crashed before %"],
+    "crash after": ["crashes", "crashed after %"]
+  },
+  write: {
+    "lost answer of": ["lost answers", "% ran, but its answer was lost"],
+    "late answer of": ["late answers", "% ran, but its answer came too late"],
+    "stop during": ["stops", "stopped just after % had begun"],
+    "stop after": ["stops", "stopped after % had run, before its answer arrived"]
+  },
+  undo: {
+    "failure of": ["failed undos", "% failed before it acted"],
+    "lost answer of": ["failed undos", "% ran, but its answer was lost"]
+  },
+  probe: { "failure of": ["failed probes", "% failed"] },
+  request: {
+    "loss of": ["lost requests", "% was lost before the service acted"],
+    "lost answer of": ["lost requests", "% reached the service, but its answer was lost"]
+  }
+} as const
+
+export type Kind = keyof typeof table
+export type How = { [K in Kind]: keyof (typeof table)[K] }[Kind]
+
+/** A moment of a run at which a fault can strike. */
+export interface Point {
+  readonly kind: Kind
+  /** The same in every run that has had the same faults so far, such as `undo of charge #2`. */
+  readonly name: string
+  readonly words: string
+  /** True for an undo, a probe and their requests, which most programs reach only after a fault. */
+  readonly isRemedy: boolean
+}
+
+export interface Fault {
+  readonly id: string
+  readonly how: How
+  readonly point: Point
+  readonly group: string
+  readonly words: string
+}
+
+export const faultsAt = (point: Point): ReadonlyArray<Fault> =>
+  Object.entries<readonly [string, string]>(table[point.kind]).map(([how, [group, words]]) => ({
+    id: `${how} ${point.name}`,
+    how: how as How,
+    point,
+    group,
+    words: words.replace("%", () => point.words)
+  }))

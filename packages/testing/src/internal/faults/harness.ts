@@ -1,0 +1,105 @@
+/**
+ * Watches the handlers, commits, undos and probes of a process, and lets their faults strike.
+ */
+import { CallError, Contract } from "@toolscope/core"
+import type { Harness, Site, SiteCall } from "@toolscope/core/internal/shared/sweep"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type { Fault, Point } from "./faults.ts"
+import { ambient, type Process } from "./process.ts"
+import { CurrentWork, type RealTime, type Work } from "./realTime.ts"
+import { isTool, show, textOf } from "./trial.ts"
+
+const wordsOf = ({ kind }: Site, call: SiteCall | undefined): string => {
+  if (call === undefined) return `the ${kind} of a call that had not begun`
+  if (call.isStep) return `the step \`${call.tool}\``
+  if (!isTool(call)) return "the model"
+  return kind === "handler" ? `\`${call.tool}\`` : `the ${kind} of \`${call.tool}\``
+}
+
+/** A handler that only reads, or acts only at its gate, has no faults of its own. */
+const pointOf = (site: Site, tool: string, words: string): Point | undefined => {
+  if (site.call === undefined) return { kind: site.kind, name: `${site.kind} of ${tool}`, words, isRemedy: true }
+  const writes = site.kind === "commit" || Contract.actsAtStart(site.call.contract)
+  return writes ? { kind: "write", name: tool, words, isRemedy: false } : undefined
+}
+
+export const endOf = (exit: Exit.Exit<unknown, unknown>): string => {
+  if (Exit.isSuccess(exit)) return `returned ${show(exit.value)}`.replace(/^returned undefined$/, "returned")
+  return Cause.hasInterruptsOnly(exit.cause) ? "was interrupted" : `failed: ${textOf(exit.cause)}`
+}
+
+export const connectionReset = (): Error =>
+  Object.assign(new Error("the sweep has reset the connection"), { code: "ECONNRESET" })
+
+/** A call without a timeout gets its late answer after this many milliseconds. */
+const longestDelay = 600_000
+
+const disturbed = <A, E, R>(
+  process: Process,
+  site: Site,
+  fault: Fault,
+  begin: () => Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> => {
+  const strike = Effect.sync(() => process.trial.tell({ _tag: "fault", fault }))
+  const after = (then: (exit: Exit.Exit<A, E>) => Effect.Effect<A, E>) =>
+    Effect.flatMap(Effect.exit(begin()), (exit) => Effect.andThen(strike, then(exit)))
+  // an undo or a probe may fail with anything
+  const reset = Effect.failSync(connectionReset) as Effect.Effect<never, E>
+  if (site.call === undefined) return fault.how === "failure of" ? Effect.andThen(strike, reset) : after(() => reset)
+  const millis = Math.min(site.call.limit, longestDelay)
+  if (fault.how === "lost answer of")
+    return after(() => Effect.die(new CallError.CallError({ reason: new CallError.TimedOut({ millis }) })))
+  if (fault.how === "late answer of") return after((exit) => Effect.uninterruptible(Effect.delay(exit, millis + 1_000)))
+  if (fault.how === "stop after") return after((exit) => Effect.andThen(process.stop.open, Effect.delay(exit, 1_000)))
+  return Effect.andThen(Effect.andThen(strike, process.stop.open), begin())
+}
+
+/**
+ * Gives the fiber an asynchronous context that names its work, which its promises inherit. The fiber first leaves the stack
+ * of the engine, whose context must not change.
+ */
+const enter = (process: Process, work: Work): Effect.Effect<void> =>
+  Effect.callback((resume) => {
+    process.world.first(() => resume(Effect.sync(() => ambient.enterWith({ process, work }))))
+  })
+
+export const harnessOf = (process: Process, realTime: RealTime): Harness => ({
+  onDeath: (release) => void process.atDeath.push(release),
+  spare: (contract) => void process.spared.add(contract),
+  refuse: (why) => process.trial.fail("BadTest", why),
+  around: (site, begin) => {
+    const { trial, working } = process
+    if (process.isDead) return Effect.never
+    if (site.call !== undefined && process.spared.has(site.call.contract)) return begin()
+    if (site.call !== undefined) trial.calls.set(site.key, site.call)
+    const call = trial.calls.get(site.key)
+    const words = wordsOf(site, call)
+    const work: Work = { words, isRemedy: site.call === undefined, inner: 0 }
+    const watched = (): ReturnType<typeof begin> => {
+      const isModel = words === "the model"
+      if (!isModel) trial.tell({ _tag: "began", site, call, words })
+      return Effect.onExit(ambient.run({ process, work }, begin), (exit) =>
+        Effect.sync(() => trial.tell(`${words} ${isModel && Exit.isSuccess(exit) ? "answered" : endOf(exit)}`))
+      )
+    }
+    const point = pointOf(site, call?.tool ?? "a call", words)
+    const fault = point && trial.reach(point)
+    const effect = fault === undefined ? watched() : disturbed(process, site, fault, watched)
+    return Effect.withFiber((fiber) => {
+      const outer = fiber.getRef(CurrentWork) ?? { inner: 0 }
+      const end = Effect.sync(() => {
+        outer.inner--
+        working.delete(work)
+        realTime.ended(work)
+      })
+      outer.inner++
+      working.add(work)
+      return Effect.ensuring(
+        Effect.provideService(Effect.andThen(enter(process, work), effect), CurrentWork, work),
+        end
+      )
+    })
+  }
+})

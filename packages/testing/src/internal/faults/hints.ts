@@ -1,0 +1,50 @@
+/**
+ * Names the promises of a contract on which a run has relied. One of them is usually the bug. Pure.
+ */
+import { Contract } from "@toolscope/core"
+import type { Line, Trial } from "./trial.ts"
+
+type Began = Extract<Line, { readonly _tag: "began" }>
+
+const ofRepeat = ({ call, site, words }: Began): string | undefined => {
+  if (site.kind === "undo") return `${words} ran twice. Is a second undo with the same key harmless?`
+  if (site.kind === "probe" || call === undefined) return undefined
+  const { contract, isStep } = call
+  if (isStep) return `${words} ran twice. Does it change something? Then make it a tool.`
+  if (contract.effect === "none") return `${words} ran twice, because its contract says that it only reads. Does it?`
+  if (site.kind === "handler" && !Contract.actsAtStart(contract))
+    return `${words} ran twice. Does it change something outside its commits and calls?`
+  if (contract.repeat === "keyed")
+    return `${words} ran twice with one idempotency key, as repeat: "keyed" allows. Does its service get that key?`
+  if (contract.repeat === "natural") return `${words} ran twice, as repeat: "natural" allows. Is a second run harmless?`
+  return `${words} ran twice, because its probe or its failure said that nothing had happened. Is that true?`
+}
+
+const ofNewCall = ({ call, site, words }: Began): string | undefined => {
+  if (site.kind !== "handler" || call === undefined || call.isStep) return undefined
+  const { contract } = call
+  if (contract.effect === "none") return `${words} was called again, and its contract says that it only reads. Does it?`
+  if (contract.repeat === "natural")
+    return `${words} was called again, as repeat: "natural" allows. Is a second run harmless?`
+  return `${words} was called again under a new key. If that is the same change, check its identity, its probe, and the errors that count as refusals.`
+}
+
+export const hintsOf = ({ finding, lines, struck }: Trial): ReadonlyArray<string> => {
+  if (finding?._tag === "Diverged")
+    return ["a program runs again from the top. Read the time, random values and other input inside a step."]
+  if (finding?._tag !== "InvariantFailed" || struck.length === 0) return []
+  const first = lines.findIndex(({ _tag }) => _tag === "fault")
+  const hints = lines.flatMap((line, at) => {
+    if (line._tag !== "began" || at < first) return []
+    const earlier = lines.slice(0, at).filter((one): one is Began => one._tag === "began" && one.words === line.words)
+    if (earlier.some(({ site }) => site.key === line.site.key)) return ofRepeat(line) ?? []
+    return earlier.length > 0 ? (ofNewCall(line) ?? []) : []
+  })
+  if (hints.length > 0) return [...new Set(hints)]
+  if (lines.slice(first).some((line) => line._tag === "began" && line.site.kind === "undo"))
+    return ["an undo ran. Does it work in a new process, without the value of its call, and if nothing had happened?"]
+  if (struck.every(({ point }) => point.kind !== "log")) return []
+  return [
+    "no tool ran twice, but the code around the tools did. Does it change something, or keep something in memory?"
+  ]
+}

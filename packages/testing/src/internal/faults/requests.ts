@@ -1,0 +1,72 @@
+/**
+ * The marked requests of fake services. A request that has left its process belongs to its service, so a crash does not end it.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Scheduler from "effect/Scheduler"
+import type { Fault } from "./faults.ts"
+import { ambient, CurrentProcess, type Process } from "./process.ts"
+import { CurrentWork, type Work } from "./realTime.ts"
+
+const reach = ({ trial }: Process, work: Work | undefined): Fault | undefined => {
+  const from = work === undefined ? "outside any tool" : `of ${work.words}`
+  const [name, words] = [`request ${from.replace(/^of the /, "of ").replaceAll("`", "")}`, `a request ${from}`]
+  trial.tell(`${words} was sent`)
+  return trial.reach({ kind: "request", name, words, isRemedy: work?.isRemedy === true })
+}
+
+const served = <A, E, R>(process: Process, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.acquireUseRelease(
+    Effect.map(Effect.context<R>(), (context) => {
+      process.requests++
+      const ofService = context.pipe(
+        Context.add(Scheduler.Scheduler, process.world.scheduler),
+        Context.add(IsInService, true)
+      )
+      const fiber = Effect.runForkWith(ofService)(effect)
+      fiber.addObserver(() => process.requests--)
+      return fiber
+    }),
+    Fiber.join,
+    Fiber.interrupt
+  )
+
+/** One service may send a request to another, also after the death of its client. */
+const IsInService = Context.Reference<boolean>("@toolscope/testing/IsInService", { defaultValue: () => false })
+
+export const effectRequest = <A, E, R, E2>(
+  effect: Effect.Effect<A, E, R>,
+  error: () => E2
+): Effect.Effect<A, E | E2, R> =>
+  Effect.withFiber((fiber): Effect.Effect<A, E | E2, R> => {
+    const process = fiber.getRef(CurrentProcess) ?? ambient.getStore()?.process
+    if (process === undefined) return effect
+    if (process.isDead) return fiber.getRef(IsInService) ? effect : Effect.never
+    const fault = reach(process, fiber.getRef(CurrentProcess) ? fiber.getRef(CurrentWork) : ambient.getStore()?.work)
+    if (fault === undefined) return served(process, effect)
+    const lose = Effect.failSync(() => {
+      process.trial.tell({ _tag: "fault", fault })
+      return error()
+    })
+    return fault.how === "loss of" ? lose : Effect.andThen(Effect.exit(served(process, effect)), lose)
+  })
+
+export const promiseRequest = async <A>(send: () => A | PromiseLike<A>, error: () => unknown): Promise<A> => {
+  const { process, work } = ambient.getStore() ?? {}
+  if (process === undefined) return send()
+  const forever = new Promise<never>(() => {})
+  const isDead = (): boolean => process.isDead
+  if (isDead()) return forever
+  const fault = reach(process, work)
+  if (fault?.how !== "loss of") {
+    process.requests++
+    const answer = (async () => send())()
+    await Promise.allSettled([answer])
+    process.requests--
+    if (isDead()) return forever
+    if (fault === undefined) return answer
+  }
+  process.trial.tell({ _tag: "fault", fault })
+  throw error()
+}

@@ -1,0 +1,95 @@
+/**
+ * The memory log of a trial, and the connection of each process to it.
+ */
+import { Log } from "@toolscope/core"
+import { readSession, type Row } from "@toolscope/core/internal/shared/inbox"
+import * as Effect from "effect/Effect"
+import type { Json } from "effect/Schema"
+
+/** A log on which chats can run. */
+export interface Store extends Log.Log {
+  readonly mail: (session: string) => Effect.Effect<ReadonlyArray<Log.Mail>, Log.LogError>
+  readonly drop: (session: string, mail: Log.Mail) => Effect.Effect<void, Log.LogError>
+  readonly remove: (session: string) => Effect.Effect<void, Log.LogError>
+}
+
+export type Write =
+  | { readonly _tag: "tick"; readonly session: string; readonly tick: Json; readonly position: number }
+  | { readonly _tag: "post" | "drop"; readonly session: string; readonly mail: Log.Mail }
+
+export interface Client {
+  readonly isDead: boolean
+  /** Calls `store`, unless the process is dead or dies first. */
+  readonly write: (write: Write, store: () => void) => void
+}
+
+export class Storage {
+  /** No fault strikes here. */
+  readonly log: Log.Log = Log.memory()
+  /** The sessions that have ticks. */
+  readonly sessions: Set<string> = new Set()
+  private readonly mailboxes = new Set<string>()
+  /** Only a handle can drop mail, and a new one would take its session over. */
+  private readonly handles = new Map<string, Log.Opened>()
+
+  /** All rows of the inbox. */
+  readonly rows: Effect.Effect<ReadonlyArray<Row>, Log.LogError> = Effect.map(
+    Effect.suspend(() => Effect.forEach([...this.sessions], (session) => readSession(this.log, session))),
+    (readings) => readings.flatMap(({ items }) => items)
+  )
+
+  /** Whether a host of chats has work, which it stores as requests until that work has ended. */
+  readonly hasRequests: Effect.Effect<boolean, Log.LogError> = Effect.map(
+    Effect.suspend(() =>
+      Effect.forEach(
+        [...this.mailboxes].filter((name) => name.startsWith("#requests-")),
+        (name) => this.log.mail!(name)
+      )
+    ),
+    (mail) => mail.flat().length > 0
+  )
+
+  /** Each process needs an object of its own, because the core keeps a process's state by log. */
+  connect(client: Client): Store {
+    const { handles, log, mailboxes, sessions } = this
+    const ifAlive = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+      Effect.suspend(() => (client.isDead ? Effect.never : effect))
+    const written = <A, E>(write: Write, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+      Effect.suspend(() => {
+        let result: Effect.Effect<A, E> = Effect.never
+        client.write(write, () => (result = Effect.runSyncExit(effect)))
+        return ifAlive(result)
+      })
+    const connected = (session: string, opened: Log.Opened): Log.Opened => {
+      handles.set(session, opened)
+      let position = opened.ticks.length
+      return {
+        ...opened,
+        flush: ifAlive(opened.flush),
+        append: (tick) => {
+          sessions.add(session)
+          client.write({ _tag: "tick", session, tick, position: position++ }, () => opened.append(tick))
+        },
+        drop: (mail, isUsed) => written({ _tag: "drop", session, mail }, opened.drop(mail, isUsed))
+      }
+    }
+    const drop: Store["drop"] = Effect.fnUntraced(function* (session, mail) {
+      const handle = handles.get(session) ?? (yield* log.open(session))
+      yield* written({ _tag: "drop", session, mail }, handle.drop(mail, false))
+    })
+    return {
+      ...log,
+      mail: log.mail!,
+      open: (session) => ifAlive(Effect.map(log.open(session), (opened) => connected(session, opened))),
+      post: (session, mail) => {
+        mailboxes.add(session)
+        return written({ _tag: "post", session, mail }, log.post(session, mail))
+      },
+      drop,
+      remove: Effect.fnUntraced(function* (session) {
+        if (sessions.has(session)) return yield* Effect.die(new Error(`a sweep cannot delete the session ${session}`))
+        for (const mail of yield* log.mail!(session)) yield* drop(session, mail)
+      })
+    }
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * A **trial** is one run of a sweep. It outlives its processes, decides where their faults strike, and keeps their story.
+ */
+import { type Site, type SiteCall, messageOf } from "@toolscope/core/internal/shared/sweep"
+import * as Cause from "effect/Cause"
+import { inspect } from "node:util"
+import type { Finding } from "./error.ts"
+import { type Fault, faultsAt, type Point } from "./faults.ts"
+import { Storage, type Write } from "./storage.ts"
+
+/** The id of the swept session or chat. */
+export const sessionId = "sweep"
+
+export type Line =
+  | { readonly _tag: "text"; readonly text: string }
+  | { readonly _tag: "fault"; readonly fault: Fault; readonly write?: Write }
+  | { readonly _tag: "began"; readonly site: Site; readonly call: SiteCall | undefined; readonly words: string }
+
+export const show = (value: unknown): string => inspect(value, { breakLength: Infinity, compact: true, depth: 4 })
+
+export const textOf = (cause: Cause.Cause<unknown>): string => {
+  const error = Cause.squash(cause)
+  return messageOf(error) ?? show(error)
+}
+
+/** Whether this is a tool of the application, and not a step or an agent's model. */
+export const isTool = ({ contract, isStep, tool }: SiteCall): boolean =>
+  !isStep && (tool !== "model" || contract.effect !== "none")
+
+export class Trial {
+  readonly only: ReadonlyArray<string>
+  readonly storage: Storage = new Storage()
+  readonly lines: Array<Line> = []
+  readonly struck: Array<Fault> = []
+  /** The points since the last fault, at which a further one could strike. */
+  points: Array<Point> = []
+  /** By idempotency key. */
+  readonly calls: Map<string, SiteCall> = new Map()
+  /** The first finding ends the trial. */
+  finding: (Finding & { readonly cause?: unknown }) | undefined
+  /** Once the run has ended, nothing strikes and nothing is told. */
+  isOver = false
+  private readonly counts = new Map<string, number>()
+
+  constructor(only: ReadonlyArray<string>) {
+    this.only = only
+  }
+
+  get tools(): ReadonlyArray<string> {
+    return [...new Set([...this.calls.values()].filter(isTool).map(({ tool }) => tool))]
+  }
+
+  /** Numbers a point among those of its name, and returns its fault, if it has one in this trial. */
+  reach(unnumbered: Point): Fault | undefined {
+    if (this.isOver) return undefined
+    const count = (this.counts.get(unnumbered.name) ?? 0) + 1
+    this.counts.set(unnumbered.name, count)
+    const point = { ...unnumbered, name: `${unnumbered.name} #${count}` }
+    const fault = faultsAt(point).find(({ id }) => this.only.includes(id))
+    if (fault === undefined) this.points.push(point)
+    else {
+      this.struck.push(fault)
+      this.points = []
+    }
+    return fault
+  }
+
+  tell(line: Line | string): void {
+    if (!this.isOver) this.lines.push(typeof line === "string" ? { _tag: "text", text: line } : line)
+  }
+
+  fail(_tag: Finding["_tag"], why: string, cause?: Cause.Cause<unknown>): void {
+    this.finding ??=
+      cause === undefined ? { _tag, why } : { _tag, why: `${why}: ${textOf(cause)}`, cause: Cause.squash(cause) }
+  }
+}

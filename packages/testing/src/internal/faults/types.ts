@@ -1,0 +1,67 @@
+/**
+ * The types that all forms of `everyFault` share. They name no Effect.
+ */
+import type { InboxEntry, Json, Question } from "@toolscope/core/Format"
+
+/**
+ * The options of `everyFault`.
+ *
+ * @since 0.4.0
+ */
+export interface FaultOptions {
+  /** With 2, the sweep also tries pairs of faults, such as a second crash during the recovery. Default 1. */
+  readonly depth?: 1 | 2
+  /** How many pairs `depth: 2` tries. Default 100. */
+  readonly sample?: number
+  /** Chooses those pairs, and seeds Effect's `Random`, which differs from process to process. Default 0. */
+  readonly seed?: string | number
+  /** Repeats one run: copy its faults from the report. `[]` is the undisturbed run. */
+  readonly only?: ReadonlyArray<string>
+  /** How many real milliseconds virtual time waits for a promise or a real timer in a tool. Default 3,000. */
+  readonly patience?: number
+  /** The folder for the journal of a run that fails, or `false` for no file. Default: the system's temporary folder. */
+  readonly traces?: string | false
+}
+
+/**
+ * What people do during each run.
+ *
+ * @since 0.4.0
+ */
+export interface People {
+  /** The messages of a chat's user. Each is sent when the one before has its answer. */
+  readonly messages?: ReadonlyArray<string>
+  /** The owner of a chat, and the context of their messages. Default `{ id: "user" }`. */
+  readonly user?: { readonly id: string; readonly context?: Json }
+  /**
+   * Answers a question or an approval. `undefined` leaves it to the default: an approval gets a yes, unless it warns of a
+   * repeat. Any other question then fails the sweep.
+   */
+  readonly answer?: (question: Question) => Json | undefined
+}
+
+/**
+ * What an invariant can know beside the world and the result.
+ *
+ * @since 0.4.0
+ */
+export interface Aftermath {
+  /** The changes in doubt and the failed undos that are still open in the inbox. */
+  readonly looseEnds: ReadonlyArray<InboxEntry>
+  /** The faults of this run. The undisturbed run has none. */
+  readonly faults: ReadonlyArray<string>
+}
+
+/**
+ * The result of a sweep whose invariant always held.
+ *
+ * @since 0.4.0
+ */
+export interface FaultsSwept {
+  /** The number of disturbed runs. */
+  readonly faults: number
+  /** The faults of each of them, as the option `only` takes them. */
+  readonly tried: ReadonlyArray<ReadonlyArray<string>>
+  /** One line that counts the faults by kind, and names the tools that were reached. */
+  readonly summary: string
+}

@@ -1,0 +1,71 @@
+/**
+ * `Sweep.everyFault` for the programs of `@toolscope/promise`. Works in any test runner.
+ *
+ * @since 0.4.0
+ */
+import type { RunSessionOptions, SessionContext } from "@toolscope/promise"
+import { programOf } from "@toolscope/promise/internal/shared/sweep"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { check } from "./internal/faults/checks.ts"
+import { awaited } from "./internal/faults/promises.ts"
+import type { Subject as AnySubject } from "./internal/faults/runTrial.ts"
+import { search } from "./internal/faults/search.ts"
+import { sessionId, show } from "./internal/faults/trial.ts"
+import type { Aftermath, FaultOptions, FaultsSwept, People } from "./internal/faults/types.ts"
+
+export { FaultError } from "./internal/faults/error.ts"
+export { request } from "./internal/faults/promises.ts"
+export type { Aftermath, FaultOptions, FaultsSwept } from "./internal/faults/types.ts"
+
+type Program<A> = (session: SessionContext) => A | PromiseLike<A>
+type WithTools<A> = { readonly program: Program<A> } & Partial<Pick<RunSessionOptions, "tools">>
+
+/**
+ * The test that {@link everyFault} runs.
+ *
+ * @since 0.4.0
+ */
+export interface Subject<World, A> extends Pick<People, "answer"> {
+  /** Makes the world of one run: the fake services, which survive a crash. */
+  readonly setup: () => World | PromiseLike<World>
+  /** Called for each process. Returns the program of `runSession`. Without its `tools`, each failed undo passes to a person. */
+  readonly start: (world: World) => Program<A> | WithTools<A> | PromiseLike<Program<A> | WithTools<A>>
+  /** Throws, rejects or returns `false` if the world is wrong. A program that was stopped counts as rejected. */
+  readonly invariant: (world: World, result: PromiseSettledResult<A>, aftermath: Aftermath) => unknown
+}
+
+const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
+  Exit.isSuccess(exit)
+    ? { status: "fulfilled", value: exit.value }
+    : { status: "rejected", reason: Cause.squash(exit.cause) }
+
+/**
+ * Runs a program once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
+ * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
+ *
+ * @since 0.4.0
+ */
+export const everyFault = async <World, A>(
+  subject: Subject<World, A>,
+  options: FaultOptions = {}
+): Promise<FaultsSwept> => {
+  await Effect.runPromise(check(subject, options))
+  const start = async (world: World) => {
+    const started = await subject.start(world)
+    const { program, tools } = (typeof started === "function" ? { program: started } : Object(started)) as Partial<
+      WithTools<A>
+    >
+    if (typeof program !== "function")
+      throw new TypeError(`start must return a function or { program, tools }, got ${show(started)}`)
+    return programOf(program, { id: sessionId, ...(tools && { tools }) })
+  }
+  const swept: AnySubject = {
+    ...subject,
+    setup: awaited(subject.setup),
+    start: (world: World) => awaited(() => start(world)),
+    invariant: (world: World, exit, aftermath) => awaited(() => subject.invariant(world, settledOf<A>(exit), aftermath))
+  }
+  return Effect.runPromise(search(swept, options))
+}

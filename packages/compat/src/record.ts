@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join, resolve } from "node:path"
 import { here, publishedIn, recordOf, runIn } from "./checkout.ts"
-import { declarationsOf } from "./types/declarations.ts"
+import { declarationsOfAll } from "./types/declarations.ts"
 
 const root = resolve(process.argv[2] ?? here)
 const packages = publishedIn(root)
@@ -18,7 +18,8 @@ if (existsSync(record)) {
 
 try {
   for (const folder of ["types", "stored"]) mkdirSync(join(record, folder), { recursive: true })
-  for (const each of packages) writeFileSync(join(record, "types", `${basename(each.path)}.d.ts`), declarationsOf(each))
+  for (const [i, text] of declarationsOfAll(packages).entries())
+    writeFileSync(join(record, "types", `${basename(packages[i]!.path)}.d.ts`), text)
   writeFileSync(join(record, "surface.txt"), await runIn(root, "surface/print.ts"))
   await runIn(root, "../test/stored/write.ts", join(record, "stored"))
 } catch (error) {

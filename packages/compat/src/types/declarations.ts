@@ -36,10 +36,23 @@ const entryFiles = ({ exports, path }: Package): ReadonlyArray<string> => [
 
 const printer = ts.createPrinter({ removeComments: true, newLine: ts.NewLineKind.LineFeed })
 
-export const declarationsOf = (own: Package): string => {
+/** The modules below `internal/shared` to which these records refer. */
+const sharedFiles = ({ exports, name, path }: Package, records: string): ReadonlyArray<string> =>
+  Object.entries(exports).flatMap(([key, target]) => {
+    const isUsed = key.startsWith("./internal/") && records.includes(`"${released(name + key.slice(1))}"`)
+    return isUsed && typeof target === "object" && target !== null ? [join(path, target.types)] : []
+  })
+
+/** The record of each package. A public type may refer to the plumbing of a sibling, so we repeat until nothing is added. */
+export const declarationsOfAll = (packages: ReadonlyArray<Package>, known = ""): ReadonlyArray<string> => {
+  const records = packages.map((each) => declarationsOf(each, known))
+  return records.join("") === known ? records : declarationsOfAll(packages, records.join(""))
+}
+
+const declarationsOf = (own: Package, known: string): string => {
   const entries = entryFiles(own)
   // grows while we iterate, by the internal files that public types refer to
-  const files = new Set(entries)
+  const files = new Set([...entries, ...sharedFiles(own, known)])
   const rename = (specifier: string, from: string): string => {
     if (specifier.startsWith("@toolscope/")) return released(specifier)
     if (!specifier.startsWith(".")) return specifier

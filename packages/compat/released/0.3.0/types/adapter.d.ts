@@ -16,6 +16,20 @@ export { Reply } from "released:@toolscope/adapter/internal/types";
 export type { Call, CallSettings, MadeOfTools, Options, Preset, Request, Result, Settings, Turn, TurnOptions } from "released:@toolscope/adapter/internal/types";
 export { caveatOf, nobody, refusalOf, wordingOf } from "released:@toolscope/adapter/internal/wording";
 }
+declare module "released:@toolscope/adapter/internal/shared/portable" {
+export { warnOfThrow } from "released:@toolscope/promise/internal/shared/mistakes";
+export { Attempts, careful, contractOf, toTool } from "released:@toolscope/adapter/internal/bridge";
+export { reportTo } from "released:@toolscope/adapter/internal/callbacks";
+export { check, expectDuration, expectFunction, expecting } from "released:@toolscope/adapter/internal/check";
+export { defined, openConversation, type Opened } from "released:@toolscope/adapter/internal/conversation";
+export { cannotHold, isLongText, mayBeRounded } from "released:@toolscope/adapter/internal/digits";
+export { Gather } from "released:@toolscope/adapter/internal/gather";
+export { guardOf, guardsOfTurns } from "released:@toolscope/adapter/internal/guardOf";
+export { hasJson, jsonOf, notShown, resultJson } from "released:@toolscope/adapter/internal/json";
+export { readingOn, Room } from "released:@toolscope/adapter/internal/room";
+export type { TurnOptions } from "released:@toolscope/adapter/internal/types";
+export { caveatOf, nobody, refusalOf, withNotice, wordingOf } from "released:@toolscope/adapter/internal/wording";
+}
 declare module "released:@toolscope/adapter/internal/attempt" {
 import { type CallReport, type Contract, type ExecuteContext, type Question, type StandardSchema, type Tool } from "released:@toolscope/promise";
 import type { Member } from "released:@toolscope/adapter/internal/conversation";
@@ -314,4 +328,54 @@ export const wordingOf: (call: CallReport, questions: ReadonlyArray<Question>) =
 export const withNotice: (caveat: string | undefined, notice: string | undefined) => string | undefined;
 export const nobody = "it asks a person, but nobody can answer here";
 export const refusalOf: (error: Error, advice?: string) => string;
+}
+declare module "released:@toolscope/adapter/internal/bridge" {
+import { type Contract, type ExecuteContext, type StandardSchema, type Tool, type ToolOptions } from "released:@toolscope/promise";
+import type { MadeOfTools, Preset, Settings } from "released:@toolscope/adapter/internal/types";
+export const careful: {
+    readonly effect: "destructive";
+    readonly openWorld: true;
+    readonly asserted: "default";
+};
+export const contractOf: (said: Preset | Contract | MadeOfTools | undefined) => Contract | MadeOfTools;
+export const anything: StandardSchema<any>;
+type Parts = Omit<ToolOptions<string, StandardSchema>, "contract"> & {
+    readonly result: StandardSchema;
+    readonly execute: (params: unknown, context: ExecuteContext) => Promise<unknown>;
+};
+export const toTool: (said: Contract | MadeOfTools, { cost, retry, timeout, totalTimeout }: Settings, parts: Parts) => Tool;
+interface Signals {
+    readonly ofTurn: ReadonlyArray<AbortSignal | undefined>;
+    readonly alone?: AbortSignal | undefined;
+}
+export class Attempts {
+    output: unknown;
+    private count;
+    run({ signal }: ExecuteContext, { alone, ofTurn }: Signals, execute: (signal: AbortSignal) => Promise<unknown>): Promise<unknown>;
+}
+export {};
+}
+declare module "released:@toolscope/adapter/internal/callbacks" {
+export const deciding: <A>(option: string, decide: () => A) => A;
+export const reportTo: <T>(onReport: ((turn: T) => unknown) | undefined, turn: T) => void;
+}
+declare module "released:@toolscope/adapter/internal/check" {
+export type Expect = (name: string, value: unknown) => ReadonlyArray<string>;
+type Rules = Readonly<Record<string, Expect | undefined>>;
+export interface Own {
+    readonly options: Rules;
+    readonly settings: Rules;
+    readonly tools?: ReadonlyArray<string> | undefined;
+    readonly together?: () => ReadonlyArray<string>;
+}
+export const check: (where: string, options: unknown, own: Own) => void;
+export const expecting: (expected: string, isRight: (value: any) => boolean) => Expect;
+export const expectFunction: Expect;
+export const expectDuration: Expect;
+export {};
+}
+declare module "released:@toolscope/adapter/internal/guardOf" {
+import { Guard } from "released:@toolscope/promise/internal/shared/repeats";
+export const guardOf: (holds?: boolean) => Guard;
+export const guardsOfTurns: WeakMap<object, Guard>;
 }

@@ -2815,6 +2815,19 @@ export * as Toolset from "released:@toolscope/core/Toolset";
 declare module "released:@toolscope/core/promise" {
 export * from "released:@toolscope/promise";
 }
+declare module "released:@toolscope/core/internal/shared/guard" {
+export { Guard, type Guarded, guardKey } from "released:@toolscope/core/internal/repeats/guard";
+}
+declare module "released:@toolscope/core/internal/shared/mistakes" {
+import type { Fault } from "released:@toolscope/core/PlanError";
+import type * as Tool from "released:@toolscope/core/Tool";
+import { type RunOptions } from "released:@toolscope/core/internal/plan/limits";
+export { warnOfThrow, warnOnce, WarnsByDefault } from "released:@toolscope/core/internal/data/mistakes";
+export { wrongAmounts } from "released:@toolscope/core/internal/plan/budgets";
+export { mustBe, notADuration, toMillis } from "released:@toolscope/core/internal/plan/faults";
+export const faultsOfSettings: (settings: RunOptions) => ReadonlyArray<Fault>;
+export const faultsOfTool: (given: Tool.Any) => ReadonlyArray<string>;
+}
 declare module "released:@toolscope/core/internal/data/entry" {
 import * as Schema from "effect/Schema";
 export const Entry: Schema.Struct<{
@@ -4368,6 +4381,62 @@ interface PromiseAsk {
 }
 export {};
 }
+declare module "released:@toolscope/core/internal/repeats/guard" {
+import type { Contract } from "released:@toolscope/core/Contract";
+import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
+import { Memory } from "released:@toolscope/core/internal/repeats/memory";
+import { type Write } from "released:@toolscope/core/internal/repeats/writes";
+export const guardKey: unique symbol;
+export interface Guarded {
+    readonly [guardKey]?: Guard;
+}
+export interface Settings {
+    readonly holds: boolean | "always";
+    readonly asks?: () => boolean;
+    readonly ignores?: Contract;
+    readonly notices?: "writes" | "stated" | "none";
+}
+export interface Watch {
+    readonly root: Guard;
+    readonly holds: boolean;
+}
+export const watchOf: (own: Guard | undefined, around: Watch | undefined) => Watch | undefined;
+export class Guard {
+    readonly memory: Memory;
+    readonly settings: Settings;
+    readonly options: Guarded;
+    hasPast: boolean;
+    private readonly answers;
+    private readonly notices;
+    constructor(settings: Settings);
+    hear(number?: number): void;
+    noticeOf(runId: string, call: string): string | undefined;
+    count(runId: string, call: CallFacts, memory: Memory, write: Write | undefined): void;
+    private ofAnswer;
+}
+}
+declare module "released:@toolscope/core/internal/data/mistakes" {
+import * as Cause from "effect/Cause";
+import * as Context from "effect/Context";
+export const WarnsByDefault: Context.Reference<boolean>;
+interface Mistake {
+    readonly cause?: Cause.Cause<unknown>;
+    readonly services?: Context.Context<never>;
+}
+export const warnOnce: (message: string, { cause, services: given }?: Mistake) => void;
+export const warnOfThrow: (callback: string, then: string, thrown: unknown, services?: Context.Context<never>) => void;
+export {};
+}
+declare module "released:@toolscope/core/internal/plan/budgets" {
+import type * as Schema from "effect/Schema";
+import type { Budget } from "released:@toolscope/core/Budget";
+import { type Faults } from "released:@toolscope/core/internal/plan/faults";
+export const wrongAmounts: (amounts: unknown) => string | undefined;
+export const limitsOfBudget: (budget: Budget, faults: Faults) => ReadonlyMap<string, number>;
+export const budgetWith: (limits: ReadonlyMap<string, number>) => {
+    readonly [name: string]: Schema.Json;
+};
+}
 declare module "released:@toolscope/core/internal/plan/faults" {
 import type { Fault, FaultTag } from "released:@toolscope/core/PlanError";
 export class Faults {
@@ -5014,6 +5083,80 @@ interface Options {
 export const withUndo: (name: string, { compensate, contract, probe }: Options) => Contract;
 export {};
 }
+declare module "released:@toolscope/core/internal/repeats/memory" {
+import type { Doubt } from "released:@toolscope/core/internal/plan/repeat";
+import type { Undo, Write } from "released:@toolscope/core/internal/repeats/writes";
+export class Memory {
+    heard: number;
+    private readonly writes;
+    private readonly equal;
+    private readonly ownerOf;
+    private readonly suspects;
+    private readonly undos;
+    private readonly answered;
+    private readonly drops;
+    private readonly ruledOut;
+    private readonly refused;
+    note(write: Write): void;
+    noteUndo(undo: Undo): void;
+    drop(isDropped: (write: Write) => boolean): void;
+    ruleOut(doubt: Doubt): void;
+    isAllowed(doubts: ReadonlyArray<Doubt>): boolean;
+    useUp(doubts: ReadonlyArray<Doubt>): void;
+    equalTo(tool: string, params: string): ReadonlyArray<Write>;
+    troubled(tool: string): ReadonlyArray<Write>;
+    inside(prefixes: ReadonlyArray<string>): ReadonlyArray<Write>;
+    get inDoubt(): ReadonlyArray<Write>;
+    doubtsOf(write: Write): ReadonlyArray<Doubt>;
+    hasUndo({ changes }: Write): boolean;
+    remains({ changes }: Write): boolean;
+    private undoOf;
+    private isDropped;
+    private kindOf;
+    private forgetOldest;
+    private unlist;
+}
+}
+declare module "released:@toolscope/core/internal/repeats/writes" {
+import * as Contract from "released:@toolscope/core/Contract";
+import { type CallSpec } from "released:@toolscope/core/internal/plan/node";
+import type { Repeat } from "released:@toolscope/core/internal/plan/repeat";
+import type { KnownEffect } from "released:@toolscope/core/internal/run/effects";
+import { type CallFacts } from "released:@toolscope/core/internal/run/facts";
+import { type LooseKind } from "released:@toolscope/core/internal/run/looseEnds";
+import type { Run } from "released:@toolscope/core/internal/run/runState";
+export interface OwnChange {
+    readonly ordinal: number;
+    readonly key: string;
+    readonly order: number;
+    readonly kind?: LooseKind;
+}
+export interface Undo {
+    readonly key: string;
+    readonly order: number;
+    readonly hasSucceeded: boolean;
+}
+export interface Write {
+    readonly session?: string;
+    readonly place: string;
+    readonly index: number;
+    readonly inside: string;
+    readonly tool: string;
+    readonly params: string;
+    readonly contract: Contract.Data;
+    readonly key: string;
+    readonly at: number;
+    readonly end: "open" | "succeeded" | "failed" | "unanswered" | "refused";
+    readonly changes: ReadonlyArray<OwnChange>;
+    readonly undos: ReadonlyArray<Undo>;
+    readonly leftBehind: boolean;
+    readonly repeat?: Repeat;
+}
+export const isWrite: ({ contract, node }: CallSpec) => boolean;
+export const paramsOf: ({ paramsJson }: CallSpec) => string;
+export const undoOf: ({ isUndoing, key, order, state }: KnownEffect) => Undo | undefined;
+export const writeOf: (session: string | undefined, { now, opening }: Run, call: CallFacts) => Write;
+}
 declare module "released:@toolscope/core/internal/run/outcomeRules" {
 import type * as Exit from "effect/Exit";
 import { CallError } from "released:@toolscope/core/CallError";
@@ -5127,4 +5270,22 @@ export class Lines {
     advance(): ReadonlyArray<number>;
 }
 export const linesOf: (compiled: Compiled, hasLimit: (resource: string) => boolean, mayMove: boolean) => Opening["lines"];
+}
+declare module "released:@toolscope/core/internal/run/looseEnds" {
+import type { KnownEffect } from "released:@toolscope/core/internal/run/effects";
+import { type CallFacts } from "released:@toolscope/core/internal/run/facts";
+export type LooseKind = "doubt" | "undo" | "error";
+export const kindOf: ({ history }: CallFacts, { isUndoing, ordinal, state }: KnownEffect, mustGo?: boolean) => LooseKind | undefined;
+export interface Change {
+    readonly place: string;
+    readonly tool: string;
+    readonly key: string;
+}
+export const digest: (...texts: ReadonlyArray<string | number>) => string;
+export const entryId: (session: string, { key, place, tool }: Change, kind: LooseKind) => string;
+export const callId: (session: string, place: string, node: number) => string;
+export const looseEndsOf: (call: CallFacts) => ReadonlyArray<{
+    readonly key: string;
+    readonly kind: LooseKind;
+}>;
 }

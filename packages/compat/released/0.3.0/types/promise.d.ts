@@ -39,6 +39,14 @@ export { tool } from "released:@toolscope/promise/internal/tool/tool";
 export type { CommitOptions, ExecuteContext, ModelOutput, Tool, ToolOptions } from "released:@toolscope/promise/internal/tool/tool";
 export { reportOf, runCall, RunError, unwrap } from "released:@toolscope/promise/internal/run/unwrap";
 }
+declare module "released:@toolscope/promise/internal/shared/mistakes" {
+export { warnOfThrow, warnOnce } from "released:@toolscope/core/internal/shared/mistakes";
+}
+declare module "released:@toolscope/promise/internal/shared/repeats" {
+import { type ExecuteContext } from "released:@toolscope/promise/internal/tool/tool";
+export { Guard } from "released:@toolscope/core/internal/shared/guard";
+export const plannedKeyOf: (context: ExecuteContext) => string;
+}
 declare module "released:@toolscope/promise/internal/checks" {
 import type { Duration, Json, Question } from "released:@toolscope/core/Format";
 export const checkAnswer: (question: Question, answer: unknown) => string | undefined;

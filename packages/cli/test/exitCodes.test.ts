@@ -2,7 +2,8 @@ import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Judgement, Plan, Report, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
-import { exitCodes, ofReport } from "../src/internal/exitCodes.ts"
+import { exitCodes } from "../src/internal/exitCodes.ts"
+import { ofReport } from "../src/internal/exitOfReport.ts"
 
 const deaf = Effect.uninterruptible(Effect.sleep("1 hour"))
 const marked = Contract.make({ effect: "additive", commit: "marked" })

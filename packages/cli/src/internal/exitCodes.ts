@@ -1,8 +1,6 @@
 /**
  * The exit codes of the command.
  */
-import type { Report } from "@toolscope/core"
-import { stillActingIn } from "@toolscope/core/internal/shared/reports"
 
 /** Signals that end the command, with the exit codes that shells expect: 128 plus the number of the signal. */
 export const signals = {
@@ -28,28 +26,3 @@ export const exitCodes = {
   internal: 70,
   ...signals
 } as const
-
-/** Lists the calls that were left behind and may still change something. */
-export const mayStillAct = (report: Report.Json): ReadonlyArray<string> => report.calls.flatMap(stillActingIn)
-
-/** Finds the signal that stopped a stored run. The command records the signal's name as the stop reason. */
-const signalIn = ({ calls }: Report.Json): Signal | undefined =>
-  (Object.keys(signals) as ReadonlyArray<Signal>).find((signal) =>
-    calls.some(({ stoppedBy }) => stoppedBy?.source === "user" && stoppedBy.reason === signal)
-  )
-
-/** Chooses the exit code for a report. `signal` is the first signal that arrived. */
-export const ofReport = (report: Report.Json, signal: Signal | undefined): number => {
-  switch (report.status) {
-    case "succeeded":
-      return mayStillAct(report).length > 0 ? exitCodes.mayStillAct : exitCodes.succeeded
-    case "refused":
-      return exitCodes.refused
-    case "suspended":
-      return exitCodes.suspended
-    case "interrupted":
-      return exitCodes[signal ?? signalIn(report) ?? "SIGINT"]
-    default:
-      return exitCodes.failed
-  }
-}

@@ -113,6 +113,7 @@ describe("the built command", () => {
     assert.deepStrictEqual(loaded, [
       "@effect/platform-node",
       "@effect/platform-node-shared",
+      "@noble/hashes",
       "cli",
       "core",
       "effect",

@@ -3,7 +3,7 @@
  */
 import { Judgement, type Report } from "@toolscope/core"
 import { inspect } from "node:util"
-import { mayStillAct } from "../exitCodes.ts"
+import { mayStillAct } from "../exitOfReport.ts"
 import { programIn, sectionsOf, withCallsOf } from "../run/programReport.ts"
 import { clip, oneLine, type Paint, printable, table } from "./text.ts"
 

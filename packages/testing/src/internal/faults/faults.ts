@@ -22,8 +22,13 @@ const table = {
   request: {
     "loss of": ["lost requests", "% was lost before the service acted"],
     "lost answer of": ["lost requests", "% reached the service, but its answer was lost"]
-  }
+  },
+  // the runtime asks a probe again before it believes a no, so one lost request would show nothing
+  lookup: { "outage from": ["lost requests", "% was lost in an outage of its service"] }
 } as const
+
+/** How many requests in a row an outage loses. */
+export const outageLength = 3
 
 export type Kind = keyof typeof table
 export type How = { [K in Kind]: keyof (typeof table)[K] }[Kind]

@@ -76,7 +76,7 @@ export const harnessOf = (process: Process, realTime: RealTime): Harness => ({
     if (site.call !== undefined) trial.calls.set(site.key, site.call)
     const call = trial.calls.get(site.key)
     const words = wordsOf(site, call)
-    const work: Work = { words, isRemedy: site.call === undefined, inner: 0 }
+    const work: Work = { words, kind: site.kind, inner: 0 }
     const watched = (): ReturnType<typeof begin> => {
       const isModel = words === "the model"
       if (!isModel) trial.tell({ _tag: "began", site, call, words })

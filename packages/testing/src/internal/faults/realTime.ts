@@ -2,12 +2,13 @@
  * Keeps virtual time from overtaking a tool that waits for a real timer or a file. Otherwise each such wait would be a timeout.
  * One `RealTime` serves all trials of a sweep, and learns how long their tools take.
  */
+import type { Site } from "@toolscope/core/internal/shared/sweep"
 import * as Context from "effect/Context"
 
 /** A handler, commit, undo or probe that has begun and not ended. */
 export interface Work {
   readonly words: string
-  readonly isRemedy: boolean
+  readonly kind: Site["kind"]
   /** How many things of the virtual world it waits for: sleeps, and other work. */
   inner: number
   /** The real time since which it has held the clock. */

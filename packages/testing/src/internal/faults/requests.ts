@@ -13,7 +13,8 @@ const reach = ({ trial }: Process, work: Work | undefined): Fault | undefined =>
   const from = work === undefined ? "outside any tool" : `of ${work.words}`
   const [name, words] = [`request ${from.replace(/^of the /, "of ").replaceAll("`", "")}`, `a request ${from}`]
   trial.tell(`${words} was sent`)
-  return trial.reach({ kind: "request", name, words, isRemedy: work?.isRemedy === true })
+  if (work?.kind === "probe") return trial.reach({ kind: "lookup", name, words, isRemedy: true })
+  return trial.reach({ kind: "request", name, words, isRemedy: work?.kind === "undo" })
 }
 
 const served = <A, E, R>(process: Process, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
@@ -49,7 +50,7 @@ export const effectRequest = <A, E, R, E2>(
       process.trial.tell({ _tag: "fault", fault })
       return error()
     })
-    return fault.how === "loss of" ? lose : Effect.andThen(Effect.exit(served(process, effect)), lose)
+    return fault.how === "lost answer of" ? Effect.andThen(Effect.exit(served(process, effect)), lose) : lose
   })
 
 export const promiseRequest = async <A>(send: () => A | PromiseLike<A>, error: () => unknown): Promise<A> => {
@@ -59,7 +60,7 @@ export const promiseRequest = async <A>(send: () => A | PromiseLike<A>, error: (
   const isDead = (): boolean => process.isDead
   if (isDead()) return forever
   const fault = reach(process, work)
-  if (fault?.how !== "loss of") {
+  if (fault === undefined || fault.how === "lost answer of") {
     process.requests++
     const answer = (async () => send())()
     await Promise.allSettled([answer])

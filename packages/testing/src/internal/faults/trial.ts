@@ -5,7 +5,7 @@ import { type Site, type SiteCall, messageOf } from "@toolscope/core/internal/sh
 import * as Cause from "effect/Cause"
 import { inspect } from "node:util"
 import type { Finding } from "./error.ts"
-import { type Fault, faultsAt, type Point } from "./faults.ts"
+import { type Fault, faultsAt, outageLength, type Point } from "./faults.ts"
 import { Storage, type Write } from "./storage.ts"
 
 /** The id of the swept session or chat. */
@@ -56,6 +56,9 @@ export class Trial {
     const count = (this.counts.get(unnumbered.name) ?? 0) + 1
     this.counts.set(unnumbered.name, count)
     const point = { ...unnumbered, name: `${unnumbered.name} #${count}` }
+    const recent = Array.from({ length: outageLength }, (_, back) => `${unnumbered.name} #${count - back}`)
+    const outage = this.struck.find(({ how, point }) => how === "outage from" && recent.includes(point.name))
+    if (outage !== undefined) return outage
     const fault = faultsAt(point).find(({ id }) => this.only.includes(id))
     if (fault === undefined) this.points.push(point)
     else {

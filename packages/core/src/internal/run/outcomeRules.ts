@@ -13,7 +13,7 @@ import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
 import { withOwnErrors } from "../tool/composite.ts"
-import { type ForModel, ValueForModel } from "../tool/forModel.ts"
+import { type ForModel, isValueForModel } from "../tool/forModel.ts"
 
 type Success = { readonly _tag: "success"; readonly value: unknown; readonly forModel?: ForModel } & codec.Encoded
 
@@ -62,7 +62,7 @@ export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): Attem
 const isNotReached = (u: unknown): u is CallError => isCallError(u) && u.reason._tag === "NotReached"
 
 const answered = (tool: Tool.Any, answer: unknown): AttemptEnd => {
-  if (answer instanceof ValueForModel) {
+  if (isValueForModel(answer)) {
     const end = answered(tool, answer.value)
     return end._tag === "success" ? { ...end, forModel: answer.forModel } : end
   }

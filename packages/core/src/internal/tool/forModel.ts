@@ -9,6 +9,11 @@ export type ForModel = ReadonlyArray<
   | { readonly type: "file"; readonly mediaType: string; readonly data: string; readonly isUrl?: true }
 >
 
+const made = new WeakSet<object>()
+
+/** `instanceof` would run the traps of a proxy that a handler has returned. */
+export const isValueForModel = (u: unknown): u is ValueForModel => made.has(u as object)
+
 /** A handler returns this in place of its value. */
 export class ValueForModel {
   readonly value: unknown
@@ -17,6 +22,7 @@ export class ValueForModel {
   constructor(value: unknown, forModel: ForModel) {
     this.value = value
     this.forModel = forModel
+    made.add(this)
   }
 }
 

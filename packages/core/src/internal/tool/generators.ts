@@ -8,11 +8,15 @@ interface Reporter {
 }
 
 /** Streams and arrays are iterable too, but they are values. */
-const isGenerator = (u: unknown): u is AnyGenerator =>
-  typeof u === "object" &&
-  u !== null &&
-  Symbol.toStringTag in u &&
-  (u[Symbol.toStringTag] === "AsyncGenerator" || u[Symbol.toStringTag] === "Generator")
+const isGenerator = (u: unknown): u is AnyGenerator => {
+  try {
+    const tag = (u as { readonly [Symbol.toStringTag]?: unknown } | undefined)?.[Symbol.toStringTag]
+    return tag === "AsyncGenerator" || tag === "Generator"
+  } catch {
+    // a proxy may refuse to be read
+    return false
+  }
+}
 
 const toEnd = async (generator: AnyGenerator, { progress }: Reporter): Promise<unknown> => {
   let last: unknown

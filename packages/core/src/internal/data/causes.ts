@@ -1,9 +1,19 @@
 import { isObject } from "effect/Predicate"
 
+type Fields = Readonly<Record<string, unknown>>
+
 /** An error and all that it wraps: its cause, its reason, and the errors of the calls that failed a fan-out. */
-export const errorsIn = (error: unknown): ReadonlyArray<Readonly<Record<string, unknown>>> => {
-  const all = new Set([error].filter(isObject))
-  for (const { calls, cause, error, reason } of all)
-    for (const inner of [calls, cause, error, reason].flat()) if (isObject(inner)) all.add(inner)
-  return [...all]
+export const errorsIn = (outer: unknown): ReadonlyArray<Fields> => {
+  const [seen, found] = [new Set([outer]), new Array<Fields>()]
+  for (const one of seen) {
+    try {
+      if (!isObject(one)) continue
+      const { calls, cause, error, reason } = one
+      found.push(one)
+      for (const inner of [calls, cause, error, reason].flat()) seen.add(inner)
+    } catch {
+      // an application's error may have a getter that throws
+    }
+  }
+  return found
 }

@@ -26,7 +26,8 @@ import type { Failure } from "./internal/loop/failure.ts"
 import { begin } from "./internal/loop/loop.ts"
 import { makeAgent } from "./internal/loop/makeAgent.ts"
 import { messageOf } from "./internal/loop/messages.ts"
-import { type NoAnswer, subAgent } from "./internal/loop/subAgent.ts"
+import type { NoAnswer } from "./internal/loop/noAnswer.ts"
+import { subAgent } from "./internal/loop/subAgent.ts"
 import { fallback as makeFallback } from "./internal/model/fallback.ts"
 import { priced as makePriced } from "./internal/model/price.ts"
 import { summarize as makeSummarize } from "./internal/model/summarize.ts"
@@ -63,7 +64,7 @@ export type {
 } from "./internal/options/agent.ts"
 export type { MakeOptions, Price } from "./internal/options/make.ts"
 export { Failure, type Invalid, type LooseEnd, type Reason } from "./internal/loop/failure.ts"
-export { NoAnswer } from "./internal/loop/subAgent.ts"
+export { NoAnswer } from "./internal/loop/noAnswer.ts"
 
 /**
  * An agent that turns an `I` into an `A`, and needs the services `R`. As a tool it fails with {@link NoAnswer}, which a log can store.

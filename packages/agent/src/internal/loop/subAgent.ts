@@ -16,17 +16,7 @@ import { readMore } from "../turn/resultLimits.ts"
 import type { Continuing } from "./checkpoint.ts"
 import { whyOf } from "./failure.ts"
 import { begin } from "./loop.ts"
-
-/**
- * The agent in a tool ended without an answer. `end` is the tag of its {@link End}. `written` is the text of its turns, if it wrote any.
- *
- * @since 0.2.0
- */
-export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {
-  end: Schema.String,
-  message: Schema.String,
-  written: Schema.optionalKey(Schema.String)
-}) {}
+import { NoAnswer } from "./noAnswer.ts"
 
 export const Task = Schema.Struct({
   task: Schema.String.annotate({ description: "The whole task. The agent sees nothing else of this conversation" })

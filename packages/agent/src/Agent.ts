@@ -27,6 +27,7 @@ import { begin } from "./internal/loop/loop.ts"
 import { makeAgent } from "./internal/loop/makeAgent.ts"
 import { messageOf } from "./internal/loop/messages.ts"
 import type { NoAnswer } from "./internal/loop/noAnswer.ts"
+import * as Repeats from "./internal/loop/repeats.ts"
 import { subAgent } from "./internal/loop/subAgent.ts"
 import { fallback as makeFallback } from "./internal/model/fallback.ts"
 import { priced as makePriced } from "./internal/model/price.ts"
@@ -360,3 +361,32 @@ export const resumeStream = <T extends AnyTools>(
   options: ResumeOptions<T>
 ): Stream.Stream<Event, ResumeError, Services<T> | LanguageModel.LanguageModel> =>
   streamed((reader) => Legacy.resumed(state, options as ResumeOptions<any>, reader)) as never
+
+/**
+ * Closes a change in doubt of the agents in a session without a log, after you have asked a person in your own way. Pass
+ * the `key` of its effect, or of a `RepeatRefused`. After `"notHappened"`, a model may repeat the call. Returns whether the
+ * session has that doubt. With a log, use `Inbox.close`, which lasts.
+ *
+ * @example
+ * ```ts
+ * import { Agent, ScriptedModel } from "@toolscope/agent"
+ * import { Contract, Session, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const Pay = Tool.make("pay", { contract: Contract.irreversible, timeout: "5 millis", handler: () => Effect.never })
+ *
+ * await Effect.gen(function* () {
+ *   const session = yield* Session.make()
+ *   const { reports } = yield* Agent.run({ prompt: "Pay", tools: [Pay], session })
+ *   const { key } = reports[0]!.calls[0]!.effects[0]!
+ *   console.log(yield* Agent.closeDoubt(session, key, "notHappened")) // => true
+ * }).pipe(Effect.scoped, Effect.provide(ScriptedModel.layer([[{ call: "pay" }], "It may have been paid."])), Effect.runPromise)
+ * ```
+ *
+ * @since 0.4.0
+ */
+export const closeDoubt = (
+  session: Session.Session,
+  key: string,
+  as: "happened" | "notHappened"
+): Effect.Effect<boolean> => Repeats.closeDoubt(session, key, as)

@@ -58,6 +58,7 @@ export type Detail =
         readonly id: string
         readonly tool: string
         readonly outcome: string
+        readonly change?: "mayHaveHappened" | "happened"
         readonly result?: Schema.Json
       }
     }

@@ -153,29 +153,31 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
 }
 
 /**
- * The call did not start, because a model has repeated a call that may have changed something, and gave no answer. After
- * the next message of a person, the model may repeat it once.
+ * The call did not start, because a model may be repeating a change, and nobody could be asked. The message says what
+ * would let it run.
  *
- * - Only a message between two answers counts: not a sub-agent's task, and not a background result. The gateway asks
- *   the host's user, or refuses the first repeat if the host cannot ask.
- * - Other JSON that gives the handler the same parameters, such as a default that is written out, is held back too, but
- *   gets neither the earlier key nor a probe.
  * - A tool made of tools is held back as a whole if running it again would repeat its other changes.
- * - A tool without a contract is held back only after a call that gave no answer at all.
- * - Every approval of a model's call also lists the other loose ends of its tool, and equal calls that succeeded.
+ * - A tool without a contract or an approval is held back only after a call that gave no answer at all.
  * - `holdRepeats: false`, or `toolscope mcp --allow-repeats`, switches the rule off, except within one program. Plans
  *   that your own code runs outside a model's call are never held back.
  *
  * @since 0.3.0
  */
 export class RepeatRefused extends Data.TaggedClass("RepeatRefused")<{
-  /** The idempotency key of the earlier change, and when its call began, in milliseconds since 1970. */
+  /** The idempotency key of the earlier change, and when its call began, in milliseconds since 1970. For another owner: `""` and 0. */
   readonly key: string
   readonly at: number
   /** Whether the earlier change is known to be in effect. */
   readonly hasHappened: boolean
+  /**
+   * The message. Absent in the refusals that release 0.3 has stored.
+   *
+   * @since 0.4.0
+   */
+  readonly why?: string
 }> {
   get message(): string {
+    if (this.why !== undefined) return this.why
     const fate = this.hasHappened ? "has already happened" : "may already have happened"
     return `an equal call ${fate} (key ${this.key}): tell the person, and ask whether to make it a second time`
   }

@@ -40,6 +40,12 @@ export interface Judgement {
   readonly remaining: ReadonlyArray<string>
   /** The keys to check before the call is repeated: changes in doubt, and those whose undo failed. */
   readonly check: ReadonlyArray<string>
+  /**
+   * Whether a refusal accounts for all that `changes` has in doubt. Such a call needs no check.
+   *
+   * @since 0.4.0
+   */
+  readonly isRefused?: boolean
   /** Whether the last attempt changed nothing, so that `changes` describes an earlier attempt. */
   readonly isFromEarlierAttempt: boolean
   /** Whether the call, or one inside it, was left behind, and may still change something. */
@@ -80,6 +86,7 @@ export const of = (call: Format.CallReport, questions: ReadonlyArray<Format.Ques
     changes,
     remaining: keysOf(call, "committed"),
     check: keysOf(call, "unknown", "compensationFailed"),
+    ...(isRefused(call) && { isRefused: true }),
     isFromEarlierAttempt: changes !== "none" && call.attempts > 1 && lastAttemptDidNothing(call),
     mayStillAct: stillActingIn(call).length > 0,
     error: call.error && failureText(call.error, call.effects),
@@ -149,7 +156,10 @@ const isCurrent = (account: ReadonlyArray<Programs.Entry>, { calls = [] }: Forma
   const tally = (all: ReadonlyArray<string>) =>
     all.filter((changes) => changes !== "none" && changes !== "undone").sort()
   const told = tally(account.map(({ changes = "none" }) => changes))
-  return String(told) === String(tally(calls.map((call) => changesOf({ ...call, used: false }))))
+  return (
+    String(told) ===
+    String(tally(calls.map((call) => (isRefused(call) ? "none" : changesOf({ ...call, used: false })))))
+  )
 }
 
 const lineOf = ({ call, label }: Leaf, questions: ReadonlyArray<Format.Question>): Line => {
@@ -172,7 +182,7 @@ const lineOf = ({ call, label }: Leaf, questions: ReadonlyArray<Format.Question>
     remain: ["its change remains"],
     partlyUndone: ["some of its changes were undone, and others remain"],
     undoFailed: [`its change could not be undone${keys}`],
-    inDoubt: [`it may have acted${check.length === 0 ? "" : keys}`]
+    inDoubt: isRefused(call) ? [] : [`it may have acted${check.length === 0 ? "" : keys}`]
   }[changes]
   if (mayStillAct) rest.push("it may still act")
   if (editedParams !== undefined) rest.push(`a person changed its parameters to ${JSON.stringify(editedParams)}`)
@@ -219,7 +229,7 @@ export const ofFault = <F extends Format.Fault>(fault: F, author: "model" | "app
 type State = Format.EffectReport["state"]
 
 const keysOf = ({ effects }: Format.CallReport, ...states: ReadonlyArray<State>): ReadonlyArray<string> =>
-  effects.flatMap(({ key, state }) => (states.includes(state) ? [key] : []))
+  effects.flatMap(({ key, refused, state }) => (states.includes(state) && !refused ? [key] : []))
 
 const has = ({ effects }: Format.CallReport, ...states: ReadonlyArray<State>): boolean =>
   effects.some(({ state }) => states.includes(state))
@@ -234,8 +244,11 @@ const stands = (call: Format.CallReport): boolean =>
     !has(call, "compensated", "compensationFailed") ||
     (has(call, "committed") && call.contract.compensate === undefined))
 
+const isRefused = ({ effects, outcome }: Format.CallReport): boolean =>
+  outcome !== "Unknown" && effects.length > 0 && effects.every(({ refused }) => refused)
+
 const changesOf = (call: Format.CallReport): Changes => {
-  if (has(call, "unknown")) return "inDoubt"
+  if (keysOf(call, "unknown").length > 0 || isRefused(call)) return "inDoubt"
   if (has(call, "compensationFailed")) return "undoFailed"
   // the value of a used call already accounts for the undos of its handler
   const wasUndone = has(call, "compensated") && !(call.used && call.outcome === "Succeeded")

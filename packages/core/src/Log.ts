@@ -14,6 +14,7 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Json } from "effect/Schema"
+import { memoryIndex, WritesKey } from "./internal/log/writeIndex.ts"
 
 /**
  * Another process has opened the session, and only the newest owner may append. Stop working on the session; the other
@@ -240,6 +241,7 @@ export const memory = (): Log => {
     readonly used: Set<string>
   }
   const sessions = new Map<string, Stored>()
+  const writes = memoryIndex()
   const placeOf = ({ askedAt, question }: Mail) => `${askedAt} ${question}`
   const sessionOf = (id: string) => {
     let session = sessions.get(id)
@@ -260,7 +262,9 @@ export const memory = (): Log => {
         ticks: ticksOf(session, gap),
         append: (tick) => {
           // drop the ticks of a replaced owner, which finds out when it calls `flush` ("One writer")
-          if (owner === session.owner) session.ticks.push(JSON.stringify(tick))
+          if (owner !== session.owner) return
+          session.ticks.push(JSON.stringify(tick))
+          writes.add(id, tick)
         },
         flush: Effect.suspend(() => (owner === session.owner ? Effect.void : replaced)),
         mail: Effect.sync(() => [...session.mail.values()]),
@@ -285,7 +289,10 @@ export const memory = (): Log => {
       })
   }
   // the inbox reads every session of a log that lists them and has no index
-  return Object.assign(log, { [Symbol.for("@toolscope/core/Log/index")]: Effect.sync(() => [...sessions.keys()]) })
+  return Object.assign(log, {
+    [WritesKey]: writes,
+    [Symbol.for("@toolscope/core/Log/index")]: Effect.sync(() => [...sessions.keys()])
+  })
 }
 
 /**

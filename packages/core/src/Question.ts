@@ -34,6 +34,7 @@ export const Json = Schema.Struct({
   schema: Schema.Json,
   params: Schema.optionalKey(Schema.Json),
   effectiveParams: Schema.optionalKey(Schema.Json),
+  warning: Schema.optionalKey(Schema.String),
   approver: Schema.optionalKey(Schema.Literal("reviewer")),
   state: Schema.Literals(["open", "answered", "denied", "expired", "withdrawn"]),
   askedAt: Schema.Number,

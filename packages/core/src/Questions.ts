@@ -70,6 +70,12 @@ export interface Policy {
    * that are still open. Toolscope interrupts it when the fan-out ends, or when somebody else closes the question.
    */
   readonly asked: ((question: Question, answers: Answers) => Effect.Effect<unknown, unknown>) | undefined
+  /**
+   * True if a person reads each prompt. A model's held repeat then becomes an approval. Default: it is refused.
+   *
+   * @since 0.4.0
+   */
+  readonly asksRepeats?: boolean
 }
 
 /**

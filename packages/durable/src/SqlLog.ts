@@ -12,7 +12,7 @@
  * @since 0.1.0
  */
 import { PeekKey } from "@toolscope/core/internal/shared/chats"
-import { IndexKey, watchTicks } from "@toolscope/core/internal/shared/inbox"
+import { IndexKey, watchTicks, WritesKey } from "@toolscope/core/internal/shared/inbox"
 import { type Gap, type Log, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
 import { BlocksKey } from "@toolscope/core/internal/shared/transactions"
 import * as Arr from "effect/Array"
@@ -34,11 +34,14 @@ import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { afterOthers, makeGathering, type Writer } from "./internal/gathering.ts"
 import { mailKey, withCheckedIds } from "./internal/ids.ts"
 import { makeIndex, mayHaveEntries, readOnlyIndex, sessionIds, withLooseEndsNamed } from "./internal/inboxIndex.ts"
-import { prepareInbox } from "./internal/inboxSchema.ts"
+import { inboxTables } from "./internal/inboxSchema.ts"
 import { durably, inTransaction } from "./internal/postgres.ts"
 import { listSessions, type Page, type StoredSession } from "./internal/listing.ts"
 import { makePeek } from "./internal/peek.ts"
 import { migrate } from "./internal/schema.ts"
+import { prepare } from "./internal/sideTables.ts"
+import { makeWriteIndex } from "./internal/writeIndex.ts"
+import { writeTables } from "./internal/writeSchema.ts"
 
 /**
  * @since 0.1.0
@@ -180,10 +183,12 @@ interface Row {
   readonly text: string
   /** Whether the tick cannot change the inbox. */
   readonly isQuiet: boolean
+  /** Its news for the index of writes, or `""`. */
+  readonly marks: string
 }
 
 /** Rows in one `INSERT`: SQLite takes at most 32,766 values in a statement. */
-const rowsPerInsert = 5_000
+const rowsPerInsert = 4_000
 
 const noGap: Gap = { from: 0, to: 0 }
 
@@ -241,7 +246,9 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const sql = yield* SqlClient.SqlClient
     yield* whenFree(migrate(isReadOnly))
     yield* refuseToMix(encryption)
-    const hasIndex = yield* prepareInbox(isReadOnly)
+    const hasIndex = yield* prepare(inboxTables, isReadOnly)
+    const hasWrites = hasIndex && !isReadOnly && (yield* prepare(writeTables, false))
+    const writes = hasWrites ? yield* makeWriteIndex(sql, options.encryption) : undefined
     const turn = Semaphore.makeUnsafe(1)
     let waiting: Array<Row> = []
     const gathering = makeGathering()
@@ -262,16 +269,17 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
         catch: (error) => new LogError({ reason: new Unreadable({ session, row, why: whyUnreadable(error) }) })
       })
 
-    /** One statement checks who owns the sessions, and stores the ticks of these owners. */
+    /** One statement checks who owns the sessions, and stores the ticks of these owners, in order for the sake of their marks. */
     const insertion = (rows: number): string => {
-      const values = Array.from({ length: rows }, () => sql`(${0}, ${0}, ${0}, ${0}, ${0}, ${0})`)
+      const values = Array.from({ length: rows }, () => sql`(${0}, ${0}, ${0}, ${0}, ${0}, ${0}, ${0})`)
       const [quiet, isQuiet] = hasIndex ? [sql`, quiet`, sql`, NULLIF(CAST(column6 AS integer), 0)`] : [sql``, sql``]
+      const [marks, ownMarks] = hasWrites ? [sql`, marks`, sql`, NULLIF(column7, '')`] : [sql``, sql``]
       return sql`
-        INSERT INTO toolscope_ticks (session, seq, time, body, owner ${quiet})
-        SELECT id, CAST(column2 AS integer), CAST(column3 AS bigint), column4, toolscope_sessions.owner ${isQuiet}
+        INSERT INTO toolscope_ticks (session, seq, time, body, owner ${quiet} ${marks})
+        SELECT id, CAST(column2 AS integer), CAST(column3 AS bigint), column4, toolscope_sessions.owner ${isQuiet} ${ownMarks}
         FROM toolscope_sessions JOIN (VALUES ${sql.csv(values)}) AS ticks
         ON id = column1 AND toolscope_sessions.owner = CAST(column5 AS integer)
-        WHERE ${durably(sql)} ${lock}
+        WHERE ${durably(sql)} ORDER BY 1, 2 ${lock}
         ON CONFLICT (session, seq) DO UPDATE SET owner = excluded.owner`.compile()[0]
     }
     const insertOne = insertion(1)
@@ -283,8 +291,8 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       const sentAt = performance.now()
       const insert = rows.length === 1 ? insertOne : insertion(rows.length)
       const encoded = Result.try(() =>
-        rows.flatMap(({ isQuiet, owner: { session, token }, seq, text, time }) => {
-          return [session, seq, time, encryption.encode(text, tickAt(session, seq)), token, Number(isQuiet)]
+        rows.flatMap(({ isQuiet, marks, owner: { session, token }, seq, text, time }) => {
+          return [session, seq, time, encryption.encode(text, tickAt(session, seq)), token, Number(isQuiet), marks]
         })
       )
       if (Result.isFailure(encoded)) return Effect.fail(toLogError(encoded.failure))
@@ -440,7 +448,14 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
           append: (tick) => {
             if (owner.refusal !== undefined) return
             const time = clock.currentTimeMillisUnsafe()
-            waiting.push({ owner, seq: seq++, time, text: JSON.stringify(tick), isQuiet: !concernsInbox(tick) })
+            waiting.push({
+              owner,
+              seq: seq++,
+              time,
+              text: JSON.stringify(tick),
+              isQuiet: !concernsInbox(tick),
+              marks: writes?.marksOf(tick) ?? ""
+            })
             storeSoon()
           },
           flush: use(
@@ -550,6 +565,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       ...withCheckedIds(sql, log),
       page,
       [IndexKey]: index,
+      [WritesKey]: writes,
       [PeekKey]: makePeek(sql),
       [BlocksKey]: yield* makeBlocks(sql)
     }

@@ -112,6 +112,7 @@ export const terminal = (options: TerminalOptions = {}): Layer.Layer<never> =>
         })
 
       return {
+        asksRepeats: true,
         whenOnlyQuestionsRemain: "suspend" as const,
         asked: (question, answers) =>
           Effect.suspend(() => {

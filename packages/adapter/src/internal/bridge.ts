@@ -12,6 +12,7 @@ import {
   type Tool,
   type ToolOptions
 } from "@toolscope/promise"
+import { wrongIdentity } from "@toolscope/promise/internal/shared/repeats"
 import { defined } from "./conversation.ts"
 import type { MadeOfTools, Preset, Settings } from "./types.ts"
 
@@ -20,6 +21,19 @@ export const careful = { effect: "destructive", openWorld: true, asserted: "defa
 
 export const contractOf = (said: Preset | Contract | MadeOfTools | undefined): Contract | MadeOfTools =>
   said === undefined ? careful : typeof said === "string" ? contract[said] : said
+
+/** A tool that needs an approval is no read, even if it has no contract. */
+export const asWrite = (said: Contract | MadeOfTools): Contract | MadeOfTools =>
+  said === careful ? ({ ...careful, writes: true } as Contract) : said
+
+/** Throws if the `identity` of a contract names no parameter of a JSON Schema, or of an object of zod. */
+export const checkIdentity = (where: string, name: string, said: unknown, schema: () => unknown): void => {
+  const wrong = wrongIdentity(Object(said).identity, () => {
+    const { shape } = Object(schema()) as { readonly shape?: unknown }
+    return shape === undefined ? schema() : { properties: shape }
+  })
+  if (wrong !== undefined) throw new TypeError(`${where}: contracts.${name}: ${wrong}`)
+}
 
 /** The framework has checked the input, against any schema that it accepts. */
 export const anything: StandardSchema<any> = {

@@ -1,7 +1,23 @@
+import type { SessionOptions } from "@toolscope/promise"
 import { Guard } from "@toolscope/promise/internal/shared/repeats"
+import type { Options } from "./types.ts"
 
 /** A tool without a contract may well read, so its results stay as the framework would give them. */
-export const guardOf = (holds = true): Guard => new Guard({ holds, notices: "stated" })
+export const guardOf = ({ holdRepeats: holds = true, onRepeat }: OfRepeats): Guard =>
+  new Guard({ holds: holds !== false && onRepeat !== undefined ? "ask" : holds, notices: "stated" })
+
+export type OfRepeats = Pick<Options, "holdRepeats" | "onRepeat">
+
+type OnQuestion = NonNullable<SessionOptions["onQuestion"]>
+
+/** Sends the approvals of repeats to `onRepeat`, and all other questions to `otherwise`. */
+export const askingRepeats =
+  ({ onRepeat }: OfRepeats, otherwise?: OnQuestion): OnQuestion =>
+  async (question, asked) => {
+    if (onRepeat === undefined || question.warning === undefined) return otherwise?.(question, asked)
+    const isAllowed: unknown = await onRepeat(question, { signal: asked.signal })
+    return asked.answer(question.id, isAllowed === true)
+  }
 
 /** The guard of each turn that has one, by its `TurnState`. That type is public, and a guard is not. */
 export const guardsOfTurns: WeakMap<object, Guard> = new WeakMap()

@@ -3,7 +3,7 @@
  * a conversation may have several, so guards are kept apart from them.
  */
 import type { Guard } from "@toolscope/promise/internal/shared/repeats"
-import { guardOf } from "./guardOf.ts"
+import { guardOf, type OfRepeats } from "./guardOf.ts"
 import { nameOf } from "./sessions.ts"
 
 interface Guarded {
@@ -19,10 +19,12 @@ export class Guards {
   private readonly byObject = new WeakMap<object, Guarded>()
   /** The one that was used longest ago comes first. */
   private readonly byName = new Map<string, Guarded>()
-  private readonly holds: boolean | undefined
+  private readonly unnamed = new Set<WeakRef<Guard>>()
+  private readonly collected = new FinalizationRegistry<WeakRef<Guard>>((one) => this.unnamed.delete(one))
+  private readonly options: OfRepeats
 
-  constructor(holds: boolean | undefined) {
-    this.holds = holds
+  constructor(options: OfRepeats) {
+    this.options = options
   }
 
   /** The guard of a conversation whose last message of the user is `prompt`. */
@@ -34,6 +36,15 @@ export class Guards {
     return guard
   }
 
+  /** Keys are unique, so the caller need not know how its framework names a conversation. */
+  closeDoubt(key: string, as: "happened" | "notHappened"): boolean {
+    const guards = [
+      ...Array.from(this.byName.values(), ({ guard }) => guard),
+      ...Array.from(this.unnamed, (one) => one.deref())
+    ]
+    return guards.some((guard) => guard?.closeDoubt(key, as) === true)
+  }
+
   end(conversation: string | object): void {
     if (typeof conversation === "string") this.byName.delete(conversation)
     else this.byObject.delete(conversation)
@@ -41,11 +52,19 @@ export class Guards {
 
   private entryOf(conversation: string | object): Guarded {
     const known = typeof conversation === "string" ? this.byName.get(conversation) : this.byObject.get(conversation)
-    const entry = known ?? { guard: guardOf(this.holds), prompts: new Set() }
-    if (typeof conversation !== "string") return (this.byObject.set(conversation, entry), entry)
+    const entry = known ?? { guard: guardOf(this.options), prompts: new Set() }
+    if (typeof conversation !== "string") return known ?? this.addUnnamed(conversation, entry)
     this.byName.delete(conversation)
     if (this.byName.size >= most) this.makeRoom()
     this.byName.set(conversation, entry)
+    return entry
+  }
+
+  private addUnnamed(conversation: object, entry: Guarded): Guarded {
+    const weak = new WeakRef(entry.guard)
+    this.byObject.set(conversation, entry)
+    this.unnamed.add(weak)
+    this.collected.register(entry.guard, weak)
     return entry
   }
 

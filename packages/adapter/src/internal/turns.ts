@@ -4,12 +4,12 @@
 import { checkSessionOptions, type Contract, Excerpt, type Tool } from "@toolscope/promise"
 import type { Guard } from "@toolscope/promise/internal/shared/repeats"
 import { currentCall, Joined, joiningTool } from "./attempt.ts"
-import { contractOf } from "./bridge.ts"
+import { asWrite, checkIdentity, contractOf } from "./bridge.ts"
 import { reportTo } from "./callbacks.ts"
 import { check, expecting } from "./check.ts"
 import { defined, openConversation, type TurnState } from "./conversation.ts"
 import { Gather } from "./gather.ts"
-import { guardsOfTurns } from "./guardOf.ts"
+import { askingRepeats, guardsOfTurns } from "./guardOf.ts"
 import { Guards } from "./guards.ts"
 import { earlierResult, isKnown, onceKeyOf, remember } from "./once.ts"
 import { Room, shorten } from "./room.ts"
@@ -65,6 +65,9 @@ interface Gathering {
  * @since 0.2.0
  */
 export class Turns {
+  private readonly where: string
+  /** The tools that need the approval of their framework. */
+  private readonly approved = new Set<string>()
   private readonly options: Options
   private readonly framework: Framework
   private readonly sessions: Sessions
@@ -82,10 +85,13 @@ export class Turns {
   constructor(where: string, options: Options = {}, framework: Framework = {}) {
     const further = Object.fromEntries((framework.options ?? []).map((name) => [name, undefined]))
     check(where, options, { options: further, settings: { result: expectSchema }, tools: framework.tools })
+    this.where = where
     this.options = options
     this.framework = framework
     const { budget, limits, loop = Infinity, onEvent, retryRatio } = options
-    const ofSession = { tools: [], keep: 0, loop, ...defined({ budget, limits, onEvent, retryRatio }) }
+    // a paused call asks a question that must stay open
+    const asking = options.onRepeat && ({ onQuestion: askingRepeats(options), questions: "suspend" } as const)
+    const ofSession = { tools: [], keep: 0, loop, ...asking, ...defined({ budget, limits, onEvent, retryRatio }) }
     try {
       checkSessionOptions(ofSession)
       for (const name of Object.keys({ ...options.contracts, ...options.settings })) this.toolOf(name)
@@ -95,7 +101,7 @@ export class Turns {
     const { concurrency = Number.MAX_SAFE_INTEGER, timeout = Infinity } = options
     const ofTurn = { ...options, concurrency, timeout }
     this.sessions = new Sessions(ofSession, () => openConversation(ofSession, (name) => this.toolOf(name), ofTurn))
-    this.guards = new Guards(options.holdRepeats)
+    this.guards = new Guards(options)
     this.gather = new Gather({
       patience: (missing) =>
         missing === 0 ? 0 : (options.gather ?? (missing !== undefined && options.plan !== undefined ? 100 : 0)),
@@ -142,6 +148,29 @@ export class Turns {
   end(conversation: string | object): void {
     this.sessions.end(nameOf(conversation))
     this.guards.end(conversation)
+  }
+
+  /**
+   * Closes a change in doubt by its idempotency key, after you have asked a person. After `"notHappened"`, a model may repeat the call. Returns whether
+   * that change was in doubt.
+   *
+   * @since 0.4.0
+   */
+  closeDoubt(key: string, as: "happened" | "notHappened"): boolean {
+    return this.guards.closeDoubt(key, as)
+  }
+
+  /**
+   * Tells what the framework knows of a tool, before its first call. `parameters` returns a JSON Schema, or an object of zod. Throws a `TypeError` if
+   * the `identity` of its contract names no parameter.
+   *
+   * @since 0.4.0
+   */
+  describe(name: string, tool: { readonly parameters: () => unknown; readonly needsApproval?: boolean }): void {
+    checkIdentity(this.where, name, own(this.options.contracts, name), tool.parameters)
+    if (tool.needsApproval !== true || this.approved.has(name)) return
+    this.approved.add(name)
+    this.tools.delete(name)
   }
 
   /** How many conversations have state. */
@@ -235,7 +264,7 @@ export class Turns {
     let made = this.tools.get(name)
     if (made === undefined) {
       const said = name === Excerpt.toolName ? "readOnly" : own(this.options.contracts, name)
-      const stated = contractOf(said)
+      const stated = this.approved.has(name) ? asWrite(contractOf(said)) : contractOf(said)
       const contract = "tools" in stated ? stated : (this.framework.contractOf?.(stated, said !== undefined) ?? stated)
       made = joiningTool(name, contract, own(this.options.settings, name) ?? {}, (key) => this.byKey.get(key)!)
       this.tools.set(name, made)

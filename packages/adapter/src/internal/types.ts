@@ -9,6 +9,7 @@ import type {
   LeftBehind,
   Outcome,
   Plan,
+  Question,
   Report,
   SessionOptions,
   StandardSchema,
@@ -113,12 +114,18 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
   /** Refuses a call that has failed this many times in the same way since the user's last message. Default: no limit. */
   readonly loop?: number
   /**
-   * Holds back a call that is equal to one that may have changed something, and gave no answer. A keyed call runs under the earlier key. Any other
-   * is refused, until the user has written again. Default `true`.
+   * Holds back a call that may repeat a change. A keyed call runs under the earlier key. Any other is refused until you call `closeDoubt`, unless you pass
+   * `onRepeat`. With `"message"`, the user's next message allows one repeat, whatever it says. Default `true`.
    *
    * @since 0.3.0
    */
-  readonly holdRepeats?: boolean
+  readonly holdRepeats?: boolean | "message"
+  /**
+   * Asks a person whether a held call may run. Show them the question's `warning`. Only `true` allows the call, once. Its turn waits meanwhile.
+   *
+   * @since 0.4.0
+   */
+  readonly onRepeat?: (question: Question, asked: { readonly signal: AbortSignal }) => boolean | PromiseLike<boolean>
   /** Called after each turn. We never wait for it, and only log its errors. */
   readonly onReport?: (turn: Turn) => unknown
   /**

@@ -103,6 +103,16 @@ export class ToolscopePlugin extends BasePlugin {
     return this.turns.drained()
   }
 
+  /**
+   * Closes a change in doubt by its idempotency key, after you have asked a person. After `"notHappened"`, a model may repeat the call. Returns whether
+   * that change was in doubt.
+   *
+   * @since 0.4.0
+   */
+  closeDoubt(key: string, as: "happened" | "notHappened"): boolean {
+    return this.turns.closeDoubt(key, as)
+  }
+
   /** Forgets what a session has used of its budget. */
   end(session: { readonly appName: string; readonly userId: string; readonly id: string }): void {
     this.turns.end(conversationOf(session))
@@ -119,6 +129,11 @@ export class ToolscopePlugin extends BasePlugin {
   override beforeModelCallback(params: { callbackContext: Context; llmRequest: LlmRequest }): Promise<undefined> {
     const { invocationContext } = params.callbackContext
     this.offered.set(invocationContext, params.llmRequest.toolsDict)
+    for (const [name, tool] of Object.entries(params.llmRequest.toolsDict))
+      this.turns.describe(name, {
+        parameters: () => Reflect.get(tool, "parameters"),
+        needsApproval: Boolean(Reflect.get(tool, "requireConfirmation"))
+      })
     this.made.forget(invocationContext)
     this.current.delete(invocationContext)
     return Promise.resolve(undefined)

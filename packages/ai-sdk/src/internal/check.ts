@@ -23,7 +23,7 @@ const ownOptions = {
   signal: expecting("an AbortSignal", (u) => u instanceof AbortSignal),
   id: undefined,
   keep: undefined,
-  onQuestion: undefined
+  onQuestion: expectFunction
 }
 
 export const check = (tools: ToolSet, options: Options<any>): void => {

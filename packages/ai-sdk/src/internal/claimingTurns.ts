@@ -40,7 +40,7 @@ export class ClaimingTurns {
   private readonly session: Session
   private readonly conversation: Opened["conversation"]
   private readonly options: Options<any>
-  private readonly guard: ReturnType<typeof guardOf>
+  readonly guard: ReturnType<typeof guardOf>
   private readonly byKey: Map<string, Arrival>
   private readonly open = new Set<Promise<void>>()
   private readonly begunInside = new WeakMap<ExecuteContext, number>()
@@ -53,7 +53,7 @@ export class ClaimingTurns {
   constructor({ conversation, session }: Opened, byKey: Map<string, Arrival>, options: Options<any>) {
     this.session = session
     this.conversation = conversation
-    this.guard = guardOf(options.holdRepeats)
+    this.guard = guardOf(options)
     this.byKey = byKey
     this.options = options
   }
@@ -225,7 +225,7 @@ export class ClaimingTurns {
     }
   }
 
-  /** A new message of the user resets the counts of repeated failures, and allows one refused repeat. An application may send the whole conversation, or only its end. */
+  /** A new message of the user resets the counts of repeated failures, and tells the guard. An application may send the whole conversation, or only its end. */
   private noticeUser(messages: object): void {
     if (!Array.isArray(messages) || this.heard?.messages === messages) return
     const isUsers = (messages as ReadonlyArray<ModelMessage>).map(({ role }) => role === "user")

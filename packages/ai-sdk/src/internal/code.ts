@@ -99,7 +99,7 @@ export const innerTool = async (
       valueOf: (arrival, value) => valueOf(definition, arrival, value),
       checks: {
         parameters: parametersOf(inputSchema, input),
-        approval,
+        ...(needsApproval === false ? {} : { approval }),
         ...more,
         ...(expires === Infinity ? {} : { approvalExpires: expires })
       }
@@ -108,7 +108,7 @@ export const innerTool = async (
 }
 
 /** Some schemas have no JSON form. Their type is then `unknown`. */
-const jsonSchemaOf = async (schema: FlexibleSchema | undefined): Promise<object> => {
+export const jsonSchemaOf = async (schema: FlexibleSchema | undefined): Promise<object> => {
   try {
     return schema === undefined ? {} : await asSchema(schema).jsonSchema
   } catch {

@@ -2,7 +2,16 @@
  * `toolscope`: returns the same tools, whose `execute` now joins the other calls of its turn.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { Gather, jsonOf, nobody, openConversation, type TurnOptions } from "@toolscope/adapter/internal/shared/portable"
+import {
+  askingRepeats,
+  asWrite,
+  checkIdentity,
+  Gather,
+  jsonOf,
+  nobody,
+  openConversation,
+  type TurnOptions
+} from "@toolscope/adapter/internal/shared/portable"
 import { Excerpt, type Contract, type SessionOptions, type Tool } from "@toolscope/promise"
 import type { FlexibleSchema, ToolExecutionOptions, ToolSet } from "ai"
 import { approvalsIn, asksByContract } from "./approvals.ts"
@@ -11,7 +20,7 @@ import { Arrival, type Requested } from "./arrival.ts"
 import { contractOf, derivedContract, isStreaming, toTool, type Definition } from "./execute.ts"
 import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
-import { runCodeName, runCodeOf } from "./code.ts"
+import { jsonSchemaOf, runCodeName, runCodeOf } from "./code.ts"
 import { Digits } from "./exactIntegers.ts"
 import { asking, limitOf, needsToolApproval } from "./expiry.ts"
 import { Order } from "./order.ts"
@@ -21,7 +30,7 @@ import { streamed } from "./stream.ts"
 import { ClaimingTurns } from "./claimingTurns.ts"
 import type { Code, CodeTools, Options, Toolscope } from "./types.ts"
 
-const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent", "onQuestion"] as const
+const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent"] as const
 
 /**
  * Runs the tool calls of one conversation under plans. All calls that the model makes in one turn run as one fan-out. Call it once for each
@@ -83,7 +92,10 @@ export const toolscope: {
   const contracts = new Map<string, Contract>()
   const bridged = new Map<string, Tool>()
   for (const [name, definition] of Object.entries(tools)) {
-    const contract = contractOf(options.contracts?.[name], callerOf(definition) !== undefined)
+    const stated = contractOf(options.contracts?.[name], callerOf(definition) !== undefined)
+    const contract = isExecutable(definition) && Boolean(definition.needsApproval) ? asWrite(stated) : stated
+    const schema = "identity" in contract ? await jsonSchemaOf(definition.inputSchema) : undefined
+    checkIdentity("toolscope()", name, contract, () => schema)
     if (!("tools" in contract)) contracts.set(name, contract)
     if (!isExecutable(definition)) continue
     if (runCode !== undefined) {
@@ -103,9 +115,9 @@ export const toolscope: {
   )
   const sessionOptions: SessionOptions = {
     tools: [...bridged.values()],
+    ...given,
     // a suspended turn could never continue, and would keep the effects of an unfinished `atomic`
-    onQuestion: ({ id }, { deny }) => deny(id, { reason: nobody }),
-    ...given
+    onQuestion: askingRepeats(options, options.onQuestion ?? (({ id }, { deny }) => deny(id, { reason: nobody })))
   }
   const opened = await openConversation(sessionOptions, (name) => bridged.get(name)!, options as TurnOptions)
   const { session } = opened
@@ -189,6 +201,7 @@ export const toolscope: {
     signal: aborted.signal,
     stopped: () => options.signal?.aborted === true,
     drained,
+    closeDoubt: (key, as) => turns.guard.closeDoubt(key, as),
     leftBehind: session.quarantine.list,
     usage: session.usage,
     close,

@@ -11,6 +11,7 @@ import type {
   Outcome,
   CallReport,
   Plan,
+  Question,
   Report,
   SessionOptions,
   Tool as PromiseTool,
@@ -185,12 +186,18 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
   "id" | "budget" | "limits" | "loop" | "retryRatio" | "keep" | "onEvent" | "onQuestion"
 > {
   /**
-   * Holds back a call that is equal to one that may have changed something, and gave no answer. A keyed call runs under the earlier key. Any other
-   * is refused, until the user has written again. Default `true`.
+   * Holds back a call that may repeat a change. A keyed call runs under the earlier key. Any other is refused until you call `closeDoubt`, unless you pass
+   * `onRepeat`. With `"message"`, the user's next message allows one repeat, whatever it says. Default `true`.
    *
    * @since 0.3.0
    */
-  readonly holdRepeats?: boolean
+  readonly holdRepeats?: boolean | "message"
+  /**
+   * Asks a person whether a held call may run. Show them the question's `warning`. Only `true` allows the call, once. Its turn waits meanwhile.
+   *
+   * @since 0.4.0
+   */
+  readonly onRepeat?: (question: Question, asked: { readonly signal: AbortSignal }) => boolean | PromiseLike<boolean>
   /** Says what each tool does to the world. */
   readonly contracts?: Contracts<TOOLS>
   /** How the calls of each tool run. */
@@ -301,6 +308,13 @@ export interface Toolscope<TOOLS extends ToolSet> extends AsyncDisposable {
   readonly stopped: () => boolean
   /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
   readonly drained: () => Promise<void>
+  /**
+   * Closes a change in doubt by its idempotency key, after you have asked a person. After `"notHappened"`, a model may repeat the call. Returns whether
+   * that change was in doubt.
+   *
+   * @since 0.4.0
+   */
+  readonly closeDoubt: (key: string, as: "happened" | "notHappened") => boolean
   /** Returns the attempts and undos that were left behind and still run. */
   readonly leftBehind: () => ReadonlyArray<LeftBehind>
   /** Returns what has been used and reserved of the budget. */

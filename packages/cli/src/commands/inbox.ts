@@ -12,6 +12,7 @@ import { fault, Refusal } from "../internal/refusal.ts"
 import { closedLine, entryTable, entryText } from "../internal/sessions/inboxText.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../internal/sessions/logs.ts"
 import { print, type Printed } from "../internal/sessions/printed.ts"
+import { countUnexplained } from "../internal/sessions/unexplained.ts"
 import { userName } from "../internal/sessions/user.ts"
 import type { Output } from "../internal/terminal/output.ts"
 import { flag, shellLine } from "../internal/terminal/shell.ts"
@@ -67,7 +68,10 @@ const run = Effect.fnUntraced(function* (flags: InboxFlags) {
       const times = { since: yield* timeOf("--since", flags.since), before: yield* timeOf("--before", flags.before) }
       const [kinds, owner] = [kind.length === 0 ? undefined : kind, flags.owner as Inbox.Query["owner"]]
       const query = { ...times, after, closed, kinds, limit, owner, session, text, tool }
-      return printList(flags, yield* asked(target, Inbox.list(log, query)))
+      const list = printList(flags, yield* asked(target, Inbox.list(log, query)))
+      const count = yield* asked(target, countUnexplained(log, query))
+      const errors = shellLine(["toolscope", "inbox", "--kind", "error", ...logFlag(flags)])
+      return count === undefined ? list : { ...list, text: `${list.text}${count}: ${errors}\n` }
     }
     case "show": {
       const item = yield* asked(target, Inbox.get(log, flags.id))

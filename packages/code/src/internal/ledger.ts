@@ -46,11 +46,11 @@ const warnings: Readonly<Record<Judgement.Changes, string | undefined>> = {
 
 /** Why a call gave no value, and what else its caller must know. The reason is cut after `most` characters, but no warning is. */
 export const messageOf = ({ call, denial, notice }: Ended, most = Infinity): string => {
-  const { changes, editedParams, error, mayStillAct, stands } = Judgement.of(call)
+  const { changes, editedParams, error, isRefused, mayStillAct, stands } = Judgement.of(call)
   const why = call.outcome === "Denied" ? (denial ?? "a person refused") : (error ?? call.stoppedBy?.reason)
   const parts = [
     stands || why === undefined ? undefined : cut(why, most),
-    stands && changes === "remain" ? undefined : warnings[changes],
+    isRefused === true || (stands && changes === "remain") ? undefined : warnings[changes],
     mayStillAct ? "It may still be running" : undefined,
     notice,
     editedParams === undefined ? undefined : `A person changed its parameters to ${ExactJson.stringify(editedParams)}`
@@ -109,7 +109,7 @@ export class Ledger {
       if (end === undefined) return []
       const head = { ...(line > 0 ? { line } : {}), tool, params: cut(params, maxParams) }
       if ("refusal" in end) return [{ ...head, outcome: "Refused", message: cut(end.refusal, 2 * maxReason) }]
-      const { changes, check, stands } = Judgement.of(end.call)
+      const { changes, check, isRefused, stands } = Judgement.of(end.call)
       const message = messageOf(end, maxReason)
       if (stands && changes === "none" && message === "") return []
       return [
@@ -117,7 +117,7 @@ export class Ledger {
           ...head,
           outcome: end.call.outcome,
           ...(message === "" ? {} : { message }),
-          ...(changes === "none" ? {} : { changes }),
+          ...(changes === "none" || isRefused === true ? {} : { changes }),
           ...(check.length === 0 ? {} : { idempotencyKeys: check }),
           ...(hasFailed && changes === "remain" && end.shown ? { returned: cut(end.shown, maxReason) } : {})
         }

@@ -7,11 +7,9 @@
  * - **Quiet ticks cost nothing.** This release sets `quiet` on the ticks that cannot concern the inbox.
  */
 import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
-import { LogError, NewerSchema } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
-import * as Migrator from "effect/sql/Migrator"
 import * as SqlClient from "effect/sql/SqlClient"
-import { mayPass, persist, toLogError, whenFree } from "./failure.ts"
+import { createTriggers, type SideTables, type Triggers } from "./sideTables.ts"
 
 const mark = (session: string): string => `
   INSERT INTO toolscope_inbox_sessions (session, changed, indexed) VALUES (${session}, 1, 0)
@@ -20,7 +18,7 @@ const mark = (session: string): string => `
 /** The id of a question has a `?`, unless PostgreSQL needed a digest of it. */
 const isReply = (row: string): string => `(${row}.question LIKE '%?%' OR ${row}.question LIKE 'sha256:%')`
 
-const triggers: Readonly<Record<string, readonly [event: string, condition: string, statements: string]>> = {
+const triggers: Triggers = {
   toolscope_inbox_tick: ["INSERT ON toolscope_ticks", "NEW.quiet IS NULL", mark("NEW.session")],
   toolscope_inbox_reply: ["INSERT ON toolscope_mail", isReply("NEW"), mark("NEW.session")],
   toolscope_inbox_record: [
@@ -62,53 +60,13 @@ const migrations = {
     // one row, while sessions from before this migration remain to be read: the first of them
     yield* sql`CREATE TABLE toolscope_inbox_fill (session text NOT NULL)`
     yield* sql`INSERT INTO toolscope_inbox_fill SELECT id FROM toolscope_sessions ORDER BY id LIMIT 1`
-    for (const [name, [event, condition, statements]] of Object.entries(triggers)) {
-      const head = `CREATE TRIGGER ${name} AFTER ${event} FOR EACH ROW WHEN (${condition})`
-      const definitions = sql.onDialectOrElse({
-        pg: () => [
-          `CREATE OR REPLACE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${statements} RETURN NULL; END $$`,
-          `${head} EXECUTE FUNCTION ${name}()`
-        ],
-        orElse: () => [`${head} BEGIN ${statements} END`]
-      })
-      for (const definition of definitions) yield* sql.unsafe(definition)
-    }
+    yield* createTriggers(triggers)
   })
 }
 
-const supported = Object.keys(migrations).length
-
-/** Returns 0 if the table of migrations is missing. */
-const latestMigration = Effect.gen(function* () {
-  const sql = yield* SqlClient.SqlClient
-  const tables = yield* sql.onDialectOrElse({
-    pg: () => sql`SELECT 1 WHERE to_regclass('toolscope_inbox_migrations') IS NOT NULL`,
-    orElse: () => sql`SELECT 1 FROM sqlite_master WHERE name = 'toolscope_inbox_migrations'`
-  })
-  if (tables.length === 0) return 0
-  const [latest] = yield* sql<{ readonly id: number | null }>`
-    SELECT MAX(migration_id) AS id FROM toolscope_inbox_migrations`
-  return latest?.id ?? 0
-})
-
-/** Reads no session: `inboxIndex.ts` fills the tables later. */
-const migrate = Effect.mapError(
-  Migrator.make({})({ table: "toolscope_inbox_migrations", loader: Migrator.fromRecord(migrations) }),
-  (error) => (error._tag === "MigrationError" ? (error.cause ?? error) : error)
-)
-
-/**
- * Creates the tables if they are missing, and returns whether the log has them. A log that is full, or that we may not
- * change, still opens: its inbox then reads every session.
- */
-export const prepareInbox = Effect.fnUntraced(function* (isReadOnly: boolean) {
-  const found = yield* persist(latestMigration)
-  if (found > supported) return yield* new LogError({ reason: new NewerSchema({ found, supported }) })
-  if (found === supported || isReadOnly) return found === supported
-  const migrated = yield* Effect.result(whenFree(migrate))
-  if (migrated._tag === "Success") return true
-  const error = toLogError(migrated.failure)
-  if (mayPass(migrated.failure)) return yield* error
-  yield* Effect.logWarning(`toolscope: the inbox has no index, because ${error.message}`)
-  return false
-})
+/** The migration reads no session: `inboxIndex.ts` fills the tables later. Without them, the inbox reads every session. */
+export const inboxTables: SideTables = {
+  table: "toolscope_inbox_migrations",
+  migrations,
+  without: "the inbox has no index"
+}

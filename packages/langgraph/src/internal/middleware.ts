@@ -33,6 +33,13 @@ export interface Middleware {
   readonly wrapToolCall: (request: any, handler: (request: any) => any) => Promise<any>
   /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
   readonly drained: () => Promise<void>
+  /**
+   * Closes a change in doubt by its idempotency key, after you have asked a person. After `"notHappened"`, a model may repeat the call. Returns whether
+   * that change was in doubt.
+   *
+   * @since 0.4.0
+   */
+  readonly closeDoubt: (key: string, as: "happened" | "notHappened") => boolean
   /** Forgets what a thread has used of its budget. */
   readonly end: (threadId: string) => void
 }
@@ -76,6 +83,7 @@ export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware
       const { state, tool, toolCall: call } = request
       const config: Config = Ambient.getRunnableConfig() ?? {}
       checkConfig(config)
+      turns.describe(call.name, { parameters: () => tool?.schema })
       // Version 1 of `createAgent` runs all calls in one task. They get its answers in the order in which they ask, so none may be left out.
       const own = config.metadata?.["langgraph_triggers"]?.toString() === "__pregel_push" ? config : undefined
       const stored = own === undefined ? undefined : storedTaskOf(config)
@@ -100,6 +108,7 @@ export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware
       return output
     },
     drained: () => turns.drained(),
+    closeDoubt: (key, as) => turns.closeDoubt(key, as),
     end: (threadId) => turns.end(threadId)
   }
 }

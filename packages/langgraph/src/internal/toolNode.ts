@@ -76,6 +76,7 @@ export class ToolNode<T = any> extends Stock<T> {
     super(needsReadMore ? [...tools, readMore] : tools, options)
     const framework = { options: ["name", "tags", "handleToolErrors", "tasks"], tools: tools.map(({ name }) => name) }
     this.turns = new Turns("new ToolNode()", options, framework)
+    for (const tool of tools) this.turns.describe(tool.name, { parameters: () => Reflect.get(tool, "schema") })
     const { tasks = true } = options
     if (typeof tasks !== "boolean") throw new TypeError("new ToolNode(): tasks must be true or false")
     this.tasks = tasks
@@ -84,6 +85,16 @@ export class ToolNode<T = any> extends Stock<T> {
   /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
   drained(): Promise<void> {
     return this.turns.drained()
+  }
+
+  /**
+   * Closes a change in doubt by its idempotency key, after you have asked a person. After `"notHappened"`, a model may repeat the call. Returns whether
+   * that change was in doubt.
+   *
+   * @since 0.4.0
+   */
+  closeDoubt(key: string, as: "happened" | "notHappened"): boolean {
+    return this.turns.closeDoubt(key, as)
   }
 
   /** Forgets what a thread has used of its budget. */

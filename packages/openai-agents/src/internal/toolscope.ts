@@ -48,6 +48,13 @@ export interface Toolscope {
   ) => Promise<Array<Tool<Context>>>
   /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
   readonly drained: () => Promise<void>
+  /**
+   * Closes a change in doubt by its idempotency key, after you have asked a person. After `"notHappened"`, a model may repeat the call. Returns whether
+   * that change was in doubt.
+   *
+   * @since 0.4.0
+   */
+  readonly closeDoubt: (key: string, as: "happened" | "notHappened") => boolean
   /** Forgets what a named conversation has used of its budget. */
   readonly end: (conversation: string) => void
 }
@@ -145,6 +152,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
     const name = given.name || execute.name
     // checks the options, and fills in their defaults
     const checked = stock(given) as FunctionTool & Failures
+    turns.describe(checked.name, { parameters: () => checked.parameters, needsApproval: Boolean(needsApproval) })
     const { timeoutBehavior } = checked
     const errorFunction = given.errorFunction === undefined && outputSchema !== undefined ? null : given.errorFunction
     const failures: Failures = { ...given, name: checked.name, errorFunction, timeoutBehavior }
@@ -171,6 +179,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
     if (given?.type !== "function") return given
     if (joining.has(given.invoke))
       throw new TypeError(`adopt(): the tool ${given.name} already runs under Toolscope. Adopt each tool once`)
+    turns.describe(given.name, { parameters: () => given.parameters })
     const original = { ...given }
     const isAgent = typeof given.on === "function"
     const invoke = (context: RunContext<any>, written: string, details: unknown) => {
@@ -217,6 +226,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
     adopt,
     mcpTools: async (servers, given = {}) => (await toolsOf(servers, given)).map(adopt),
     drained: () => turns.drained(),
+    closeDoubt: (key, as) => turns.closeDoubt(key, as),
     end: (conversation) => turns.end(conversation)
   }
 }

@@ -2,13 +2,13 @@
  * The parts on which the adapter of the AI SDK is built. Unlike the package's entry, they load on platforms without `node:async_hooks`.
  */
 export { warnOfThrow } from "@toolscope/promise/internal/shared/mistakes"
-export { Attempts, careful, contractOf, toTool } from "../bridge.ts"
+export { asWrite, Attempts, careful, checkIdentity, contractOf, toTool } from "../bridge.ts"
 export { reportTo } from "../callbacks.ts"
 export { check, expectDuration, expectFunction, expecting } from "../check.ts"
 export { defined, openConversation, type Opened } from "../conversation.ts"
 export { cannotHold, isLongText, mayBeRounded } from "../digits.ts"
 export { Gather } from "../gather.ts"
-export { guardOf, guardsOfTurns } from "../guardOf.ts"
+export { askingRepeats, guardOf, guardsOfTurns } from "../guardOf.ts"
 export { hasJson, jsonOf, notShown, resultJson } from "../json.ts"
 export { readingOn, Room } from "../room.ts"
 export type { TurnOptions } from "../types.ts"

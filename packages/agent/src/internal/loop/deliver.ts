@@ -40,6 +40,7 @@ const take = Effect.fnUntraced(function* (
   betweenAnswers: boolean
 ): Effect.fn.Return<boolean, RunError, any> {
   let isNew = false
+  if (betweenAnswers) run.guard.memory.answeredUpTo = run.guard.memory.heard
   const added: Array<Part> = []
   const flush = () => void (state.history = Ai.withMessages(state.history, added.splice(0)))
   const add = (parts: ReadonlyArray<Part>, who: Pick<Said, "context" | "isPerson" | "number" | "replaced">) => {
@@ -121,7 +122,7 @@ const returnTo = Effect.fnUntraced(function* (
   if (summaries.latest !== undefined && summaries.latest.replaces > whole) summaries.latest = undefined
   state.history = Ai.Prompt.fromMessages([...content.slice(0, state.base), ...messages])
   state.said = [...said]
-  const dropped = [target.epoch, run.session.epoch()] as const
+  const dropped = [target.epoch, run.session.epoch(), number] as const
   state.dropped.push(dropped)
   holdDropped(run, dropped)
   return notices

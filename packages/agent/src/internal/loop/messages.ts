@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { SendOptions } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
+import { Change } from "../turn/fate.ts"
 import type { State } from "./runState.ts"
 import type { Said } from "./said.ts"
 import { Signal, whyHalted } from "./signals.ts"
@@ -33,6 +34,7 @@ export const Message = Schema.Struct({
       id: Schema.String,
       tool: Schema.String,
       outcome: Schema.String,
+      change: Schema.optionalKey(Change),
       result: Schema.optionalKey(Schema.Json)
     })
   )

@@ -4,6 +4,7 @@
  */
 import { ExactJson, type Session } from "@toolscope/core"
 import { Guard } from "@toolscope/core/internal/shared/guard"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Options } from "../options/agent.ts"
@@ -22,10 +23,17 @@ const guards = new WeakMap<Session.Session, Guard>()
 export const guardOf = ({ chat, holdRepeats = true }: Options<any>, session: Session.Session): Effect.Effect<Guard> =>
   Effect.map(Effect.service(GuardOfChat), (given) => {
     const known = chat === true ? given : guards.get(session)
-    const guard = known?.settings.holds === holdRepeats ? known : new Guard({ holds: holdRepeats })
+    const guard = known?.settings.holds === holdRepeats ? known : new Guard({ holds: holdRepeats }, known?.memory)
     guards.set(session, guard)
     return guard
   })
+
+export const closeDoubt = (
+  session: Session.Session,
+  key: string,
+  as: "happened" | "notHappened"
+): Effect.Effect<boolean> =>
+  Effect.map(Clock.currentTimeMillis, (now) => guards.get(session)?.closeDoubt(key, as, now) ?? false)
 
 interface InSession {
   readonly guard: Guard
@@ -34,10 +42,13 @@ interface InSession {
 }
 
 /** Makes the guard hold back repeats of the changes of a dropped answer, at any depth of its fan-outs. */
-export const holdDropped = ({ guard, options, session }: InSession, [after, last]: readonly [number, number]): void => {
+export const holdDropped = (
+  { guard, options, session }: InSession,
+  [after, last, by]: readonly [number, number, number]
+): void => {
   // the id of a stored session is its name and its place, and the place of a fan-out adds its epoch
   const own = `${session.id.slice((options.session?.id ?? "session").length + 1)}.`
-  guard.memory.drop(({ place }) => {
+  guard.memory.drop(by, ({ place }) => {
     const epoch = place.startsWith(own) ? Number.parseInt(place.slice(own.length)) : NaN
     return after < epoch && epoch <= last
   })

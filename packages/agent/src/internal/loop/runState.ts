@@ -80,8 +80,8 @@ export interface State {
   said: Array<Said>
   /** Messages that the agent has received, and reads when its answer has ended. */
   deferred: Array<Session.Message>
-  /** The fan-outs of dropped answers: each lies above the first epoch of a pair, and not above the second. */
-  dropped: Array<readonly [number, number]>
+  /** The fan-outs of dropped answers: each lies above the first epoch and not above the second. The third number is the message that dropped them. */
+  dropped: Array<readonly [number, number, number]>
 }
 
 export const commonOf = ({ session }: Run, { history, input, output, reports, turns }: State): End.Common => ({

@@ -5,6 +5,7 @@
  * - **Changes remain.** The model keeps the notices of the dropped part, and gets one about its calls with side effects.
  */
 import type { Tool } from "@toolscope/core"
+import { isBackgroundStart } from "@toolscope/core/internal/shared/repeats"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as Ai from "../provider/ai.ts"
@@ -97,6 +98,8 @@ const changesIn = (
     if (part.type !== "tool-result" || part.providerExecuted || tools.get(part.name)?.contract.effect === "none")
       continue
     if (part.isFailure && Predicate.isObject(part.result) && unstarted.includes(part.result["outcome"])) continue
+    // a background call reports its own end, which the model keeps
+    if (isBackgroundStart(part.result)) continue
     const shown = part.modelOutput?.map((one) => (one.type === "text" ? one.text : "[a file]")).join("\n")
     const result = short(JSON.stringify(shown ?? part.result ?? null))
     lines.push(`- ${part.name} ${short(JSON.stringify(params.get(part.id) ?? {}))} gave ${result}`)

@@ -183,12 +183,15 @@ export interface Options<T extends AnyTools, A = never> {
    */
   readonly early?: boolean
   /**
-   * Holds back a call that is equal to one that may have changed something, and gave no answer. A keyed call runs under the
-   * earlier key, and an approval warns of the earlier call. Any other is refused, until a person has written. Default `true`.
+   * Holds back a call that may repeat a change. A keyed call runs under the earlier key. Any other becomes an approval in the
+   * `Chat` service and on the terminal, and is refused elsewhere. Default `true`.
+   *
+   * - `"ask"` always makes it an approval, whose `warning` a person must see.
+   * - `"message"` refuses it, and lets the person's next message allow one repeat, whatever that message says.
    *
    * @since 0.3.0
    */
-  readonly holdRepeats?: boolean
+  readonly holdRepeats?: boolean | "ask" | "message"
   /** How often the model may answer; in a chat, to each message. At least 1. Default 20. */
   readonly maxTurns?: number
   /**

@@ -62,7 +62,7 @@ const all: Readonly<Record<Name, Check>> = {
   "declares.policies": aBoolean,
   strict: aBoolean,
   early: aBoolean,
-  holdRepeats: aBoolean,
+  holdRepeats: rule('true, false, "ask" or "message"', (u) => Predicate.isBoolean(u) || u === "ask" || u === "message"),
   closingAnswer: aBoolean,
   repair: aFunction,
   resultLimits: anObject,

@@ -20,12 +20,12 @@ const argumentsOf = ({ params, written }: Call): string =>
 
 const resultOf = (call: Call, showErrors: boolean): ReadonlyArray<AgUi.Message> => {
   if (call.end === undefined) return []
-  const { outcome } = call.end
+  const { change, outcome } = call.end
   const result = valueOf(call.tool, call.end, showErrors)
   const value = typeof result === "string" ? result : JSON.stringify(result)
   const content = isFailure(outcome) ? errorOfCall(call.end, showErrors) : value
   const { warning } = metadataOf(call, showErrors)
-  const metadata = { outcome, ...(warning === undefined ? {} : { warning }) }
+  const metadata = { outcome, ...(change && { change }), ...(warning === undefined ? {} : { warning }) }
   return [{ id: `result-${call.id}`, role: "tool", toolCallId: call.id, content, metadata }]
 }
 

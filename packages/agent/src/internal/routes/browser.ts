@@ -3,6 +3,7 @@
  * stored, withdrawn and approved like any other, and a program or a plan may make it too.
  */
 import { Contract, Question, Tool } from "@toolscope/core"
+import { actElsewhere } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -29,17 +30,26 @@ export interface BrowserToolOptions<P extends Tool.AnySchema> {
   readonly parameters?: P
   /** Says which calls the user must approve before the browser gets them. Default `"never"`. */
   readonly approval?: Tool.Approval<Tool.Value<P>>
+  /**
+   * What the browser does. A change may have happened as soon as the page can get the call. Default `Contract.unknown`.
+   *
+   * @since 0.4.0
+   */
+  readonly contract?: Contract.Contract
 }
+
+/** The handler only asks, so it may be stopped or suspended at any time. */
+const asking = (contract: Contract.Contract = Contract.unknown): Contract.Contract =>
+  contract.effect === "none" ? contract : { ...contract, commit: "marked", interruption: "anywhere" }
 
 export const browserTool = (name: string, options: BrowserToolOptions<Tool.AnySchema> = {}): Tool.Any =>
   Tool.make(name, {
     ...options,
-    // the server changes nothing, and cannot know what the browser does
-    contract: Contract.readOnly,
+    contract: asking(options.contract),
     success: Schema.Json,
     failure: BrowserError,
     handler: (params: unknown) =>
       Effect.flatMap(Question.ask({ prompt: prefix + JSON.stringify(params ?? {}), schema: Reply }), (reply) =>
         "error" in reply ? Effect.fail(new BrowserError({ message: reply.error })) : Effect.succeed(reply.output)
-      )
+      ).pipe(actElsewhere)
   })

@@ -44,6 +44,7 @@ export interface Call extends Placed {
     readonly outcome: string
     readonly result: Schema.Json | undefined
     readonly warning?: string | undefined
+    readonly change?: EventOf<"Result">["change"] | undefined
   }
   /** The key of the message that will bring the result. Equal calls that wait for a reviewer share it. */
   readonly awaits?: string
@@ -135,10 +136,10 @@ export class Exchanges {
     this.all.push({ id, answerId: `answer-${number}`, message, parts: new Map(), end: undefined })
   }
 
-  /** The background calls of dropped answers end, except a reviewer's. An earlier call keeps its open question. */
+  /** The background calls of dropped answers end. An earlier call keeps its open question. */
   private forget(dropped: ReadonlyArray<Call>): void {
-    for (const { awaits, question, waitsForReviewer } of dropped) {
-      if (awaits !== undefined && waitsForReviewer === undefined) this.awaited.delete(awaits)
+    for (const { awaits, question } of dropped) {
+      if (awaits !== undefined) this.awaited.delete(awaits)
       if (question?.state === "open" && this.find(question.id) !== undefined) this.unshown.add(question.question)
     }
   }
@@ -148,11 +149,11 @@ export class Exchanges {
   }
 
   private settle(event: EventOf<"Result">): void {
-    const { id, isFailure, result, warning } = event
+    const { change, id, isFailure, result, warning } = event
     const { backgroundCall, outcome } = (Predicate.isObject(result) ? result : {}) as Schema.JsonObject
     if (isFailure || outcome !== "Running" || typeof backgroundCall !== "number") {
       const failure = typeof outcome === "string" ? outcome : "Failed"
-      return this.update(id, () => ({ end: { outcome: isFailure ? failure : "Succeeded", result, warning } }))
+      return this.update(id, () => ({ end: { outcome: isFailure ? failure : "Succeeded", result, warning, change } }))
     }
     const awaits = `${backgroundKey}${backgroundCall}`
     this.awaited.add(awaits)
@@ -176,7 +177,7 @@ export class Exchanges {
         if (call === undefined) return
         this.awaited.delete(key)
         for (const { id } of this.awaiting(key))
-          this.update(id, () => ({ end: { outcome: call.outcome, result: call.result } }))
+          this.update(id, () => ({ end: { outcome: call.outcome, result: call.result, change: call.change } }))
         return
       }
       case "Text":
@@ -212,7 +213,9 @@ export class Exchanges {
       }
       case "Settled":
         if (event.outcome === "Suspended") return
-        return this.update(event.id, ({ end }) => ({ end: end ?? { outcome: event.outcome, result: event.result } }))
+        return this.update(event.id, ({ end }) => ({
+          end: end ?? { outcome: event.outcome, result: event.result, change: event.change }
+        }))
       case "Result":
         exchange.end = undefined
         return this.settle(event)
@@ -286,7 +289,7 @@ export class Exchanges {
       step === this.step && questions.some((one) => one.id === id && one.tool === tool && one.kind !== "question")
     if (waiting.length === questions.length && waiting.every(isOwn)) {
       for (const question of questions) this.update(question.id, () => ({ question }))
-      return
+      return this.warn(exchange, questions)
     }
     const isAsking = callsOf(exchange).some(({ question, step }) => step === this.step && question?.state === "open")
     const step = isAsking ? this.step : (this.step = `questions-${cursor}`)
@@ -294,6 +297,21 @@ export class Exchanges {
       const { id: parent, kind, params = {}, prompt, question: id, schema, tool } = question
       const call = kind === "question" ? { tool: questionTool, params: { tool, prompt, schema } } : { tool, params }
       exchange.parts.set(id, { kind: "call", id, step, written: "", ...call, question, standsIn: { parent } })
+    }
+    this.warn(exchange, questions)
+  }
+
+  /** Many pages show two buttons and no prompt, but all show text. */
+  private warn({ parts }: Exchange, questions: ReadonlyArray<Question>): void {
+    for (const { cursor, tool, warning } of questions) {
+      if (warning === undefined) continue
+      const id = `warning-${cursor}`
+      parts.set(id, {
+        kind: "text",
+        id,
+        step: this.step,
+        text: `\n\nCheck before you approve ${tool} again. ${warning}`
+      })
     }
   }
 }

@@ -18,7 +18,17 @@ const sentences: Readonly<Record<string, string>> = {
   PartlyUndone: "Some changes of the call were undone, and others remain."
 }
 
-const sentenceOf = (outcome: string): string => sentences[outcome] ?? "The call failed."
+const sentenceOf = (outcome: string, change: End["change"]): string => {
+  if (change === undefined || outcome === "PartlyUndone") return sentences[outcome] ?? "The call failed."
+  return change === "happened" ? "The call gave no result, but its change has happened." : sentences["Unknown"]!
+}
+
+/** The calls that a plan or a program lists have no `change`, and neither have the events of earlier releases. */
+const changeIn = (told: unknown): End["change"] => {
+  const { changes, idempotencyKeys } = Object(told) as Fields
+  if (idempotencyKeys !== undefined) return "mayHaveHappened"
+  return changes === "remain" ? "happened" : undefined
+}
 
 type End = NonNullable<Call["end"]>
 type Fields = Readonly<Record<string, Schema.Json>>
@@ -31,9 +41,9 @@ const tooLong = "The call has succeeded. Its result is too long to show."
 
 export const isFailure = (outcome: string): boolean => !["Succeeded", "Running", "Answered"].includes(outcome)
 
-export const errorOfCall = ({ outcome, result }: End, showErrors: boolean): string => {
+export const errorOfCall = ({ change, outcome, result }: End, showErrors: boolean): string => {
   const message = Predicate.hasProperty(result, "message") ? result.message : undefined
-  return showErrors && typeof message === "string" ? message : sentenceOf(outcome)
+  return showErrors && typeof message === "string" ? message : sentenceOf(outcome, change ?? changeIn(result))
 }
 
 const withoutWarning = ({ result = null, warning }: End): Schema.Json => {
@@ -57,7 +67,7 @@ const withoutErrors = (value: Schema.Json): Schema.Json => {
     const { outcome } = call as Fields
     const hasFailed = typeof outcome === "string" && isFailure(outcome)
     const kept = Object.entries(call).filter(([name]) => shown.includes(name))
-    return { ...Object.fromEntries(kept), ...(hasFailed ? { message: sentenceOf(outcome) } : {}) }
+    return { ...Object.fromEntries(kept), ...(hasFailed ? { message: sentenceOf(outcome, changeIn(call)) } : {}) }
   })
   return { ...(value as Fields), calls }
 }
@@ -78,11 +88,11 @@ export const errorOfEnd = ({ end, why }: EventOf<"Ended">, showErrors: boolean):
 /** The text of a note is written for the model, and may quote errors. */
 export const dataOfNote = ({ message: { call, text } }: Note, showErrors: boolean): Schema.JsonObject => {
   if (call === undefined) return showErrors ? { text } : {}
-  const { id, outcome, result, tool } = call
+  const { change, id, outcome, result, tool } = call
   const told = isFailure(outcome)
-    ? { errorText: showErrors ? text : sentenceOf(outcome) }
+    ? { errorText: showErrors ? text : sentenceOf(outcome, change) }
     : { output: valueOf(tool, { outcome, result }, showErrors) }
-  return { toolCallId: id, toolName: tool, outcome, ...told }
+  return { toolCallId: id, toolName: tool, outcome, ...(change && { change }), ...told }
 }
 
 /** The facts about a call for which neither protocol has a field. */
@@ -91,6 +101,7 @@ export const metadataOf = (
   showErrors: boolean
 ): Fields => ({
   ...(end === undefined ? {} : { outcome: end.outcome }),
+  ...(end?.change && { change: end.change }),
   ...(end?.warning === undefined ? {} : { warning: showErrors ? end.warning : true }),
   ...(progress === undefined ? {} : { progress }),
   ...(inner === undefined ? {} : { calls: inner }),

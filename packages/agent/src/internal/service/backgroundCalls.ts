@@ -57,9 +57,11 @@ const Entry = Schema.Struct({
   limits: Amounts,
   /** The number of the last message that could allow a repeat. */
   heard: Schema.optionalKey(Schema.Int),
+  /** The last such message that had its answer. */
+  answeredUpTo: Schema.optionalKey(Schema.Int),
   /** The context of the message that the call serves. */
   context: Schema.optionalKey(Schema.Json),
-  /** Whether its approval is for a reviewer, so that only a stop withdraws it. */
+  /** Whether its approval is for a reviewer, so that no message withdraws it. */
   isReviewed: Schema.optionalKey(Schema.Boolean)
 })
 type Entry = typeof Entry.Type
@@ -76,9 +78,9 @@ export interface BackgroundCall extends Entry {
   readonly session: string
   readonly isFinished: boolean
   readonly isStopped: boolean
-  /** Whether the answer that made it was edited away or regenerated. */
-  readonly isDropped: boolean
-  /** Whether later calls of the chat must know its changes, because one may be in doubt. */
+  /** The message that has edited away or regenerated the answer that made it. */
+  readonly droppedBy: number | undefined
+  /** Whether later calls of the chat must know its changes, because one may be in doubt, or has an identity. */
   readonly hasDoubts: boolean
   /** The number of the message with its result, unless that is a note. */
   readonly reportedAs: number | undefined
@@ -94,15 +96,16 @@ export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<Backgr
     const doubts = new Set((yield* doubtsIn(control, mail)).map(({ number }) => number))
     const lastStop = (yield* stopsIn(control, mail)).at(-1)?.number ?? 0
     const drops = yield* dropsIn(control, mail)
-    const isDropped = ({ after }: Entry) => drops.some(({ number: to, value: from }) => from <= after && after < to)
+    const droppedBy = ({ after }: Entry) =>
+      drops.find(({ number: to, value: from }) => from <= after && after < to)?.number
     return (yield* callsIn(control, mail)).map(({ number, value }) => ({
       ...value,
       number,
       session: backgroundSessionOf(chat, number),
       isFinished: finished.has(number),
       hasDoubts: doubts.has(number),
-      isStopped: value.after < lastStop || (isDropped(value) && value.isReviewed !== true),
-      isDropped: isDropped(value),
+      isStopped: value.after < lastStop || droppedBy(value) !== undefined,
+      droppedBy: droppedBy(value),
       reportedAs: finished.get(number) ?? undefined
     }))
   })
@@ -218,6 +221,7 @@ const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { b
     since: writer.cursor(),
     round,
     heard: guard.memory.heard,
+    answeredUpTo: guard.memory.answeredUpTo,
     ...(context === undefined ? {} : { context }),
     ...(tool.approver === undefined ? {} : { isReviewed: true }),
     paid,

@@ -5,12 +5,16 @@
  * @since 0.2.0
  */
 import * as Schema from "effect/Schema"
+import { Change } from "../turn/fate.ts"
 
 const event = <const Tag extends string, const Fields extends Schema.Struct.Fields>(tag: Tag, fields: Fields) =>
   Schema.Struct({ _tag: Schema.Literal(tag), cursor: Schema.Int, ...fields })
 
 /** `id` is the provider's id of the call, which is unique among the answers that were not dropped. */
 const ofCall = { id: Schema.String, tool: Schema.String }
+
+/** `change` is present if a change of the call is in doubt, or remains although the call gave no value. Always show it. */
+const ofEnd = { ...ofCall, change: Schema.optionalKey(Change) }
 
 /**
  * The schema of an event. Cursors count from 1, without gaps.
@@ -39,7 +43,7 @@ export const ChatEvent = Schema.Union([
     regenerated: Schema.optionalKey(Schema.Literal(true)),
     /** The background call whose result this is. It has a `result` if it has succeeded. */
     call: Schema.optionalKey(
-      Schema.Struct({ ...ofCall, outcome: Schema.String, result: Schema.optionalKey(Schema.Json) })
+      Schema.Struct({ ...ofEnd, outcome: Schema.String, result: Schema.optionalKey(Schema.Json) })
     )
   }),
   /** The model writes. */
@@ -62,7 +66,7 @@ export const ChatEvent = Schema.Union([
    */
   event("Inner", { ...ofCall, call: Schema.String, state: Schema.String }),
   /** A call has ended while others of its turn still run. It may yet be undone, so only its `Result` is final. */
-  event("Settled", { turn: Schema.Int, ...ofCall, outcome: Schema.String, result: Schema.optionalKey(Schema.Json) }),
+  event("Settled", { turn: Schema.Int, ...ofEnd, outcome: Schema.String, result: Schema.optionalKey(Schema.Json) }),
   /** A call waits for a person. Pass `question` to `answer` or `deny`. `schema` is the JSON Schema of the answer. */
   event("Asked", {
     question: Schema.String,
@@ -73,6 +77,8 @@ export const ChatEvent = Schema.Union([
     kind: Schema.Literals(["question", "approval"]),
     tool: Schema.String,
     prompt: Schema.String,
+    /** Present if a yes would repeat a change. `prompt` has this text too. */
+    warning: Schema.optionalKey(Schema.String),
     schema: Schema.Json,
     params: Schema.optionalKey(Schema.Json),
     effectiveParams: Schema.optionalKey(Schema.Json),
@@ -83,7 +89,7 @@ export const ChatEvent = Schema.Union([
   /** The result of a call, as the model reads it: the text of `toModelOutput`, if the tool has that. */
   event("Result", {
     turn: Schema.Int,
-    ...ofCall,
+    ...ofEnd,
     isFailure: Schema.Boolean,
     result: Schema.Json,
     /** A warning that the model reads before the value, such as a change in doubt. `result` has it too. */

@@ -26,8 +26,13 @@ const hasFamilies = ({ background = [], tools }: Settings): boolean =>
   background.length > 0 ||
   (Array.isArray(tools) ? withLoaded(tools).some(({ approver }) => approver !== undefined) : !isToolkit(tools))
 
-export const keeperOf = (options: Settings, session: string): NonNullable<typeof Keeper.Service> => ({
+export const keeperOf = (
+  options: Settings,
+  session: string,
+  user: string | undefined
+): NonNullable<typeof Keeper.Service> => ({
   session,
+  user,
   name: nameOf(options),
   head: hasFamilies(options) ? chatOf(session) : undefined
 })

@@ -12,15 +12,16 @@ import { type BackgroundCall, chatOf, listCalls, starting } from "./backgroundCa
 import type { Stored } from "./records.ts"
 
 interface Settings {
-  readonly holdRepeats?: boolean
+  readonly holdRepeats?: boolean | "ask" | "message"
 }
 
 /** The model reads about repeats when a background call has ended, and not when it starts. */
-const guardWith = ({ holdRepeats = true }: Settings): Guard => new Guard({ holds: holdRepeats, ignores: starting })
+const guardWith = ({ holdRepeats = true }: Settings): Guard =>
+  new Guard({ holds: holdRepeats, asks: (hasCallback) => !hasCallback, ignores: starting })
 
-export const includeCall = (guard: Guard, log: Store, { isDropped, session }: BackgroundCall): Stored<void> =>
+export const includeCall = (guard: Guard, log: Store, { droppedBy, session }: BackgroundCall): Stored<void> =>
   Effect.map(include(guard, log, session), () => {
-    if (isDropped) guard.memory.drop((write) => write.session === session)
+    if (droppedBy !== undefined) guard.memory.drop(droppedBy, (write) => write.session === session)
   })
 
 export const guardOfChat = Effect.fnUntraced(function* (
@@ -30,7 +31,7 @@ export const guardOfChat = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Guard, Log.LogError> {
   const guard = guardWith(settings)
   for (const call of yield* listCalls(log, chat))
-    if (call.hasDoubts || call.isDropped) yield* includeCall(guard, log, call)
+    if (call.hasDoubts || call.droppedBy !== undefined) yield* includeCall(guard, log, call)
   return guard
 })
 
@@ -43,7 +44,7 @@ export const guardOfCall = Effect.fnUntraced(function* (
   const chat = chatOf(call.session)
   const calls = yield* listCalls(log, chat)
   const starts = new Set(calls.map(({ key }) => key))
-  // the start of a background call has the name and the parameters of that call, but changes nothing
+  // the start of a background call may have no stored end yet, and would pass for a write in doubt
   yield* include(guard, log, chat, ({ key }) => !starts.has(key))
   for (const other of calls) {
     const { hasDoubts, isFinished, params, session, tool } = other
@@ -51,5 +52,6 @@ export const guardOfCall = Effect.fnUntraced(function* (
     if (session !== call.session && (hasDoubts || isEqual)) yield* includeCall(guard, log, other)
   }
   guard.hear(call.heard ?? 0)
+  guard.memory.answeredUpTo = call.answeredUpTo ?? 0
   return guard
 })

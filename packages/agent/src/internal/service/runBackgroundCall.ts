@@ -6,7 +6,9 @@
  */
 import { type Budget, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
+import { Keeper } from "@toolscope/core/internal/shared/inbox"
 import { WarnsByDefault } from "@toolscope/core/internal/shared/mistakes"
+import { hasIdentity } from "@toolscope/core/internal/shared/repeats"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -26,6 +28,7 @@ import type { Place, Requests } from "../options/host.ts"
 import { type Result, textPart } from "../provider/ai.ts"
 import { type Output, outputOfCall } from "../tools/modelOutput.ts"
 import { caveatOf, explain, isSuccess, notRun } from "../turn/explain.ts"
+import { type Change, changeOf } from "../turn/fate.ts"
 import { forStoredValue } from "../turn/givenUpResults.ts"
 import { ChildRuns } from "../turn/innerCalls.ts"
 import { bound, resultLimitsOf } from "../turn/resultLimits.ts"
@@ -42,6 +45,7 @@ import {
 import { budgetWith, extraIn } from "./budget.ts"
 import { servicesOf } from "./current.ts"
 import type { Feed } from "./feed.ts"
+import { keeperOf } from "./looseEnds.ts"
 import { ownerOf } from "./owners.ts"
 import { guardOfCall } from "./repeats.ts"
 import { shownOf } from "./transcript.ts"
@@ -49,6 +53,7 @@ import { openWriter, type Writer } from "./writer.ts"
 
 interface Ended {
   readonly told: Told
+  readonly change?: Change | undefined
   /** Absent if it is unknown. */
   readonly usage?: Budget.Usage
 }
@@ -120,8 +125,11 @@ const programOf = (
         Effect.succeed({ result: notRun(faults.map(({ message }) => message).join("; ")) })
       )
     )
-    return { told, usage: session.usage() }
+    const ended = session.reports().at(-1)?.calls[0]
+    return { told, change: ended && changeOf(Report.callToJson(ended)), usage: session.usage() }
   }).pipe(Effect.scoped)
+
+const namesChanges = ({ contract, tools = [] }: Tool.Any): boolean => hasIdentity(contract) || tools.some(namesChanges)
 
 /** Returns `undefined` while the call waits for a person. */
 const resultOf = Effect.fnUntraced(function* (
@@ -152,7 +160,8 @@ const resultOf = Effect.fnUntraced(function* (
     onInterrupt: "handOver"
   })
   const exit = yield* writer.during(Effect.exit(run))
-  if (guard.memory.inDoubt.length > 0) yield* markDoubts(log, chatOf(call.session), call.number)
+  if (guard.memory.inDoubt.length > 0 || (tool !== undefined && namesChanges(tool)))
+    yield* markDoubts(log, chatOf(call.session), call.number)
   if (Exit.isSuccess(exit)) return exit.value
   const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
   if (error?._tag === "LogError") return yield* error
@@ -186,6 +195,7 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
       Effect.andThen(Effect.logError(`the services of ${session} cannot be made`, cause), servicesOf(undefined, user))
     ),
     Effect.flatMap((services) => Effect.provideContext(resultOf(place, call, settings, writer), services)),
+    Effect.provideService(Keeper, keeperOf(settings, session, user.owner)),
     Effect.scoped
   )
   yield* writer.flush
@@ -203,6 +213,7 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
     id: call.id,
     tool: call.tool,
     outcome,
+    ...(result.change && { change: result.change }),
     ...(outcome === "Succeeded" && { result: shownOf(shorten(alone)) })
   }
   const message = messageOfResult(heading, shorten(whole), `${backgroundKey}${call.number}`, ended)

@@ -94,6 +94,7 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
         Effect.flatMap((link) => answerChat(place, chat, current, writer, link)),
         Effect.scoped,
         Effect.provideService(Owner, around),
+        Effect.provideService(Keeper, keeperOf(options, chat, around.owner)),
         Effect.provideService(GuardOfChat, guard)
       )
       if (next === "again") yield* workOnChat(chat, requests)
@@ -115,7 +116,6 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
       Effect.catch((error) => Effect.logError(`the session ${session} cannot run`, error)),
       Effect.catchDefect((defect) => Effect.logError(`the session ${session} cannot run`, defect)),
       Effect.andThen(Effect.map(Deferred.await(hasRun), (name) => name(session))),
-      Effect.provideService(Keeper, keeperOf(options, session)),
       Effect.provideService(RepeatsUndos, undoFor > 0),
       Effect.annotateSpans("gen_ai.conversation.id", chatOf(session)),
       // the services of the host, such as its SqlClient, must not reach the tools

@@ -13,6 +13,7 @@ import { backgroundKey } from "../loop/signals.ts"
 import type { Written } from "../model/callModel.ts"
 import type { Result } from "../provider/ai.ts"
 import { outputOfCall } from "../tools/modelOutput.ts"
+import { type Change, changeOf } from "../turn/fate.ts"
 import { bound } from "../turn/resultLimits.ts"
 import type { ChatEvent } from "./chatEvent.ts"
 import type { Draft } from "./feed.ts"
@@ -64,6 +65,8 @@ export class Transcript {
   private readonly shown = new Map<number, string>()
   /** The tools of the calls of the last turn that have not ended, by id. */
   private open = new Map<string, string>()
+  /** By call of the last turn. A plan that has failed may have made changes in the calls that succeeded. */
+  private changes = new Map<string, Change | "inPlan">()
   /** By call: the calls inside it that clients know. */
   private readonly inner = new Map<string, Set<string>>()
   /** The turns of which clients have reasoning or arguments from an earlier run or attempt. */
@@ -131,15 +134,29 @@ export class Transcript {
     return this.admit({ _tag: "Inner", id, call, tool, state })
   }
 
+  private noteChange(id: string, call: Report.CallReport): void {
+    if (call.effects.length === 0 || this.changes.get(id) === "mayHaveHappened") return
+    const hasActed = call.effects.some(({ state }) => state === "committed")
+    const change = changeOf(Report.callToJson(call)) ?? this.changes.get(id) ?? (hasActed ? "inPlan" : undefined)
+    if (change !== undefined) this.changes.set(id, change)
+  }
+
+  private changeIn(id: string, isFailure: boolean): { readonly change?: Change } {
+    const change = this.changes.get(id)
+    if (change === "inPlan") return isFailure ? { change: "happened" } : {}
+    return change === undefined ? {} : { change }
+  }
+
   private ofSettled(turn: number, id: string, call: Report.CallReport, limits: Excerpt.Limits): ReadonlyArray<Draft> {
     const [tool, outcome] = [this.open.get(id), call.outcome._tag]
+    this.noteChange(id, call)
     if (tool === undefined) return []
     if (tool !== call.tool) return this.ofInner(id, `${turn}${call.id}`, call.tool, outcome)
     this.open.delete(id)
     // the results follow the last call at once
     return this.open.size === 0
       ? []
-      : this.admit({ _tag: "Settled", turn, id, tool, outcome, ...valueOf(call, limits) })
+      : this.admit({ _tag: "Settled", turn, id, tool, outcome, ...this.changeIn(id, false), ...valueOf(call, limits) })
   }
 
   /** An event from inside a call of the model. */
@@ -189,6 +206,7 @@ export class Transcript {
       case "Settled":
         return this.ofSettled(turn, event.id, event.call, limits)
       case "Called":
+        this.changes = new Map()
         this.open = new Map(event.calls.map(({ id, name }) => [id, name]))
         return [
           ...this.catchUp(false),
@@ -202,7 +220,16 @@ export class Transcript {
           : this.admit({ _tag: "Progress", id: event.id, tool: event.tool, ...event.progress })
       case "Results":
         return event.results.flatMap(({ id, isFailure, name, ...result }) =>
-          this.admit({ _tag: "Result", turn, id, tool: name, isFailure, result: shownOf(result), ...warningOf(result) })
+          this.admit({
+            _tag: "Result",
+            turn,
+            id,
+            tool: name,
+            isFailure,
+            result: shownOf(result),
+            ...this.changeIn(id, isFailure),
+            ...warningOf(result)
+          })
         )
       case "Spent": {
         const rest = this.catchUp(false)
@@ -234,6 +261,7 @@ export class Transcript {
         "kind",
         "tool",
         "prompt",
+        "warning",
         "schema",
         "params",
         "effectiveParams",

@@ -92,7 +92,7 @@ export const caveatOf = (call: CallJson, readable: (text: string) => string, not
   if (why !== undefined)
     caveats.push(`${sentence(`Stopped: ${readable(why)}`)} The call answered after that. Its value may be incomplete.`)
   // the value of a program lists every change
-  const changes = Judgement.isProgram(call) ? "none" : judgement.changes
+  const changes = Judgement.isProgram(call) || judgement.isRefused ? "none" : judgement.changes
   if (changes === "inDoubt") caveats.push(`One of its changes is in doubt ${keys}. ${check}`)
   if (changes === "undoFailed")
     caveats.push(`Undoing some of its changes failed, so they may still be in effect ${keys}. ${check}`)
@@ -133,7 +133,11 @@ const messageOf = (
   const why = reasonOf(call)
   const stop = why === undefined ? undefined : readable(why)
   const say = (what: string, why: string | undefined, ...more: ReadonlyArray<string>) =>
-    [sentence(why === undefined ? what : `${what}: ${why}`), changesOf(call, judgement), ...more].join(" ")
+    [
+      sentence(why === undefined ? what : `${what}: ${why}`),
+      ...(judgement.isRefused ? [] : [changesOf(call, judgement)]),
+      ...more
+    ].join(" ")
   const running = call.leftBehind ? ["It may still be running."] : []
   switch (call.outcome) {
     case "Skipped":

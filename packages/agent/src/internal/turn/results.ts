@@ -7,6 +7,7 @@ import type { Prompt } from "../effectAi.ts"
 import { type Result, textPart } from "../provider/ai.ts"
 import { type Output, outputOfCall } from "../tools/modelOutput.ts"
 import { caveatOf, explain, gravity, isSuccess, notRun } from "./explain.ts"
+import { changeOf } from "./fate.ts"
 import { readableIn } from "./pathNames.ts"
 import type { Places } from "./places.ts"
 import type { Turn } from "./readTurn.ts"
@@ -95,7 +96,9 @@ export const resultOfPlan = (
     const message = caveatOf(call, readable, notice)
     const caveat = message === undefined ? {} : { message }
     const told = isSuccess(call) ? { ...caveat, value: show({ call, outcome }) } : explain(call, outcome, readable)
-    return { id: readable(call.id), tool: call.tool, ...told }
+    // a page that shows no messages reads this field
+    const remains = changeOf(call) === "happened" ? { changes: "remain" } : {}
+    return { id: readable(call.id), tool: call.tool, ...told, ...remains }
   })
   const result = { plan: isFailure ? "failed" : "succeeded", calls }
   return {

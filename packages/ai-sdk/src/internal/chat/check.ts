@@ -78,7 +78,10 @@ const wrongInTool = (name: string, tool: object, options: ChatsOptions): Readonl
     ]
   const definition = tool as Partial<Callable>
   if (definition.execute === undefined)
-    return [(hasMore || background === true) && `${name} has no execute, so it takes no contract and no settings`]
+    return [
+      (Object.keys(rest).length > 0 || background === true) && `${name} has no execute, so it takes no settings`,
+      isObject(contract) && "tools" in contract && `contracts.${name} lists tools, but ${name} has no execute`
+    ]
   return [
     typeof definition.description === "function" && `the description of ${name} must be a string`,
     rest.approver !== undefined && !definition.needsApproval && `${name} has an approver: give it needsApproval`,

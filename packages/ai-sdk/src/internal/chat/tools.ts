@@ -71,8 +71,8 @@ export const convert = async (options: ChatsOptions, verdicts: Verdicts): Promis
       more
     )) as unknown as Tool.Any
     if ((given as Partial<Callable>).execute !== undefined) return made
-    const { approval, description, parameters } = made
-    return ChatRoutes.browserTool(name, { description, parameters, approval: approval as never })
+    const { approval, contract, description, parameters } = made
+    return ChatRoutes.browserTool(name, { contract, description, parameters, approval: approval as never })
   }
   const entries = Object.entries(tools)
   const made = await Promise.all(entries.flatMap(([name, tool]) => (isProvided(tool) ? [] : [toolOf(name, tool)])))

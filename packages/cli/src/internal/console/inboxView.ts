@@ -12,6 +12,7 @@ import {
   warningsOf
 } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
+import { countUnexplained } from "../sessions/unexplained.ts"
 import { entryView } from "./entryView.ts"
 import { ago, linkTo, orProblem, type Problem, type Query, search, select, type Visit } from "./parts.ts"
 
@@ -52,13 +53,15 @@ export const inboxView = (visit: Visit): Effect.Effect<Markup, Problem> =>
   Effect.gen(function* () {
     const { query } = visit
     const { after, entry, kind, show, text, tool } = query
-    const { items, next } = yield* Inbox.list(visit.stories.log, {
+    const wanted = {
       after,
       text,
       tool,
       kinds: kind === undefined ? undefined : [kind as Inbox.Entry["kind"]],
       ...(show === "closed" ? { closed: true } : { owner: show as Inbox.Query["owner"] })
-    })
+    }
+    const { items, next } = yield* Inbox.list(visit.stories.log, wanted)
+    const unexplained = yield* countUnexplained(visit.stories.log, wanted)
     const nothing =
       (after ?? kind ?? show ?? text ?? tool) === undefined ? "Nothing waits for you." : "No entry matches."
     const help = markup`<p class="empty">Choose an entry. <kbd>j</kbd> and <kbd>k</kbd> move, <kbd>/</kbd> searches.</p>`
@@ -69,6 +72,7 @@ export const inboxView = (visit: Visit): Effect.Effect<Markup, Problem> =>
           <ol class="rows">${items.map((item) => rowOf(item, query))}</ol>
           ${items.length === 0 && markup`<p class="empty">${nothing}</p>`}
           ${next !== null && markup`<a class="more" href="${linkTo({ ...query, after: next })}">Newer entries</a>`}
+          ${unexplained !== undefined && markup`<a class="more" href="${linkTo({ ...query, kind: "error" })}">${unexplained}</a>`}
         </section>
         <section id="detail-${entry}" class="detail" aria-label="The chosen entry">
           ${entry === undefined ? help : yield* entryView(visit, entry)}

@@ -176,6 +176,12 @@ export type EffectReport = {
   /** Its idempotency key. */
   readonly key: string
   readonly state: "committed" | "compensated" | "compensationFailed" | "unknown"
+  /**
+   * Only with `unknown`: the call failed with a refusal, which holds nothing back and needs no check.
+   *
+   * @since 0.4.0
+   */
+  readonly refused?: true
   /** Why the effect could not be undone. */
   readonly error?: string
 }
@@ -346,6 +352,12 @@ export type Question = {
    * @since 0.3.0
    */
   readonly approver?: "reviewer"
+  /**
+   * Present if a yes would let a model repeat a change. Says what may have happened, and when, as `prompt` does too.
+   *
+   * @since 0.4.0
+   */
+  readonly warning?: string
   readonly state: "open" | "answered" | "denied" | "expired" | "withdrawn"
   /** Milliseconds since 1970. */
   readonly askedAt: number

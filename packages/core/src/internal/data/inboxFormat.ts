@@ -52,6 +52,18 @@ export type InboxEntry = {
   readonly at: number
   /** `nobody` once the entry is closed, and for an `error`. */
   readonly owner: "runtime" | "person" | "nobody"
+  /**
+   * Only for an `error` that is a refusal.
+   *
+   * @since 0.4.0
+   */
+  readonly refused?: true
+  /**
+   * Only for an `error` that its contract does not explain. The change may have happened, and a model's repeat is held.
+   *
+   * @since 0.4.0
+   */
+  readonly unexplained?: true
   /** Why the runtime has left a loose end to a person. */
   readonly why?: string
   /** True if a person owns the loose end, and may hand it back to the runtime. */
@@ -85,6 +97,12 @@ export type InboxEntry = {
 export type InboxQuery = {
   /** Default: every kind except `error`. */
   readonly kinds?: ReadonlyArray<InboxKind> | undefined
+  /**
+   * Lists only the errors that their contracts do not explain.
+   *
+   * @since 0.4.0
+   */
+  readonly unexplained?: boolean | undefined
   /** Lists the closed entries instead of the open ones. */
   readonly closed?: boolean | undefined
   readonly owner?: "runtime" | "person" | undefined

@@ -30,24 +30,41 @@ import { IsAtGate, isInsideActing, putOnBoard, questionOf, restoreQuestion } fro
 import { refuse } from "./recordEnd.ts"
 import { check, type Checked } from "./repeats.ts"
 import { closed, opened } from "./waiting.ts"
+import { repeatOf, subjectIn } from "./watching.ts"
 
-/** Asks whether a call may start. If it is held back as a repeat, a check may decide that without a person. */
+/** Asks whether a call may start. The approval of a model's write warns of the changes that it may repeat. */
 export const approve = (live: LiveRun, spec: CallSpec): void => {
-  const { index: node } = spec
-  const prompt = () => live.run.promptOf(node) ?? promptFor(spec)
-  const checked = check(live, spec)
-  if (checked === undefined) return ask(live, spec, prompt())
-  const fiber = Effect.runForkWith(live.context.services)(checked)
-  const checks = (live.checks ??= new Map()).set(node, fiber)
+  if (live.run.promptOf(spec.index) !== undefined) return checkRepeats(live, spec, true)
+  // release 0.3 has held this call, and today's check follows when its turn comes
+  live.note({ type: "cleared", call: spec.index })
+  release(live, spec.index)
+}
+
+/** Starts a call, asks a person, or refuses the call, as its check decides. */
+export const checkRepeats = (live: LiveRun, spec: CallSpec, isBeforeApproval = false): void => {
+  const subject = subjectIn(live, spec)
+  if (subject === undefined)
+    return follow(live, spec, isBeforeApproval ? { _tag: "ask", lines: [], warning: undefined } : { _tag: "passed" })
+  const fiber = Effect.runForkWith(live.context.services)(check(live, subject, isBeforeApproval))
+  const checks = (live.checks ??= new Map()).set(spec.index, fiber)
   fiber.addObserver((exit) => {
     // a stop has ended the call meanwhile, or its next owner checks it again
-    if (!checks.delete(node) || live.phase !== "open") return
-    const found: Checked = Exit.isSuccess(exit) ? exit.value : failed(exit.cause)
-    if (found._tag === "refused") return refuse(live, spec, "blocked", found.error)
-    if (found._tag === "ask") return ask(live, spec, [prompt(), ...found.warnings].join("\n"))
-    live.note({ type: "cleared", call: node })
-    release(live, node)
+    if (!checks.delete(spec.index) || live.phase !== "open") return
+    follow(live, spec, Exit.isSuccess(exit) ? exit.value : failed(exit.cause))
   })
+}
+
+const follow = (live: LiveRun, spec: CallSpec, found: Checked): void => {
+  const { run } = live
+  const { index: node } = spec
+  // an earlier decision about this call may have lent it a key
+  const repeat = found.repeat ?? (repeatOf(live, spec) && ({ then: "run", doubts: [], heard: 0 } as const))
+  if (repeat !== undefined) live.note({ type: "repeat", call: node, repeat })
+  if (found._tag === "refused") return refuse(live, spec, "blocked", found.error)
+  if (found._tag === "passed") return run.awaitsApprovals ? release(live, node) : live.push({ type: "passed", node })
+  // a snapshot has no place for the approval of a repeat
+  if (run.promptOf(node) === undefined) run.steps = undefined
+  ask(live, spec, [run.promptOf(node) ?? promptFor(spec), ...found.lines].join("\n"), found.warning)
 }
 
 const failed = (cause: Cause.Cause<never>): Checked => ({
@@ -62,7 +79,7 @@ export const release = (live: LiveRun, node: number): void => {
   if (phase === "running" || phase === "waiting") live.push({ type: "answered", node })
 }
 
-const ask = (live: LiveRun, spec: CallSpec, prompt: string): void => {
+const ask = (live: LiveRun, spec: CallSpec, prompt: string, warning: string | undefined): void => {
   const { caller, context } = live
   const { index: node } = spec
   const isActing = isInsideActing(caller) || Context.get(context.services, IsAtGate)
@@ -71,7 +88,7 @@ const ask = (live: LiveRun, spec: CallSpec, prompt: string): void => {
     refuse(live, spec, "denied", new CallError({ reason: new Denied({ expired: false, why }) }))
     return
   }
-  const question = noteQuestion(live, spec, prompt)
+  const question = noteQuestion(live, spec, prompt, warning)
   opened(live, node, question.id)
   putOnBoard(live, node, question.id, askerOf(live, spec))
 }
@@ -91,7 +108,7 @@ export const decideApproval = (live: LiveRun, spec: CallSpec): void => {
   closed(live, spec.index, id, () => {})
 }
 
-const noteQuestion = (live: LiveRun, spec: CallSpec, prompt: string): Question => {
+const noteQuestion = (live: LiveRun, spec: CallSpec, prompt: string, warning: string | undefined): Question => {
   const { index: node, node: call, tool } = spec
   const params = sanitize(shownParams(spec))
   const effective = call.inline ? params : effectiveOf(tool.parameters, spec.params)
@@ -102,7 +119,7 @@ const noteQuestion = (live: LiveRun, spec: CallSpec, prompt: string): Question =
     schema: answerSchemaOf(call.inline ? undefined : tool.parameters),
     params,
     ...(isSame(effective, params) ? {} : { effectiveParams: effective }),
-    ...defined({ approver: tool.approver })
+    ...defined({ approver: tool.approver, warning })
   })
   live.note({ type: "question", node, attempt: 0, ordinal: -1, question })
   return question
@@ -150,7 +167,7 @@ export const keepToShown = (live: LiveRun, { approval, spec }: CallFacts): void 
   if (Result.isSuccess(completed) && isShown(completed.success))
     live.run.compiled.revise(spec.index, { params: completed.success })
   else if (approval.state === "open" && !approval.prompt.endsWith(hasChanged))
-    noteQuestion(live, spec, approval.prompt + hasChanged)
+    noteQuestion(live, spec, approval.prompt + hasChanged, approval.warning)
 }
 
 /** An edit is decoded again by every replay. So it keeps the defaults that were shown, if the schema draws new ones. */

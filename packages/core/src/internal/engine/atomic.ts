@@ -154,7 +154,7 @@ export const noteTogether = (notes: ReadonlyArray<readonly [LiveRun, Note]>): vo
     if (settled.length > 0) live.engine.hasChanged(live)
   }
   engine.storage?.append(
-    notes.map(([{ run }, note]) => encodePart(run, [note], [])),
+    notes.map(([{ run }, note]) => encodePart(run, [note])),
     now
   )
 }

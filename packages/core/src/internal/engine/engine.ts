@@ -28,7 +28,7 @@ import { reportOf } from "../report/summary.ts"
 import type { Instant } from "../run/event.ts"
 import type { Commands } from "../run/facts.ts"
 import { valueOf } from "../run/runState.ts"
-import { approve } from "./approvals.ts"
+import { approve, checkRepeats } from "./approvals.ts"
 import { asLeftovers } from "./atomic.ts"
 import { isAtRest, isIdle, isRestingPause, waitsForPeople } from "./idle.ts"
 import { type Caller, type Engine, type LiveRun, placeOfAttempt } from "./liveRun.ts"
@@ -42,7 +42,7 @@ import { Timers } from "./timers.ts"
 import { forCaller, undoLate, undoLeftovers, undoScope } from "./undo.ts"
 import * as waiting from "./waiting.ts"
 import { warnOfAgree } from "./warnings.ts"
-import { watchOpened } from "./watching.ts"
+import { screenOf, suspendScreen } from "./watching.ts"
 
 /** Engines without a log share one counter, because an atomic scope orders the effects of runs that have one each. */
 let sharedOrder = 0
@@ -172,7 +172,7 @@ export class TickEngine implements Engine {
       if (live.run.isClosed) advance()
       return
     }
-    if (live.run.opening.repeats !== undefined) watchOpened(live)
+    live.run.screen = screenOf(live)
     live.recorder.opened(limits, ownAccount?.usage(this.age()))
     if (account !== undefined) waiting.watchBudget(live, account)
     const events = live.takeInbox()
@@ -181,7 +181,7 @@ export class TickEngine implements Engine {
     const now = this.instant()
     const commands = live.run.open(now, events)
     const turn = after === undefined ? {} : { turn: { of: placeOfAttempt(caller), after } }
-    this.storage?.append([{ ...encodePart(live.run, events, commands.starts, true), ...turn }], now)
+    this.storage?.append([{ ...encodePart(live.run, events, commands, true), ...turn }], now)
     const { phase } = this
     this.phase = "ticking"
     this.carryOut([{ live, commands }])
@@ -231,7 +231,7 @@ export class TickEngine implements Engine {
       const commands = live.run.apply(events, now)
       applied.push({ live, commands })
       if (this.storage !== undefined) {
-        parts.push(encodePart(live.run, events, commands.starts))
+        parts.push(encodePart(live.run, events, commands))
         for (const { node, type } of events)
           if (type === "leftBehind") detached.push(...live.childrenOf(live.attempts[node]!))
       }
@@ -342,9 +342,10 @@ const stopCalls = ({ commands: { drops, settled, stops, timers, withdrawals }, l
   if (stops.length > 0) attempts.stop(live, stops)
 }
 
-const startCalls = ({ commands: { approvals, requests, resumes, starts }, live }: Applied): void => {
+const startCalls = ({ commands: { approvals, checks, requests, resumes, starts }, live }: Applied): void => {
   const { calls } = live.run
   for (const index of approvals) approve(live, calls.get(index)!.spec)
+  for (const index of checks) checkRepeats(live, calls.get(index)!.spec)
   for (const index of requests) {
     // an attempt with an open child run holds no permit of the session ("Waiting costs no permit")
     if (waiting.hasChildren(live, index)) waiting.resume(live, index)
@@ -388,6 +389,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   const result = resultOf(live, isSuspended, drained)
   live.state = { _tag: isSuspended ? "suspended" : "closed", result }
   live.answering?.close()
+  if (isSuspended) suspendScreen(live)
   engine.closed()
   engine.storage?.outage.closed(live)
   const leftBehind = [...run.leftBehind].sort((a, b) => a.spec.index - b.spec.index)

@@ -38,8 +38,9 @@ export const reachOf = (
 /** Closes the entry of a change whose attempt was left behind, if its late answer says what has happened. */
 export const closeByLateAnswer = (live: LiveRun, spec: CallSpec, key: string, hasHappened: boolean): void => {
   // the answer of one attempt says nothing about the others
-  if (!hasHappened && live.run.calls.get(spec.index)!.attempts > 1) return
-  const change = { place: live.run.opening.place, tool: spec.tool.name, key }
+  const { attempts, history } = live.run.calls.get(spec.index)!
+  if (!hasHappened && attempts > 1) return
+  const change = { place: live.run.opening.place, tool: spec.tool.name, key, restarts: history.restarts }
   live.engine.storage?.lateWork.close(change, hasHappened ? "happened" : "notHappened", "lateAnswer")
 }
 
@@ -48,7 +49,8 @@ export const closeByLateEnd = (live: LiveRun, { answer, spec }: Attempt, end: At
   if (!Contract.actsAtStart(spec.contract)) return
   const key = keyOf(live.run.opening, spec, 0)
   if (end._tag === "success" || answer?.probed === "yes") closeByLateAnswer(live, spec, key, true)
-  else if (!mayHaveActed(spec.contract, end) || answer?.probed === "no") closeByLateAnswer(live, spec, key, false)
+  // the inbox asks the probe again, because its "no" may have come before the request has landed
+  else if (!mayHaveActed(spec.contract, end)) closeByLateAnswer(live, spec, key, false)
 }
 
 /** Waits until the start of an attempt is stored, and no late undo of its tool or resource is in flight. */

@@ -34,7 +34,7 @@ import type { Limits, RunOptions } from "../plan/limits.ts"
 import { type CallSpec, type Compiled, type Identity, type Opening, placeInside } from "../plan/node.ts"
 import type { Permits } from "../plan/permits.ts"
 import { type Guard, type Guarded, guardKey, type Watch, watchOf } from "../repeats/guard.ts"
-import { undoOf } from "../repeats/writes.ts"
+import type { KnownEffect } from "../run/effects.ts"
 import { readable, type Recorder, unread } from "../report/recorder.ts"
 import type { Event, Instant, Note } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
@@ -307,7 +307,9 @@ export class LiveRun {
   readonly asleep = new Set<number>()
   /** Calls that recovery is probing or undoing. The run applies no events meanwhile ("Recovery looks first"). */
   readonly orphans = new Set<number>()
-  /** By call: the check that comes before its approval. */
+  /** Hears of each change of an effect, if the run has a model or a log. */
+  onUndo: ((effect: KnownEffect) => void) | undefined
+  /** By call: its running check for repeats. */
   checks: Map<number, Fiber.Fiber<unknown>> | undefined
   /** The retry schedules that have been asked. */
   readonly retries = new Map<number, Retries>()
@@ -389,13 +391,12 @@ export class LiveRun {
     const { context, engine, run } = this
     const now = engine.instant()
     for (const call of run.note(note, now)) context.onSettled?.(run, call)
-    if (context.watch !== undefined && (note.type === "effect" || note.type === "compensating")) {
+    if (this.onUndo !== undefined && (note.type === "effect" || note.type === "compensating")) {
       // an undo may come after its call has settled
       const effect = run.calls.get(note.node)!.effectOf(note.order)
-      const undo = effect && undoOf(effect)
-      if (undo !== undefined) context.watch.root.memory.noteUndo(undo)
+      if (effect !== undefined) this.onUndo(effect)
     }
-    engine.storage?.append([encodePart(run, [note], [])], now)
+    engine.storage?.append([encodePart(run, [note])], now)
   }
 
   // ---- stops

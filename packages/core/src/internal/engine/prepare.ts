@@ -32,10 +32,9 @@ import { reachOf } from "./lateWork.ts"
 import { withListedLimits } from "./listedLimits.ts"
 import { type Caller, callerOf, type Engine, LiveRun, type Request, RunContext } from "./liveRun.ts"
 import { renewedKeys } from "./renewedKeys.ts"
-import { recallWrites, repeatsOf } from "./repeats.ts"
 import { enter } from "./runAttempt.ts"
 import { transactionFault } from "./transactions.ts"
-import { watchCalls } from "./watching.ts"
+import { recallWrites, watchCalls } from "./watching.ts"
 
 /** The engine of the enclosing handler or program, or a new one. */
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
@@ -152,7 +151,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   if (!isNew) live.member?.close()
   if (shortages.length > 0) return Exit.fail(new PlanError({ faults: shortages }))
   assign(live, scope)
-  if (context.watch !== undefined) watchCalls(live)
+  if ((context.watch ?? engine.storage) !== undefined) watchCalls(live)
   if (placement === undefined) enter(live)
   return Exit.succeed(live)
 }
@@ -187,7 +186,6 @@ const openingOf = (identity: Identity, program: Compiled, context: RunContext, r
   const { caller, engine, fiber, placement } = request
   const { id, keys, place, questionIds } = identity
   const renewed = caller && renewedKeys(caller, identity, program)
-  const repeats = repeatsOf(context, renewed === undefined ? identity : { ...identity, renewed }, program, request)
   const { approveFirst, epoch, isLimited: isShared, limits, ownAccount, top } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
@@ -202,7 +200,6 @@ const openingOf = (identity: Identity, program: Compiled, context: RunContext, r
     epoch,
     ...settings,
     ...(renewed && { renewed }),
-    ...(repeats && { repeats }),
     ...(lines && { lines }),
     ...(approveFirst && { approveFirst })
   }

@@ -11,8 +11,11 @@ import type { Input, Opened, Part, PastPart, Status } from "../log/encode.ts"
 import type { Mailbox } from "../log/mailbox.ts"
 import type { Records } from "../log/records.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
+import type { Source } from "../repeats/matches.ts"
+import type { Subject } from "../repeats/sameness.ts"
 import type { Write } from "../repeats/writes.ts"
 import type { Instant } from "../run/event.ts"
+import type { CallFacts } from "../run/facts.ts"
 import type { Change } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
 import type { ReplayOrder } from "./replayOrder.ts"
@@ -63,8 +66,25 @@ export interface Late {
   fiber?: Fiber.Fiber<void>
 }
 
+/** The owner's part in the index of writes. `program/marks.ts` implements it. */
+export interface MarksHost {
+  /** The owner of the chat, and the chat itself if it has background calls. */
+  readonly user: string | undefined
+  readonly conversation: string | undefined
+  readonly started: (run: Run, call: CallFacts, identity: string | undefined) => void
+  readonly over: (run: Run, call: CallFacts) => void
+  /** This process no longer runs a call. */
+  readonly left: (run: Run, call: number) => void
+  readonly undoing: (key: string) => void
+  /** Whether another session may hold this call back. Only then call `elsewhere`. */
+  readonly isShared: (subject: Subject) => boolean
+  /** Finds those sessions with one lookup, and reads them. */
+  readonly elsewhere: (subject: Subject, now: number) => Effect.Effect<ReadonlyArray<Source>, LogError>
+}
+
 /** The owner's part in the work on loose ends. `program/lateWork.ts` implements it. */
 export interface LateWorkHost {
+  readonly marks: MarksHost
   /** Whether the program or a handler has provided services that the code around `Session.run` lacks. */
   readonly hasOtherServices: (services: Context.Context<never>) => boolean
   /** Waits while the runtime undoes a change of the same tool or resource. Absent if it never can. */

@@ -224,7 +224,7 @@ export const questionOf = (
   { id: call, index: node, tool }: CallSpec,
   suffix: string,
   expires: QuestionOptions<any>["expires"],
-  rest: Pick<Question, "kind" | "prompt" | "schema" | "params" | "effectiveParams" | "approver">
+  rest: Pick<Question, "kind" | "prompt" | "schema" | "params" | "effectiveParams" | "approver" | "warning">
 ): Question => {
   const { context, engine, run } = live
   const id = `${run.opening.questionIds}${call}${suffix}`

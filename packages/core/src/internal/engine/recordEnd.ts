@@ -15,10 +15,10 @@ import { defined } from "../data/json.ts"
 import { withRequestId } from "../data/requestId.ts"
 import { warnOfEnd } from "../log/lostTypes.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
-import { answeredAfter } from "../run/answers.ts"
 import type { EffectFact, Event, Over, ProbeAnswer, Refusal } from "../run/event.ts"
 import { harnessed } from "../run/harness.ts"
 import { actedOf, asSeen, asUndoneLate, type CallFacts, withImplicit } from "../run/facts.ts"
+import { fatesAfter, isKnownWrite } from "../run/fate.ts"
 import { asReplayed, type AttemptEnd, mayHaveActed, timedOut } from "../run/outcomeRules.ts"
 import { forbidsRetry, markedOnce } from "../run/repeats.ts"
 import * as Retry from "../run/retrySchedule.ts"
@@ -28,6 +28,7 @@ import type { LiveRun } from "./liveRun.ts"
 import { countInRuns } from "./tally.ts"
 import { preventRetries } from "./undo.ts"
 import type { BoundUndo } from "./undoing.ts"
+import { warnOfUnexplained } from "./warnings.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
@@ -88,9 +89,16 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
     for (const child of live.childrenOf(attempt)) preventRetries(child, attempt.fiber)
   const { adopted, own } = call.history
   const ownNow = effect === undefined ? own : withImplicit(own, effect)
-  if (ownNow.some(({ state }) => state === "unknown")) {
-    const reached = effect === undefined || effect.state === "absent" ? (attempt.gate?.commits ?? 0) : 1
-    event.answers = answeredAfter(call, ownNow, event.end, reached)
+  const judged = probed === "no" ? ownNow.map((one) => ({ ...one, isUnseen: true })) : ownNow
+  if (judged.some(({ isUnseen, state }) => state === "unknown" || isUnseen === true)) {
+    const { index, tool } = call.spec
+    const reached = effect === undefined ? (attempt.gate?.commits ?? 0) : 1
+    const isWrite = isKnownWrite(tool, live.run.promptOf(index) !== undefined)
+    event.fates = fatesAfter(call, { own: judged, reached, end: event.end, isWrite })
+    if (live.context.watch !== undefined && Object.values(event.fates).includes("unexplained")) {
+      event.heard = live.context.watch.root.memory.heard
+      warnOfUnexplained(live, attempt, event.end)
+    }
   }
   const effects = [...ownNow, ...adopted, ...inside]
   event.acted = actedOf(effects, ({ order }) => live.undos.has(order), isLeftBehind || call.history.leftBehind)

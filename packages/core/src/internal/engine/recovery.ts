@@ -19,11 +19,12 @@ import { defined } from "../data/json.ts"
 import { costsIn, decodeEvent, decodeOpening, isSamePlan, type Part, type PastPart, rejectedIn } from "../log/encode.ts"
 import { unreadable } from "../plan/edit.ts"
 import { keyOf } from "../plan/node.ts"
+import { landsWithin } from "../repeats/writes.ts"
 import { approvalOf } from "../run/approvalRule.ts"
 import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run/event.ts"
 import { actedOf, type CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/runState.ts"
-import { approve, decideApproval, keepToShown, release, restoreApproval } from "./approvals.ts"
+import { approve, checkRepeats, decideApproval, keepToShown, release, restoreApproval } from "./approvals.ts"
 import { isInScope } from "./atomic.ts"
 import { earlierContracts, judgedBy, noteContracts, unsafeEffect, wasWithheld } from "./contracts.ts"
 import { askAgain } from "./decideRetry.ts"
@@ -34,6 +35,7 @@ import { compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./rec
 import { adoptInside, restoreUndos, unfinishedInside } from "./restoreChildRuns.ts"
 import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
 import { arm, recall, requestPermits, watchBudget } from "./waiting.ts"
+import { mayBeHeld, resumeScreen } from "./watching.ts"
 
 export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { engine, run } = live
@@ -57,6 +59,7 @@ export const proceed = (live: LiveRun): void => {
   for (const call of run.calls.values()) keepToShown(live, call)
   addApprovals(live)
   noteContracts(live)
+  resumeScreen(live)
   revive(live)
   if (live.inbox.length > 0 || Decision.canStartMore(run.core)) engine.hasNews(live)
 }
@@ -119,6 +122,8 @@ export const replayPart = (
   const now = { age, time }
   const [first] = events
   if (events.length === 1 && isNote(first!)) return { starts: [], settled: run.note(first, now) }
+  const checks = part.checks && new Set(part.checks)
+  run.screen = checks && { holds: ({ spec }) => checks.has(spec.index) }
   return run.agreements.replay(part, () =>
     opened === undefined ? run.apply(events as Array<Event>, now) : run.open(now, events as Array<Event>)
   )
@@ -169,20 +174,27 @@ const restoreStart = (live: LiveRun, call: CallFacts): void => {
   const { index: node } = spec
   const phase = Decision.phase(run.core, node)
   if (phase === "stopping" || phase === "leaving") return refuse(live, spec, "stop")
+  if (run.checking?.has(node) === true && !run.needsApproval(node) && (approval?.state ?? "answered") === "answered")
+    return checkRepeats(live, spec)
   // the process may have ended between a reply and what follows from it
   switch (approval?.state) {
     case undefined:
       if (run.promptOf(node) !== undefined || run.needsCheck(node)) {
         if (phase === "running") return approve(live, spec)
         if (phase === "waiting" && run.isCleared(node)) return live.push({ type: "answered", node })
-      } else if (run.isCleared(node)) return release(live, node)
+      } else if (run.isCleared(node) || phase === "waiting") return release(live, node)
       break
     case "open":
       live.waits.set(node, { state: "waiting", open: new Set([approval.id]), held: [] })
       if (phase === "running") live.push({ type: "asks", node })
       return restoreApproval(live, call)
     case "answered": {
-      const returnsToQueue = !run.isShared || run.lines?.isBehind(node) === true || run.opening.approveFirst === true
+      // the write of a model is checked again on its way back
+      const returnsToQueue =
+        mayBeHeld(live, spec) ||
+        !run.isShared ||
+        run.lines?.isBehind(node) === true ||
+        run.opening.approveFirst === true
       if (phase === "running" && returnsToQueue) live.push({ type: "asks", node })
       if (phase === "waiting" || returnsToQueue) return live.push({ type: "answered", node })
       break
@@ -215,6 +227,7 @@ const notes = new Set<string>([
   "discarded",
   "approvalsAdded",
   "cleared",
+  "repeat",
   "contractsChanged",
   "notBegun"
 ] satisfies ReadonlyArray<Note["type"]>)
@@ -292,19 +305,34 @@ const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
   const { bounds, context, engine } = live
   const answers = keys.map((): ProbeAnswer => "unknown")
   const probing = { isOver: false }
-  const asked = Effect.forEach(keys, (key, i) =>
+  const ask = (key: string, i: number) =>
     Effect.map(asks(probe, { key, params, value: Option.none() }), (answer) => (answers[i] = answer))
-  )
+  // the process may have ended just now, and its request may still land
+  const pause = Contract.mayRepeat(contract, true) ? 0 : landsWithin(call.spec.contract)
+  let isPausing = false
+  const asked = Effect.gen(function* () {
+    yield* Effect.forEach(keys, ask)
+    const unseen = answers.flatMap((answer, i) => (answer === "no" ? [i] : []))
+    if (pause === 0 || unseen.length === 0 || !isStillWanted(live, call)) return
+    isPausing = true
+    for (const i of unseen) answers[i] = "unknown"
+    // after a stop nothing is repeated, so we need not wait
+    for (let left = pause; left > 0 && live.stopping === undefined && !live.isOver; left -= 100)
+      yield* Effect.sleep(Math.min(left, 100))
+    if (live.isOver) return
+    engine.limit(probing, engine.running() + bounds.drain, () => over())
+    yield* Effect.forEach(unseen, (i) => ask(keys[i]!, i))
+  })
   const fiber = Effect.runForkWith(context.services)(asked)
   const over = () => {
     if (probing.isOver) return
     probing.isOver = true
     fiber.interruptUnsafe()
     live.orphans.delete(call.spec.index)
-    conclude(live, call, contract, doubtful, answers)
+    if (!live.isOver) conclude(live, call, contract, doubtful, answers)
   }
   // the whole run waits for this probe, even a stop ("Recovery looks first")
-  engine.limit(probing, engine.running() + bounds.drain, over)
+  engine.limit(probing, engine.running() + bounds.drain, () => (isPausing ? undefined : over()))
   fiber.addObserver(over)
 }
 
@@ -404,8 +432,16 @@ const tellEnd = (live: LiveRun, call: CallFacts, result: "retry" | "failure", { 
         : { _tag: "noAnswer" },
     result,
     acted: actedOf(effects, ({ order }) => live.undos.has(order), false),
-    ...defined({ effect, probed, charged }),
+    ...defined({ effect, probed, charged, fates: unseenIn(call, probed) }),
     delay: 0,
     isOrphan: true
   })
+}
+
+/** The changes of an orphan that its probe has not found. A model's repeat asks that probe again. */
+const unseenIn = ({ history: { own }, spec }: CallFacts, probed: ProbeAnswer | undefined): Over["fates"] => {
+  if (spec.contract.effect === "none") return undefined
+  if (probed === "no" && own.length === 0) return { 0: "unseen" }
+  const unseen = own.filter(({ isUnseen, state }) => isUnseen === true && state === "absent")
+  return Object.fromEntries(unseen.map(({ ordinal }) => [ordinal, "unseen"]))
 }

@@ -1,192 +1,214 @@
 /**
- * Keeps the guard of a conversation informed, and checks the calls that it holds back (`repeats/rule.ts`).
+ * Checks a model's write before its first attempt, so that a crash in the middle leaves no orphan. The check waits for the
+ * same call, looks in other sessions, reads how doubts were closed, and asks the probe. Then `repeats/rule.ts` decides.
  *
- * A check takes the place of an approval: it comes before the first attempt, so a crash in the middle leaves no orphan.
- * The check looks up how the doubts were closed, and asks the probe. Then the call starts, asks a person, or is refused.
+ * - **A yes covers what it showed.** A call is checked again after its approval, because people take their time.
+ * - **No log, no write.** If the log cannot be read, the call does not start.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { CallError, RepeatRefused } from "../../CallError.ts"
-import type { InboxClosing } from "../../Format.ts"
-import * as codec from "../data/codec.ts"
-import { hideMarked } from "../data/effective.ts"
-import { sanitize } from "../data/json.ts"
-import { close, readRecords, type Records } from "../log/records.ts"
-import { type CallSpec, type Compiled, type Identity, keyOf } from "../plan/node.ts"
-import type { Doubt, Repeat } from "../plan/repeat.ts"
-import { decide } from "../repeats/rule.ts"
-import { type Findings, warningsOf } from "../repeats/wording.ts"
-import { isWrite, paramsOf } from "../repeats/writes.ts"
-import { entryId } from "../run/looseEnds.ts"
+import * as Result from "effect/Result"
+import { CallError, NotReached, RepeatRefused } from "../../CallError.ts"
+import type { LogError } from "../../Log.ts"
+import { defined } from "../data/json.ts"
+import { readRecords } from "../log/records.ts"
+import { type CallSpec, keyOf, ownKeyOf, placeInside } from "../plan/node.ts"
+import { nameOf, type Repeat } from "../plan/repeat.ts"
+import { type Match, matchesOf, type Situation, type Source, standing } from "../repeats/matches.ts"
+import { idOf } from "../repeats/memory.ts"
+import { type Consent, decide } from "../repeats/rule.ts"
+import { decodedBy, type Subject } from "../repeats/sameness.ts"
+import { linesOf, refusalOf, warningOf } from "../repeats/wording.ts"
+import { isInside, landsWithin } from "../repeats/writes.ts"
+import { callId } from "../run/looseEnds.ts"
+import { closeEntries, entryOf, readClosings } from "./closings.ts"
 import { asks } from "./gate.ts"
-import { type Caller, type Engine, type LiveRun, placeOfAttempt, type Request, type RunContext } from "./liveRun.ts"
+import type { LiveRun } from "./liveRun.ts"
+import { awaitTurn } from "./sameCalls.ts"
+import { callersOf, mayBeHeld, memoryOfProgram, needsLookup, repeatOf, takesTurns } from "./watching.ts"
 
-/** Gives the guard the writes that earlier processes have stored for its conversation, once it may need them. */
-export const recallWrites = ({ watch }: RunContext, plan: Compiled, { caller, engine, placement }: Request): void => {
-  if (watch === undefined || watch.root.hasPast || !plan.typical.some(isWrite)) return
-  watch.root.hasPast = true
-  if (engine.storage === undefined) return
-  let [place, outer] = [placement?.place, caller]
-  // the first write may come inside a call that only reads, by its contract
-  while (outer?.live.context.watch?.root === watch.root) {
-    place = outer.live.run.opening.session && outer.live.run.opening.place
-    outer = outer.live.caller
-  }
-  const prefix = place?.slice(0, place.lastIndexOf(".") + 1) ?? placeOfAttempt(outer)
-  for (const write of engine.storage.writes()) if (write.place.startsWith(prefix)) watch.root.memory.note(write)
-}
-
-/** The decisions about the calls of a new run. Returns `undefined` if none repeats a change in doubt. */
-export const repeatsOf = (
-  { watch }: RunContext,
-  identity: Identity,
-  plan: Compiled,
-  { caller, engine }: Request
-): Identity["repeats"] => {
-  if (watch?.holds !== true || !plan.typical.some(isWrite)) return undefined
-  const { memory, settings } = watch.root
-  const above = repeatsAround(caller)
-  if (above.length === 0 && memory.inDoubt.length === 0) return undefined
-  const lent = new Set<string>()
-  const situation = { memory, above, lent, now: engine.instant().time, asks: settings.asks?.() === true }
-  const repeats: Record<number, Repeat> = {}
-  let isAllowed = false
-  for (const spec of plan.calls().filter((one) => isWrite(one) && one.contract !== settings.ignores)) {
-    const repeat = decide(situation, spec, keyOf(identity, spec, 0))
-    if (repeat === undefined) continue
-    if (repeat.keys !== undefined) lent.add(repeat.keys[0]!)
-    // a message allows one repeat, even if a plan has two
-    const isSecond =
-      isAllowed && Object.values(repeats).some((one) => one.isAllowed && one.doubts[0]!.key === repeat.doubts[0]?.key)
-    const { isAllowed: own, ...held } = repeat
-    repeats[spec.index] = own && isSecond ? { ...held, then: "check" } : repeat
-    isAllowed ||= own === true
-  }
-  return Object.keys(repeats).length === 0 ? undefined : repeats
-}
-
-const repeatsAround = (caller: Caller | undefined): ReadonlyArray<Repeat> => {
-  if (caller === undefined) return []
-  const repeat = caller.live.run.opening.repeats?.[caller.own.spec.index]
-  return [...(repeat === undefined ? [] : [repeat]), ...repeatsAround(caller.live.caller)]
-}
-
-// ---- the check
-
-/** The result of a check. `warnings` follow the prompt of the approval. */
-export type Checked =
-  | { readonly _tag: "cleared" }
-  | { readonly _tag: "ask"; readonly warnings: ReadonlyArray<string> }
+/** The result of a check. `lines` follow the prompt of the approval. */
+export type Checked = { readonly repeat?: Repeat | undefined } & (
+  | { readonly _tag: "passed" }
+  | { readonly _tag: "ask"; readonly lines: ReadonlyArray<string>; readonly warning: string | undefined }
   | { readonly _tag: "refused"; readonly error: CallError }
+)
 
-/** A probe gets at most so many milliseconds, because the model waits. */
-const patience = 10_000
-
-/** Returns `undefined` if nothing that the conversation remembers concerns this call. */
-export const check = (live: LiveRun, spec: CallSpec): Effect.Effect<Checked> | undefined => {
-  const { context, engine, run } = live
-  const repeat = run.opening.repeats?.[spec.index]
-  const memory = isWrite(spec) ? context.watch?.root.memory : undefined
-  const params = memory === undefined ? "" : paramsOf(spec)
-  const others = memory?.inDoubt.filter(({ tool }) => tool === spec.tool.name) ?? []
-  const succeeded = (memory?.equalTo(spec.tool.name, params) ?? []).flatMap((write) =>
-    write.end === "succeeded" && memory!.remains(write) && memory!.doubtsOf(write).length === 0 ? [write.at] : []
-  )
-  if (repeat === undefined && others.length === 0 && succeeded.length === 0) return undefined
-  const held = repeat?.doubts ?? []
-  const listed = others.flatMap((write) =>
-    memory!
-      .doubtsOf(write)
-      .filter((doubt) => !held.some(({ key, place }) => key === doubt.key && place === doubt.place))
-      .map((doubt) => [doubt, write.params] as const)
-  )
-  return Effect.gen(function* () {
-    const records = yield* recordsOf(engine, [...held, ...listed.map(([doubt]) => doubt)])
-    const equal: Array<Doubt> = []
-    for (const doubt of held) {
-      const known = asClosed(doubt, records)
-      const probed =
-        known?.mayProbe === true && repeat!.then !== "run" ? yield* probe(live, spec, known, records) : known
-      if (probed === undefined) memory?.ruleOut(doubt)
-      else equal.push(probed)
+/** `isBeforeApproval`: the call asks a person in any case, and its turn may not have come. */
+export const check = Effect.fnUntraced(
+  function* (live: LiveRun, subject: Subject, isBeforeApproval: boolean): Effect.fn.Return<Checked, LogError> {
+    const { spec } = subject
+    if (!isBeforeApproval && takesTurns(live, spec)) {
+      const first = yield* awaitTurn(live, live.run.calls.get(spec.index)!, subject)
+      if (first !== undefined)
+        return stillOpen(keyOf(first.live.run.opening, first.call.spec, 0), first.live.run.now.time)
     }
-    const needsApproval = run.promptOf(spec.index) !== undefined
-    if (!needsApproval && equal.length === 0) return { _tag: "cleared" }
-    if (!needsApproval && repeat!.then === "check") return { _tag: "refused", error: refusalOf(equal) }
-    const rest: Array<Findings["others"][number]> = []
-    for (const [doubt, own] of listed) {
-      const known = asClosed(doubt, records)
-      if (known !== undefined && own === params) equal.push(known)
-      else if (known !== undefined && known.kind !== "happened") rest.push([known, shown(spec, own)])
+    const situation = yield* situationOf(live, subject)
+    const isHeld = mayBeHeld(live, spec)
+    const ruling = () => decide(situation, matchesOf(situation), consentOf(live, spec, isBeforeApproval))
+    // the earlier key makes a probe needless, and so does a yes
+    if (isHeld && ruling().repeat?.keys === undefined) {
+      const { approved } = consentOf(live, spec, isBeforeApproval)
+      for (const match of matchesOf(situation))
+        if (!approved.has(nameOf(match.doubt))) yield* probe(live, situation, match)
     }
-    return { _tag: "ask", warnings: warningsOf({ equal, others: rest, succeeded }) }
+    const { holding, repeat } = isHeld ? ruling() : { holding: [], repeat: undefined }
+    if (repeat?.then === "check")
+      return { _tag: "refused", repeat, error: refusalOf(subject, holding, consentOf(live, spec, false).messageAllows) }
+    if (isBeforeApproval || repeat?.then === "ask") return questionFor(situation, holding)
+    if (repeat?.isAllowed === true) situation.sources[0].memory.useUp(repeat.doubts)
+    return { _tag: "passed", repeat }
+  },
+  Effect.catch((error) => {
+    const why = `the log cannot say whether this call repeats another (${error.reason._tag}): try again later`
+    const refused: Checked = { _tag: "refused", error: new CallError({ reason: new NotReached({ why }) }) }
+    return Effect.as(Effect.logWarning(`toolscope: a write did not start, because ${error.message}`), refused)
   })
+)
+
+const stillOpen = (key: string, at: number): Checked => {
+  const why = `the same call has begun and not ended (key ${key}): wait for its result`
+  return { _tag: "refused", error: new CallError({ reason: new RepeatRefused({ key, at, hasHappened: false, why }) }) }
 }
 
-const refusalOf = (doubts: ReadonlyArray<Doubt>): CallError => {
-  const { at, key, kind } = doubts.find(({ kind }) => kind === "happened") ?? doubts.at(-1)!
-  return new CallError({ reason: new RepeatRefused({ key, at, hasHappened: kind === "happened" }) })
-}
-
-const shown = ({ tool: { parameters } }: CallSpec, params: string): string => {
-  const text = JSON.stringify(hideMarked(parameters, sanitize(codec.of(parameters).mask(JSON.parse(params)))))
-  return text.length > 200 ? `${text.slice(0, 200).toWellFormed()}…` : text
-}
-
-const idOf = (doubt: Doubt): string => entryId(doubt.session!, doubt, doubt.kind === "undo" ? "undo" : "doubt")
-
-type BySession = ReadonlyMap<string | undefined, Records>
-
-/** If the records cannot be read, every doubt counts as open. */
-const recordsOf = ({ storage }: Engine, doubts: ReadonlyArray<Doubt>): Effect.Effect<BySession> => {
-  if (storage === undefined) return Effect.succeed(new Map())
-  const sessions = new Set(doubts.flatMap(({ session }) => session ?? []))
-  return Effect.forEach(sessions, (id) =>
-    Effect.map(readRecords(storage.home.log, id), (one) => [id, one] as const)
-  ).pipe(
-    Effect.orElseSucceed(() => []),
-    Effect.map((all) => new Map(all))
-  )
-}
-
-/** Returns `undefined` if the change is known not to be in effect. */
-const asClosed = (doubt: Doubt, records: BySession): Doubt | undefined => {
-  const closed = records.get(doubt.session)?.closingOf(idOf(doubt))?.as
-  if (closed === "notHappened" || closed === "undone") return undefined
-  const { mayProbe: _, ...known } = doubt
-  return closed === undefined ? doubt : { ...known, kind: "happened" }
-}
-
-/** A "no" proves nothing while the earlier call may still act, or while somebody undoes it. */
-const probe = Effect.fnUntraced(function* (
+const situationOf = Effect.fnUntraced(function* (
   live: LiveRun,
-  spec: CallSpec,
-  doubt: Doubt,
-  records: BySession
-): Effect.fn.Return<Doubt | undefined> {
+  subject: Subject
+): Effect.fn.Return<Situation, LogError> {
   const { context, engine, run } = live
-  const { contract, params, tool } = spec
-  const isHeld = (records.get(doubt.session)?.claimedUntil(idOf(doubt)) ?? 0) > engine.instant().time
-  const mayAct = context.quarantine.list().some((member) => member.mayAct && member.tool === tool.name)
-  if (contract.effect === "none" || contract.probe === undefined || isHeld || mayAct) return doubt
-  const asked = asks(contract.probe, { key: doubt.key, params, value: Option.none() })
-  const answer = Option.getOrUndefined(yield* Effect.timeoutOption(asked, Math.min(patience, run.timeoutOf(spec))))
-  if (answer !== "yes" && answer !== "no") return doubt
-  if (doubt.kind === "doubt")
-    yield* closeEntries(engine, [doubt], { as: answer === "yes" ? "happened" : "notHappened", through: "probe" })
-  return answer === "yes" ? { ...doubt, kind: "happened" } : undefined
+  const { storage } = engine
+  const { owner, spec } = subject
+  const own: Source = { memory: context.watch!.root.memory, owner }
+  const others: Array<Source> = []
+  if (storage !== undefined) {
+    others.push({ memory: memoryOfProgram(engine)!, owner })
+    for (const { memory } of [own, ...others]) {
+      const isNew = (write: Match["write"]) => memory === own.memory || own.memory.get(idOf(write)) === undefined
+      if (memory.troubled(spec.tool.name).some(isNew)) yield* readClosings(storage.home.log, memory, memory.inDoubt)
+    }
+    if (mayBeHeld(live, spec) && needsLookup(live, subject))
+      others.push(...(yield* storage.lateWork.marks.elsewhere(subject, engine.instant().time)))
+  }
+  const callers = callersOf(live).map((caller) => [caller.live, caller.own.spec] as const)
+  const session = defined({ session: storage?.home.id })
+  return {
+    ...subject,
+    sources: [own, ...others],
+    now: engine.instant().time,
+    key: ownKeyOf(run.opening, spec, 0),
+    chain: [[live, spec] as const, ...callers].map(([{ run }, { index }]) =>
+      idOf({ ...session, place: run.opening.place, index })
+    ),
+    repeated: callers.flatMap(([live, spec]) => {
+      const { isAllowed, of = [], then } = repeatOf(live, spec) ?? {}
+      return then === "run" && isAllowed !== true ? of : []
+    })
+  }
 })
 
-/** An entry that we fail to close stays with the runtime, and then passes to a person. */
-export const closeEntries = (
-  engine: Engine,
-  doubts: ReadonlyArray<Doubt>,
-  closing: Omit<InboxClosing, "at">
-): Effect.Effect<void> => {
-  const { storage } = engine
-  if (storage === undefined) return Effect.void
-  const entries = doubts.filter(({ kind, session }) => kind === "doubt" && session !== undefined)
-  const at = engine.instant().time
-  const closed = Effect.forEach(entries, (one) => close(storage.home.log, one.session!, idOf(one), { ...closing, at }))
-  return storage.whileBusy(Effect.ignore(Effect.andThen(storage.flush, closed)))
+const consentOf = (live: LiveRun, spec: CallSpec, isBeforeApproval: boolean): Consent => {
+  const { context, run } = live
+  const { asks, countsRequests, holds } = context.watch!.root.settings
+  const { questions } = context
+  const isOptedIn = questions?.asksRepeats === true || asks?.(questions?.asked !== undefined) === true
+  const hasPerson = holds === "ask" || (holds !== "message" && isOptedIn)
+  const wasAsked = run.calls.get(spec.index)!.approval !== undefined
+  const own = repeatOf(live, spec)
+  const shown = wasAsked || own?.isAllowed === true ? (own?.doubts ?? []).map(nameOf) : []
+  return {
+    // a call has one approval. The model's next call gets one with the new warning
+    canAsk: isBeforeApproval || (hasPerson && !wasAsked),
+    approved: new Set([...shown, ...(isBeforeApproval ? [] : allowedAround(live, spec))]),
+    messageExplains: !hasPerson && countsRequests !== true,
+    messageAllows: !hasPerson && !isBeforeApproval && (holds === "message" || countsRequests === true)
+  }
 }
+
+/** The consent to a call covers one repeat of each change inside it, unless that needs another approver. */
+const allowedAround = (live: LiveRun, { tool }: CallSpec): ReadonlyArray<string> =>
+  callersOf(live).flatMap(({ live: outer, own: { spec } }) => {
+    const repeat = repeatOf(outer, spec)
+    if (repeat === undefined || (repeat.then === "run" && repeat.isAllowed !== true)) return []
+    if (tool.approver !== undefined && tool.approver !== spec.tool.approver) return []
+    const inside = placeInside(outer.run.opening, spec)
+    const used = live.context.watch!.root.memory.all.flatMap((write) =>
+      write.place.startsWith(inside) && write.tool === tool.name ? (write.repeat?.doubts.map(nameOf) ?? []) : []
+    )
+    return repeat.doubts.map(nameOf).filter((name) => !used.includes(name))
+  })
+
+/** An approval also lists the other loose ends of its tool, and the equal calls that have succeeded. */
+const questionFor = (situation: Situation, holding: ReadonlyArray<Match>): Checked => {
+  const { now, params, sources, spec } = situation
+  const { memory } = sources[0]
+  const matches = matchesOf(situation).filter(({ isRuledOut }) => !isRuledOut)
+  const unmatched = (write: Match["write"]) =>
+    write.tool === spec.tool.name && !matches.some((one) => one.write === write)
+  const others = memory.inDoubt
+    .filter(unmatched)
+    .flatMap((write) => standing(memory, write, now).map((one) => ({ ...one, write })))
+    .filter(({ doubt: { kind }, isRuledOut }) => !isRuledOut && (kind === "doubt" || kind === "undo"))
+  const succeeded = memory
+    .equalTo(spec.tool.name, params)
+    .flatMap((write) => (write.end === "succeeded" && memory.remains(write) && unmatched(write) ? [write.at] : []))
+  const doubts = [...matches, ...others].map(({ doubt }) => doubt)
+  return {
+    _tag: "ask",
+    repeat: doubts.length === 0 ? undefined : { then: "ask", doubts, heard: memory.heard },
+    lines: linesOf(situation, { matches, others, succeeded }),
+    warning: holding.length === 0 ? undefined : warningOf(situation, matches)
+  }
+}
+
+// ---- probes
+
+/** The model waits, so a probe gets at most so many milliseconds, and so does a request that may still land. */
+const patience = { probe: 10_000, landing: 60_000 }
+
+/** The time since which an earlier call has sent nothing. `Infinity` while it may still act, or is being undone. */
+const quietSince = Effect.fnUntraced(function* (
+  { context, engine }: LiveRun,
+  { doubt, source, write }: Match
+): Effect.fn.Return<number, LogError> {
+  const now = engine.instant().time
+  const chain = [write, ...source.memory.all.filter((outer) => isInside(write, outer))]
+  const wasLeftBehind = chain.some(({ leftBehind }) => leftBehind)
+  if (write.end === "open") return Infinity
+  if (engine.storage === undefined || write.session === undefined) {
+    if (context.quarantine.list().some(({ mayAct, tool }) => mayAct && tool === write.tool)) return Infinity
+    return wasLeftBehind ? now : write.endedAt
+  }
+  const records = yield* readRecords(engine.storage.home.log, write.session)
+  if (doubt.kind === "undo" && records.isClaimed(entryOf(doubt), now)) return Infinity
+  const holders = chain.map(({ index, place }) => callId(write.session!, place, index))
+  return records.quietSince(holders, write.endedAt, wasLeftBehind, now)
+})
+
+/** Asks the probe about an earlier change, once its request can no longer land, and records the answer. */
+const probe = Effect.fnUntraced(function* (
+  live: LiveRun,
+  { owner, spec }: Situation,
+  match: Match
+): Effect.fn.Return<void, LogError> {
+  const { engine, run } = live
+  const { contract, tool } = spec
+  const { doubt, isRuledOut, outer, source, write } = match
+  if (isRuledOut || outer !== undefined || doubt.kind === "happened") return
+  // a new probe may look for a key that the old handler never sent
+  if (contract.effect === "none" || contract.probe === undefined || write.contract.probe === undefined) return
+  // the inbox probes the entries of strangers, with their own services
+  const isStranger = source.only !== undefined && (owner === undefined || source.owner !== owner)
+  if (isStranger && doubt.kind !== "unseen") return
+  const { params } = decodedBy(tool, write, source.owner)
+  const wait = (yield* quietSince(live, match)) + landsWithin(contract) - engine.instant().time
+  if (Result.isFailure(params) || wait > patience.landing) return
+  if (wait > 0) yield* Effect.sleep(wait)
+  const asked = asks(contract.probe, { key: doubt.key, params: params.success, value: Option.none() })
+  const answer = Option.getOrUndefined(
+    yield* Effect.timeoutOption(asked, Math.min(patience.probe, run.timeoutOf(spec)))
+  )
+  if (answer !== "yes" && answer !== "no") return
+  const closing = { as: answer === "yes" ? "happened" : "notHappened", through: "probe" } as const
+  source.memory.closings.set(nameOf(doubt), { ...closing, at: engine.instant().time })
+  yield* closeEntries(engine, [doubt], closing)
+})

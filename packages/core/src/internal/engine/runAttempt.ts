@@ -49,6 +49,7 @@ import { newTimeSlice } from "./replayOrder.ts"
 import { blockedWrite, blockWrites } from "./strays.ts"
 import { isWaiting, quiet, reasonForChildren, release, showLife, startTimeouts, stopChildren } from "./waiting.ts"
 import { warnOfDefect, warnOfSchema } from "./warnings.ts"
+import { withoutIdentity } from "./watching.ts"
 
 export const start = (live: LiveRun, index: number): void => {
   const { attempts, spec } = live.run.calls.get(index)!
@@ -57,7 +58,7 @@ export const start = (live: LiveRun, index: number): void => {
   // a stop was requested after this tick was applied; the next tick ends the call
   if (stopping !== undefined) return live.requestStop(stopping)
   if (live.engine.storage?.isHandingOver === true) return live.note({ type: "notBegun", node: index })
-  const blocked = live.caller && blockedWrite(live, spec)
+  const blocked = (live.caller && blockedWrite(live, spec)) ?? withoutIdentity(live, spec)
   if (blocked !== undefined) return refuse(live, spec, "blocked", blocked)
   // the call may have waited for an approval
   if (live.waits.size > 0) live.waits.delete(index)

@@ -3,10 +3,12 @@ import * as Cause from "effect/Cause"
 import * as Schema from "effect/Schema"
 import { isCallError } from "../../CallError.ts"
 import * as codec from "../data/codec.ts"
-import { warnOfThrow } from "../data/mistakes.ts"
-import type { AttemptEnd } from "../run/outcomeRules.ts"
+import { text } from "../data/json.ts"
+import { warnOfThrow, warnOnce } from "../data/mistakes.ts"
+import { type AttemptEnd, ownError } from "../run/outcomeRules.ts"
 import type { Attempt } from "./attempt.ts"
 import type { LiveRun } from "./liveRun.ts"
+import { mayBeHeld } from "./watching.ts"
 
 export const warnOfDefect = (
   live: LiveRun,
@@ -31,4 +33,16 @@ export const warnOfAgree = ({ context, run, wasClosed }: LiveRun): void => {
   if (wasClosed || run.agreements.errors.size === 0) return
   for (const thrown of run.agreements.errors.values())
     warnOfThrow("agree", "its quorum fails", thrown, context.services)
+}
+
+/** An unexplained error is the one fate without a guarantee, and one line of the contract ends it. */
+export const warnOfUnexplained = (live: LiveRun, { spec }: Attempt, end: AttemptEnd): void => {
+  if (!mayBeHeld(live, spec)) return
+  const tag = end._tag === "failure" ? text(ownError(end.error), "_tag") : undefined
+  const line = tag === undefined ? "isAnswer: (error) => …" : `failure: { ${JSON.stringify(tag)}: "nothing" }`
+  warnOnce(
+    `"${spec.tool.name}" failed with ${tag ?? "an error"}, and its contract does not say what that means, so a model may repeat the call after another write. ` +
+      `If that error is a refusal, add ${line} to the contract. Otherwise name the real refusals${tag === undefined ? "" : ', or write "maybe"'} there`,
+    { services: live.context.services }
+  )
 }

@@ -1,34 +1,203 @@
 /**
- * Tells the guard of a conversation what the calls of a run have done.
+ * Tells the guard of a conversation and the index of writes what the calls of a run do, and picks the calls that need a
+ * check (`repeats.ts`). A run that only reads has no part in this.
  */
 import * as Effect from "effect/Effect"
-import { isWrite, writeOf } from "../repeats/writes.ts"
-import type { CallFacts } from "../run/facts.ts"
-import type { LiveRun } from "./liveRun.ts"
-import { closeEntries } from "./repeats.ts"
+import * as Result from "effect/Result"
+import { CallError, NotReached } from "../../CallError.ts"
+import * as Decision from "../../Decision.ts"
+import { defined, describeError } from "../data/json.ts"
+import { warnOfThrow } from "../data/mistakes.ts"
+import type { CallSpec, Compiled } from "../plan/node.ts"
+import { idOf, Memory } from "../repeats/memory.ts"
+import { type Subject, subjectOf } from "../repeats/sameness.ts"
+import { isRemembered, isTroubled, isWrite, undoOf, type Write, writeOf } from "../repeats/writes.ts"
+import type { KnownEffect } from "../run/effects.ts"
+import type { CallFacts, Screen } from "../run/facts.ts"
+import { isKnownWrite } from "../run/fate.ts"
+import { hasIdentity, identityOf } from "../tool/identity.ts"
+import { closeEntries } from "./closings.ts"
+import { type Caller, type Engine, type LiveRun, placeOfAttempt, type Request, type RunContext } from "./liveRun.ts"
+import { leaveTurn, stirTurn, takeTurn } from "./sameCalls.ts"
 
-/** A run that a person has allowed uses up that permission as it opens, so that no parallel call takes it too. */
-export const watchOpened = ({ context: { watch }, run }: LiveRun): void => {
-  for (const { doubts, isAllowed } of Object.values(run.opening.repeats ?? {}))
-    if (isAllowed === true) watch?.root.memory.useUp(doubts)
+/** The writes of each durable program, in which its agents find each other's doubts. */
+const ofPrograms = new WeakMap<Engine, Memory>()
+
+export const memoryOfProgram = (engine: Engine): Memory | undefined => {
+  if (engine.storage !== undefined && !ofPrograms.has(engine)) ofPrograms.set(engine, new Memory())
+  return ofPrograms.get(engine)
+}
+
+/** Gives the guard the writes that earlier processes have stored for its conversation, once it may need them. */
+export const recallWrites = ({ watch }: RunContext, plan: Compiled, { caller, engine, placement }: Request): void => {
+  if (watch === undefined || watch.root.hasPast || !plan.typical.some(isWrite)) return
+  watch.root.hasPast = true
+  if (engine.storage === undefined) return
+  let [place, outer] = [placement?.place, caller]
+  // the first write may come inside a call that only reads, by its contract
+  while (outer?.live.context.watch?.root === watch.root) {
+    place = outer.live.run.opening.session && outer.live.run.opening.place
+    outer = outer.live.caller
+  }
+  const prefix = place?.slice(0, place.lastIndexOf(".") + 1) ?? placeOfAttempt(outer)
+  const program = memoryOfProgram(engine)!
+  for (const stored of engine.storage.writes()) {
+    const write = program.get(idOf(stored)) ?? stored
+    ;(write.place.startsWith(prefix) ? watch.root.memory : program).note(write)
+  }
+}
+
+export const ownerOf = ({ engine }: LiveRun): string | undefined => engine.storage?.lateWork.marks.user
+
+/** The error of a call whose `identity` throws. */
+export const withoutIdentity = (live: LiveRun, spec: CallSpec): CallError | undefined => {
+  const identity = hasIdentity(spec.contract) ? identityOf(spec.tool, spec, ownerOf(live)) : undefined
+  if (identity?._tag !== "Failure") return undefined
+  warnOfThrow(`identity of "${spec.tool.name}"`, "its call fails", identity.failure, live.context.services)
+  const why = `the identity of its contract threw: ${describeError(identity.failure)}`
+  return new CallError({ reason: new NotReached({ why }) })
+}
+
+const isIgnored = ({ context: { watch } }: LiveRun, { contract }: CallSpec): boolean =>
+  contract === watch?.root.settings.ignores
+
+/** Returns `undefined` unless a model has made this write. */
+export const subjectIn = (live: LiveRun, spec: CallSpec): Subject | undefined =>
+  live.context.watch === undefined || !isWrite(spec) || isIgnored(live, spec)
+    ? undefined
+    : Result.getOrUndefined(subjectOf(spec, ownerOf(live)))
+
+export const mayBeHeld = ({ context }: LiveRun, { contract }: CallSpec): boolean =>
+  context.watch?.holds === true &&
+  contract.effect !== "none" &&
+  contract.repeat !== "natural" &&
+  contract.holdRepeats !== false
+
+const isKnown = ({ run }: LiveRun, { index, tool }: CallSpec): boolean =>
+  isKnownWrite(tool, run.promptOf(index) !== undefined)
+
+/** The calls inside a tool made of tools take turns themselves. */
+export const takesTurns = (live: LiveRun, spec: CallSpec): boolean =>
+  spec.contract.composite !== true && isKnown(live, spec)
+
+/** A tool that may be a read pays for no lookup. */
+export const needsLookup = (live: LiveRun, subject: Subject): boolean =>
+  isKnown(live, subject.spec) && live.engine.storage?.lateWork.marks.isShared(subject) === true
+
+export const callersOf = ({ caller }: LiveRun): ReadonlyArray<Caller> =>
+  caller === undefined ? [] : [caller, ...callersOf(caller.live)]
+
+export const repeatOf = ({ run }: LiveRun, spec: CallSpec): CallSpec["repeat"] =>
+  spec.repeat ?? run.opening.repeats?.[spec.index]
+
+/** Most writes concern nothing that we remember, and start in the instant of their turn. */
+const needsCheck = (live: LiveRun, call: CallFacts): boolean => {
+  const { attempts, spec } = call
+  const subject = attempts === 0 && mayBeHeld(live, spec) ? subjectIn(live, spec) : undefined
+  if (subject === undefined) return false
+  if (takesTurns(live, spec) && takeTurn(live, call, subject) !== undefined) return true
+  const memories = [live.context.watch!.root.memory, memoryOfProgram(live.engine)]
+  return (
+    subject.identity !== undefined ||
+    needsLookup(live, subject) ||
+    repeatOf(live, spec) !== undefined ||
+    callersOf(live).some((caller) => repeatOf(caller.live, caller.own.spec)?.of !== undefined) ||
+    memories.some((memory) => (memory?.troubled(spec.tool.name).length ?? 0) > 0)
+  )
+}
+
+const acts = ({ contract, node }: CallSpec): boolean => contract.effect !== "none" && node.options.isStep !== true
+
+/** Counts the openings of runs and the ends of writes. */
+let moments = 0
+
+/** Returns `undefined` if the run needs no screen. */
+export const screenOf = (live: LiveRun): Screen | undefined => {
+  const { context, engine, run } = live
+  if ((context.watch ?? engine.storage) === undefined || !run.compiled.typical.some(acts)) return undefined
+  const opened = ++moments
+  const marksOf = ({ attempts, spec }: CallFacts, hasBegun = attempts > 0) =>
+    hasBegun && acts(spec) && !isIgnored(live, spec) ? engine.storage?.lateWork.marks : undefined
+  const begun = new Set<number>()
+  return {
+    holds: (call) => needsCheck(live, call),
+    started: (call) => {
+      const marks = marksOf(call)
+      marks?.started(run, call, Result.getOrUndefined(identityOf(call.spec.tool, call.spec, marks.user)))
+      if (marks !== undefined) begun.add(call.spec.index)
+    },
+    paused: (call) => (call.attempts === 0 ? leaveTurn(call) : stirTurn(call)),
+    over: (call) => {
+      // an attempt that was stopped before its handler began does not count, but has its marks
+      marksOf(call, begun.delete(call.spec.index) || call.attempts > 0)?.over(run, call)
+      // a call in an undo scope settles only with its scope, which may wait for the next call
+      remember(live, call, live.earlier === undefined ? [opened, ++moments] : undefined)
+      leaveTurn(call)
+    }
+  }
+}
+
+/** Follows a run that an earlier process began. Its unfinished calls keep their turns. */
+export const resumeScreen = (live: LiveRun): void => {
+  const { run } = live
+  if ((run.screen = screenOf(live)) === undefined) return
+  for (const call of run.calls.values()) {
+    const { attempts, end, spec, stop } = call
+    const isAdmitted =
+      Decision.phase(run.core, spec.index) === "running" &&
+      run.checking?.has(spec.index) !== true &&
+      !run.needsApproval(spec.index)
+    if ((end ?? stop) !== undefined || (attempts === 0 && !isAdmitted)) continue
+    const subject = mayBeHeld(live, spec) && takesTurns(live, spec) ? subjectIn(live, spec) : undefined
+    if (subject !== undefined) takeTurn(live, call, subject)
+  }
+}
+
+/** A suspended run ends no call, so we free what its calls hold in this process. */
+export const suspendScreen = ({ checks, engine, run }: LiveRun): void => {
+  if (run.screen === undefined) return
+  for (const check of [...(checks?.values() ?? [])]) check.interruptUnsafe()
+  for (const call of run.calls.values()) {
+    leaveTurn(call)
+    engine.storage?.lateWork.marks.left(run, call.spec.index)
+  }
+}
+
+const remember = (live: LiveRun, call: CallFacts, now?: Write["seen"]): Write | undefined => {
+  const { context, engine, run } = live
+  if (!isRemembered(call) || isIgnored(live, call.spec)) return undefined
+  const [own, program, session] = [context.watch?.root.memory, memoryOfProgram(engine), engine.storage?.home.id]
+  const before = (own ?? program)?.get(
+    idOf({ index: call.spec.index, place: run.opening.place, ...defined({ session }) })
+  )
+  if ((own ?? before) === undefined && !isTroubled(call)) return undefined
+  const write = { ...writeOf(session, run, call), ...defined({ seen: now ?? before?.seen }) }
+  own?.note(write)
+  program?.note(write)
+  return write
 }
 
 export const watchCalls = (live: LiveRun): void => {
-  const { onSettled } = live.context
-  live.context.onSettled = (run, call) => {
-    settled(live, call)
+  const { context, engine } = live
+  const { onSettled, watch } = context
+  live.onUndo = (effect: KnownEffect) => {
+    const undo = undoOf(effect)
+    if (undo === undefined) return
+    watch?.root.memory.noteUndo(undo)
+    memoryOfProgram(engine)?.noteUndo(undo)
+    if (effect.state === "unknown") engine.storage?.lateWork.marks.undoing(undo.key)
+  }
+  if (watch === undefined) return
+  context.onSettled = (run, call) => {
+    if (!isIgnored(live, call.spec)) settled(live, call)
     onSettled?.(run, call)
   }
 }
 
-const settled = ({ context, engine, run }: LiveRun, call: CallFacts): void => {
-  const { guard, watch } = context
-  const { memory, settings } = watch!.root
-  if (call.spec.contract === settings.ignores) return
-  const hasMatter = isWrite(call.spec) && (call.attempts > 0 || run.opening.repeats?.[call.spec.index] !== undefined)
-  const write = hasMatter ? writeOf(engine.storage?.home.id, run, call) : undefined
-  if (write !== undefined) memory.note(write)
-  guard?.count(run.id, call, memory, write)
+const settled = (live: LiveRun, call: CallFacts): void => {
+  const { context, engine, run } = live
+  const write = remember(live, call)
+  context.guard?.count(run.id, call, context.watch!.root.memory, write)
   if (write?.end !== "succeeded" || write.repeat?.keys === undefined) return
   const answered = write.repeat.doubts.filter(({ key }) => write.changes.some((change) => change.key === key))
   const closed = closeEntries(engine, answered, { as: "happened", through: "repeat" })

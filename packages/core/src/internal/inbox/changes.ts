@@ -13,6 +13,7 @@ import { replayPart } from "../engine/recovery.ts"
 import { decodeOpening, type Opened, type Part, type Tick, topIn } from "../log/encode.ts"
 import { eventsOf, mayLeaveLooseEnd } from "../log/signs.ts"
 import { callerIn, keyOf } from "../plan/node.ts"
+import { userIn } from "../program/marks.ts"
 import { restore } from "../program/readLog.ts"
 import { Adopted, hasActed, type KnownEffect } from "../run/effects.ts"
 import type { Event, Instant, Note } from "../run/event.ts"
@@ -50,9 +51,12 @@ export interface LooseEnd extends StoredCall {
 /** The runs of a session. A run is replayed when somebody asks for it, with stub tools and with its secrets. */
 export class History {
   readonly parts = new Map<string, Array<Stored>>()
+  /** The owner of the chat. */
+  readonly user: string | undefined
   private readonly runs = new Map<string, StoredRun>()
 
   constructor(ticks: ReadonlyArray<Tick>) {
+    this.user = userIn(ticks)
     ticks.forEach(({ age, parts, time }, seq) => {
       for (const part of parts) {
         if (!this.parts.has(part.run)) this.parts.set(part.run, [])

@@ -13,10 +13,14 @@ import { withRequestId } from "../data/requestId.ts"
 import { allContracts } from "../engine/contracts.ts"
 import { undoFromJson } from "../engine/restoreChildRuns.ts"
 import { contractsOfOpening } from "../log/encode.ts"
-import { lease, type Records } from "../log/records.ts"
+import type { Records } from "../log/records.ts"
+import type { Target } from "../program/marks.ts"
+import * as Writes from "../repeats/writes.ts"
 import { hasActed } from "../run/effects.ts"
+import { harnessed } from "../run/harness.ts"
 import { kindOf } from "../run/looseEnds.ts"
 import { byName } from "../tool/composite.ts"
+import { identityOf } from "../tool/identity.ts"
 import {
   chainOf,
   effectsOf,
@@ -33,7 +37,9 @@ import { holdersOf } from "./rows.ts"
 export interface Remedy {
   /** A probe returns whether the change has happened. */
   readonly run: () => Effect.Effect<unknown, unknown, unknown>
-  readonly resource: string | undefined
+  readonly target: Target
+  /** Milliseconds: see the contract. */
+  readonly landsWithin: number
 }
 
 /** Finds the tool of a call: in the list of the tool made of tools around it, or else among the application's. */
@@ -56,8 +62,25 @@ const resourceOf = (stored: StoredCall, tools: ReadonlyArray<Tool.Any>): Result.
   return Result.flatMap(paramsOf(tool, stored), (params) => Result.try(() => own(params)))
 }
 
+const identityIn = (
+  stored: StoredCall,
+  tools: ReadonlyArray<Tool.Any>,
+  user: string | undefined
+): string | undefined => {
+  const tool = toolOf(stored, tools)
+  if (tool === undefined) return undefined
+  const { paramsJson } = stored.call.spec
+  return Result.getOrUndefined(
+    Result.flatMap(paramsOf(tool, stored), (params) => identityOf(tool, { params, paramsJson }, user))
+  )
+}
+
 /** Fails with the reason why a person has to decide. */
-export const remedyOf = (looseEnd: LooseEnd, tools: ReadonlyArray<Tool.Any>): Result.Result<Remedy, string> => {
+export const remedyOf = (
+  looseEnd: LooseEnd,
+  tools: ReadonlyArray<Tool.Any>,
+  user: string | undefined
+): Result.Result<Remedy, string> => {
   const { call, effect, kind, of } = looseEnd
   const tool = toolOf(looseEnd, tools)
   if (tool === undefined) return Result.fail("the process that works on the inbox was not given its tool")
@@ -72,28 +95,35 @@ export const remedyOf = (looseEnd: LooseEnd, tools: ReadonlyArray<Tool.Any>): Re
       ? () =>
           undoFromJson(tool, key, call.spec.paramsJson)!(effect.hasValue ? Option.some(effect.value) : Option.none())
       : () =>
-          (tool.contract as Contract.Acting).probe!(
-            withRequestId({ key, params: params.success, value: Option.none() })
-          )
-  return Result.succeed({ run, resource: Result.getOrUndefined(resourceOf(looseEnd, tools)) })
+          harnessed(
+            "probe",
+            (tool.contract as Contract.Acting).probe!
+          )(withRequestId({ key, params: params.success, value: Option.none() }))
+  const resource = Result.getOrUndefined(resourceOf(looseEnd, tools))
+  const target = {
+    tool: tool.name,
+    resource,
+    identity: identityIn(looseEnd, tools, user),
+    params: Writes.paramsOf(call.spec)
+  }
+  return Result.succeed({ run, target, landsWithin: Writes.landsWithin(tool.contract) })
 }
 
-/** Whether the call, or one around it, was left behind and still runs. A hold may be stored a moment after the tick. */
-export const mayStillAct = (session: string, looseEnd: LooseEnd, records: Records, now: number): boolean => {
-  const holders = holdersOf(session, looseEnd)
-  if (holders.some((holder) => records.all("held", holder).length + records.all("released", holder).length > 0))
-    return holders.some((holder) => records.isHeld(holder, now))
-  return chainOf(looseEnd).some(({ call }) => call.history.unended.size > 0) && now < looseEnd.at + lease
+/** The time since which the call has sent nothing, or `Infinity` while it may still act. */
+export const quietSince = (session: string, looseEnd: LooseEnd, records: Records, now: number): number => {
+  const wasLeftBehind = chainOf(looseEnd).some(({ call }) => call.history.unended.size > 0)
+  return records.quietSince(holdersOf(session, looseEnd), looseEnd.at, wasLeftBehind, now)
 }
 
 /**
- * Looks for another write of the same tool or resource, whose change a late undo could remove. `later`: one has started
+ * Looks for another write whose change a late undo could remove: one with the same resource or identity, or of the same
+ * tool if the contract has neither. `later`: one has started
  * or acted since the undo was due. `running`: one that started before still runs. `isOwn`: the history is that of the
  * loose end's own session. The ticks of another session can be compared only by their times.
  */
 export const otherWrite = (
   looseEnd: LooseEnd,
-  resource: string | undefined,
+  { identity, resource }: Target,
   tools: ReadonlyArray<Tool.Any>,
   history: History,
   isOwn: boolean
@@ -103,7 +133,10 @@ export const otherWrite = (
   const conflicts = (other: StoredCall): boolean => {
     const { attempts, spec } = other.call
     if (other.call === looseEnd.call || attempts === 0 || spec.contract.effect === "none") return false
-    if (spec.tool.name === name) return true
+    if (spec.tool.name === name) {
+      if ((resource ?? identity) === undefined) return true
+      if (identity !== undefined && (identityIn(other, tools, history.user) ?? identity) === identity) return true
+    }
     return resource !== undefined && Result.getOrElse(resourceOf(other, tools), () => resource) === resource
   }
   const others = [...history.parts].flatMap(([place, [first]]) => {

@@ -27,6 +27,7 @@ import {
   type StoredCall,
   type StoredRun
 } from "./changes.ts"
+import { cutOffIn } from "./cutOff.ts"
 
 /** The first pause after a failure, in milliseconds. Each later one is twice as long. */
 export const firstPause = 1_000
@@ -126,13 +127,16 @@ const looseItem = (session: string, keeper: string, records: Records, looseEnd: 
   const { effect, kind, of } = looseEnd
   const at = Math.floor(looseEnd.at)
   const about = aboutCall(session, looseEnd)
-  const id = entryId(session, { place: of.run.opening.place, tool: about.tool, key: effect.key }, kind)
+  const { fates, restarts } = looseEnd.call.history
+  const id = entryId(session, { place: of.run.opening.place, tool: about.tool, key: effect.key, restarts }, kind)
+  const unexplained = (kind === "error" && fates?.[effect.ordinal] === "unexplained") || undefined
+  const refused = (kind === "error" && fates?.[effect.ordinal] === "refused") || undefined
   const claims = records.series("claim", id)
   const tries = claims.flatMap(({ at, to }, number) =>
     to === "tell" || to === "close" ? [] : [{ at, ...defined({ error: records.get("done", id, number)?.error }) }]
   )
   const approvedBy = chainOf(looseEnd).flatMap(({ call }) => call.approval?.by ?? [])[0]
-  const more = defined({ approvedBy, tries: tries.length === 0 ? undefined : tries })
+  const more = defined({ refused, unexplained, approvedBy, tries: tries.length === 0 ? undefined : tries })
   const entry = { id, kind, ...about, at, key: effect.key, error: errorOf(looseEnd), ...more }
   const row = { looseEnd, keeper, personAt: never, expiresAt: never, due: never }
   const toTell = (news: string) =>
@@ -143,12 +147,16 @@ const looseItem = (session: string, keeper: string, records: Records, looseEnd: 
     const news = kind === "undo" && keeper !== "" ? toTell("closed") : {}
     return { ...row, ...news, state: "closed", entry: { ...entry, owner: "nobody", closed } }
   }
-  if (kind === "error") return { ...row, state: "error", entry: { ...entry, owner: "nobody" } }
+  if (kind === "error" && !unexplained) return { ...row, state: "error", entry: { ...entry, owner: "nobody" } }
 
   const retries = records.series("retry", id)
   const obstacle = obstacleOf(looseEnd)
   const passed =
     obstacle === undefined ? records.get("passed", id, retries.length) : { at, why: obstacle, isFinal: true }
+  if (unexplained) {
+    const due = passed === undefined ? Math.max(at + firstPause, freeAt(records, id)) : never
+    return { ...row, due, state: "unexplained", entry: { ...entry, owner: "nobody" } }
+  }
   if (passed !== undefined) {
     const own = { state: "open", personAt: Math.min(at, passed.at) } as const
     return {
@@ -244,7 +252,9 @@ export const readSession = (log: Log, session: string): Effect.Effect<Reading, L
     const history = new History(ticks)
     const keeper = keeperIn(ticks)
     const items = [
-      ...looseEndsIn(history).map((looseEnd) => looseItem(session, keeper, records, looseEnd)),
+      ...[...looseEndsIn(history), ...cutOffIn(session, history, records)].map((looseEnd) =>
+        looseItem(session, keeper, records, looseEnd)
+      ),
       ...questionItems(session, keeper, ticks, { history, records }, mail)
     ]
     return { history, records, items }

@@ -10,6 +10,7 @@ import type { Log, LogError } from "../../Log.ts"
 import { type Index, IndexKey, type Position, type Range, type Row, type Searchable } from "../log/inboxIndex.ts"
 import { mailboxSuffix } from "../log/records.ts"
 import { mustBe } from "../plan/faults.ts"
+import { recordCutOff } from "./cutOff.ts"
 import { entryAt, readSession } from "./rows.ts"
 
 export const kinds: ReadonlyArray<InboxKind> = ["approval", "question", "doubt", "undo", "error"]
@@ -60,19 +61,22 @@ export const indexOf = (log: Searchable): Index | undefined => {
 const freshIndex = (log: Log, session: string | undefined): Effect.Effect<Index, InboxError | LogError> =>
   Effect.suspend((): Effect.Effect<Index, InboxError | LogError> => {
     const index = session === undefined ? indexOf(log) : scanning(log, Effect.succeed([session]))
-    return index === undefined ? new InboxError({ reason: new NoIndex() }) : Effect.as(index.refresh("all"), index)
+    if (index === undefined) return new InboxError({ reason: new NoIndex() })
+    // a full log can still be listed
+    return Effect.ignore(recordCutOff(log)).pipe(Effect.andThen(index.refresh("all")), Effect.as(index))
   })
 
 const cursorPattern = /^t(-?\d{1,16})\.([0-9a-f]{16})$/
 
 const faultOf = (query: InboxQuery): string | undefined => {
-  const { after, before, closed, kinds: wanted, limit = 1, owner, since } = query
+  const { after, before, kinds: wanted, limit = 1, owner, since } = query
   if (!(Number.isInteger(limit) && limit >= 1 && limit <= 1_000))
     return mustBe("limit", "a whole number from 1 to 1000", limit)
   if (wanted !== undefined && !(Array.isArray(wanted) && wanted.every((kind: InboxKind) => kinds.includes(kind))))
     return mustBe("kinds", `a list of ${kinds.join(", ")}`, wanted)
   if (![undefined, "runtime", "person"].includes(owner)) return mustBe("owner", '"runtime" or "person"', owner)
-  if (![undefined, true, false].includes(closed)) return mustBe("closed", "true or false", closed)
+  for (const name of ["closed", "unexplained"] as const)
+    if (![undefined, true, false].includes(query[name])) return mustBe(name, "true or false", query[name])
   for (const name of ["session", "prefix", "tool", "text"] as const)
     if (!["string", "undefined"].includes(typeof query[name])) return mustBe(name, "a string", query[name])
   for (const [name, time] of Object.entries({ since, before }))
@@ -119,16 +123,22 @@ const collect = Effect.fnUntraced(function* (
   return found.slice(0, count)
 })
 
+const statesOf = ({ closed, unexplained }: InboxQuery, wanted: ReadonlyArray<InboxKind>): Range["states"] => {
+  // a question that has expired stays open in the index until its session runs
+  if (closed === true) return ["closed", "open"]
+  if (unexplained === true) return ["unexplained"]
+  return wanted.includes("error") ? ["open", "error", "unexplained"] : ["open"]
+}
+
 export const list = Effect.fnUntraced(function* (
   log: Log,
   query: InboxQuery
 ): Effect.fn.Return<InboxPage, InboxError | LogError> {
   const why = faultOf(query)
   if (why !== undefined) return yield* new InboxError({ reason: new BadRequest({ why }) })
-  const { before, closed = false, limit = 50, owner, prefix, since, text, tool } = query
-  const wanted = query.kinds ?? kinds.filter((kind) => kind !== "error")
-  // a question that has expired stays open in the index until its session runs
-  const states: Range["states"] = closed ? ["closed", "open"] : wanted.includes("error") ? ["open", "error"] : ["open"]
+  const { before, closed = false, limit = 50, owner, prefix, since, text, tool, unexplained = false } = query
+  const wanted = query.kinds ?? kinds.filter((kind) => (kind === "error") === unexplained)
+  const states = statesOf(query, wanted)
   const [, at, id] = cursorPattern.exec(query.after ?? "") ?? []
   const found = yield* collect(
     yield* freshIndex(log, query.session),
@@ -137,6 +147,7 @@ export const list = Effect.fnUntraced(function* (
     limit + 1,
     (entry) =>
       (entry.closed !== undefined) === closed &&
+      (!unexplained || entry.unexplained === true) &&
       (owner ?? entry.owner) === entry.owner &&
       (tool ?? entry.tool) === entry.tool &&
       (text === undefined || mentions([entry.params, entry.key ?? "", entry.requestId ?? ""], text.toLowerCase()))

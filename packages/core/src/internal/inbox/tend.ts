@@ -21,11 +21,14 @@ import type { Log, LogError } from "../../Log.ts"
 import type * as Tool from "../../Tool.ts"
 import { defined, describeCause, messageOf } from "../data/json.ts"
 import { CurrentProgram } from "../engine/places.ts"
+import { never } from "../log/inboxIndex.ts"
 import { type Claim, close, hold, type Records, write } from "../log/records.ts"
+import { writeIndexOf } from "../log/writeIndex.ts"
+import { hashesOf } from "../program/marks.ts"
 import { digest } from "../run/looseEnds.ts"
 import { type LooseEnd, readHistory } from "./changes.ts"
-import { mayStillAct, otherWrite, remedyOf } from "./remedies.ts"
-import { firstPause, type Item, readSession } from "./rows.ts"
+import { otherWrite, quietSince, remedyOf } from "./remedies.ts"
+import { firstPause, type Item, type Reading, readSession } from "./rows.ts"
 
 export interface Tending {
   readonly log: Log
@@ -113,13 +116,13 @@ const tell = Effect.fnUntraced(function* ({ log, tell }: Tending, entry: InboxEn
   )
 })
 
-const superseded = "its session has begun another write of that tool or resource, which an undo could remove"
+const superseded = "a session has begun another write of that tool or resource, which an undo could remove"
 
 const resolve = Effect.fnUntraced(function* (
   tending: Tending,
   entry: InboxEntry,
   looseEnd: LooseEnd,
-  records: Records
+  { history: { user }, records }: Reading
 ) {
   const { log } = tending
   const { id, kind, session, tool } = entry
@@ -140,16 +143,18 @@ const resolve = Effect.fnUntraced(function* (
   })
   const wait = (why: string) => withClaim(log, entry, records, { to: "wait", at }, () => failed(why))
 
-  if (mayStillAct(session, looseEnd, records, at)) return yield* wait("its call may still act")
+  const quiet = quietSince(session, looseEnd, records, at)
+  if (quiet === Infinity) return yield* wait("its call may still act")
   const own = yield* Effect.exit(
     tending.servicesOf?.(session, looseEnd.of.run.opening.place) ?? Effect.succeed(Context.empty())
   )
   if (Exit.isFailure(own)) return yield* wait(`its services cannot be made: ${messageIn(own.cause)}`)
   const tools = yield* Effect.exit(Effect.provideContext(tending.tools, own.value))
   if (Exit.isFailure(tools)) return yield* wait(`the tools cannot be listed: ${messageIn(tools.cause)}`)
-  const remedy = remedyOf(looseEnd, tools.value)
+  const remedy = remedyOf(looseEnd, tools.value, user)
   if (Result.isFailure(remedy)) return yield* pass(remedy.failure)
-  const { resource, run } = remedy.success
+  const { landsWithin, run, target } = remedy.success
+  const { resource } = target
   const { undo } = looseEnd.of.run.opening
   const limit = to === "undo" ? Math.max(timeLimit, Math.min(undo, patience)) : timeLimit
 
@@ -162,15 +167,20 @@ const resolve = Effect.fnUntraced(function* (
         const { history, items } = yield* readSession(log, session)
         const item = items.find((one) => one.entry.id === id)
         if (item?.entry.owner !== "runtime" || item.entry.at > at) return { error: "somebody else was faster" }
-        const others = [otherWrite(item.looseEnd!, resource, tools.value, history, true)]
-        for (const member of yield* family?.membersOf(family.headOf(session)) ?? Effect.succeed([]))
-          if (member !== session)
-            others.push(otherWrite(item.looseEnd!, resource, tools.value, yield* readHistory(log, member), false))
+        const others = [otherWrite(item.looseEnd!, target, tools.value, history, true)]
+        const members = yield* family?.membersOf(family.headOf(session)) ?? Effect.succeed([session])
+        for (const member of members.filter((one) => one !== session))
+          others.push(otherWrite(item.looseEnd!, target, tools.value, yield* readHistory(log, member), false))
+        const rows = yield* writeIndexOf(log)?.since(hashesOf(target), item.looseEnd!.since.time) ?? Effect.succeed([])
+        for (const row of rows)
+          if (!members.includes(row.session)) others.push(row.state === "running" ? "running" : "later")
         if (others.includes("later")) return { ...(yield* pass(superseded, true)), error: "not begun" }
         if (others.includes("running")) return yield* failed("another write of that tool or resource is running")
       }
       const result = yield* Effect.provideContext(runHeld(log, entry, number, limit, run), own.value)
       if (Result.isFailure(result)) return yield* failed(result.failure)
+      if (to === "probe" && !result.success && at < quiet + landsWithin)
+        return { error: "not found, but its request may still land", next: quiet + landsWithin }
       const as = to === "undo" ? "undone" : result.success ? "happened" : "notHappened"
       return yield* Effect.as(close(log, session, id, { as, at: yield* Clock.currentTimeMillis, through: to }), {})
     })
@@ -179,14 +189,15 @@ const resolve = Effect.fnUntraced(function* (
 
 /** Works once on each due entry of a session. Returns whether any entry will be due later. */
 export const tend = Effect.fnUntraced(function* (tending: Tending, session: string) {
-  const { items, records } = yield* readSession(tending.log, session)
+  const reading = yield* readSession(tending.log, session)
+  const { items, records } = reading
   const now = yield* Clock.currentTimeMillis
   const orderOf = ({ looseEnd }: Item) => looseEnd?.effect.order ?? Number.MAX_SAFE_INTEGER
   // undos run from the last change to the first, as in their own run
   for (const { due, entry, looseEnd, untold } of items.toSorted((a, b) => orderOf(b) - orderOf(a))) {
     if (due > now) continue
     if (untold !== undefined) yield* tell(tending, entry, untold, records)
-    else yield* resolve(tending, entry, looseEnd!, records)
+    else yield* resolve(tending, entry, looseEnd!, reading)
   }
-  return items.some(({ due, state }) => state === "open" || due <= now)
+  return items.some(({ due, state }) => state === "open" || due !== never)
 })

@@ -16,6 +16,7 @@ import type { Log } from "../../Log.ts"
 import type * as Tool from "../../Tool.ts"
 import type { Index } from "../log/inboxIndex.ts"
 import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
+import { recordCutOff } from "./cutOff.ts"
 import { completed } from "./rows.ts"
 import { indexOf, kinds, scanning } from "./search.ts"
 import { tend, type Tending } from "./tend.ts"
@@ -130,6 +131,7 @@ export const start = Effect.fnUntraced(function* <R>(
   })
 
   const round = Effect.fnUntraced(function* (count: number) {
+    if (count % 5 === 0) yield* recordCutOff(log)
     const isComplete = yield* index.refresh("some")
     const now = yield* Clock.currentTimeMillis
     for (const session of own === undefined ? [...named] : yield* index.due(keeper, prefix, now)) {

@@ -7,11 +7,11 @@ import type { Amounts } from "../../Budget.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { hasMarks, hideMarked } from "../data/effective.ts"
+import { reportsLoss } from "../data/evidence.ts"
 import { defined, isPlain, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
 import { currentRules, type Rules } from "../data/rules.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
 import { type CallSpec, type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
-import { reportsLoss } from "../run/answers.ts"
 import type { EffectFact, Event, Instant, Note, Over } from "../run/event.ts"
 import type { Compared } from "../run/facts.ts"
 import type { AttemptEnd } from "../run/outcomeRules.ts"
@@ -19,6 +19,7 @@ import type { Run } from "../run/runState.ts"
 import type { ForModel } from "../tool/forModel.ts"
 import { restoreBytes, saveBytes, type WithBytes } from "./bytes.ts"
 import { restoreError, saveCommitError, type SavedError, saveError } from "./errors.ts"
+import type { Mark } from "./writeIndex.ts"
 
 /** The results that were delivered before a run began. Stored with the opening of that run. */
 export interface Turn {
@@ -36,6 +37,8 @@ export interface Part extends Compared {
   readonly run: string
   readonly events: ReadonlyArray<Json>
   readonly starts: ReadonlyArray<number>
+  /** The calls that went to a check for repeats in place of a start. */
+  readonly checks?: ReadonlyArray<number>
   /** The request that opened the run; only in its first part. */
   readonly opened?: Json
   /**
@@ -84,6 +87,10 @@ export interface Tick {
   readonly isResumed?: true
   /** Only in the first tick of an owner that is a service: the name under which it works on loose ends. */
   readonly keeper?: string
+  /** Beside `keeper`: the user for whom the session acts. */
+  readonly user?: string
+  /** The news of this instant for the index of writes. */
+  readonly marks?: ReadonlyArray<Mark>
   /** How the program has ended. Every later tick of the same owner repeats this. */
   readonly end?: Exclude<Status, "open">
 }
@@ -150,12 +157,13 @@ export const costsIn = (parts: ReadonlyArray<Part>): Costs => {
 export const encodePart = (
   run: Run,
   events: ReadonlyArray<Event | Note>,
-  starts: ReadonlyArray<number>,
+  { checks, starts }: Pick<Part, "checks" | "starts"> = { starts: [] },
   isFirst = false
 ): Part => ({
   run: run.opening.place,
   events: events.map((event) => encodeEvent(event, run.compiled) as Json),
   starts,
+  ...(checks === undefined || checks.length === 0 ? {} : { checks }),
   ...run.agreements.take(),
   ...(isFirst ? { opened: encodeOpening(run) } : {})
 })
@@ -277,8 +285,8 @@ export const decodeEvent = (json: Json, compiled: Compiled): Event | Note => {
 }
 
 /** Releases before 0.3 stored no `answers`, but they stored whether the tool's `failure` schema accepted an error. */
-const wasAnswer = ({ answers, attempt, effect, end: saved }: Over, end: AttemptEnd): boolean =>
-  answers === undefined &&
+const wasAnswer = ({ answers, attempt, effect, end: saved, fates }: Over, end: AttemptEnd): boolean =>
+  (fates ?? answers) === undefined &&
   attempt === 1 &&
   effect?.state === "unknown" &&
   end._tag === "failure" &&

@@ -9,8 +9,8 @@ import type { Log, LogError } from "../../Log.ts"
 /** An entry, and the fields by which an index finds it. None of them depends on the present time. */
 export interface Row {
   readonly entry: InboxEntry
-  /** Errors have a state of their own, so that they never slow down a page of open entries. */
-  readonly state: "open" | "error" | "closed"
+  /** Errors have states of their own, so that they never slow down a page of open entries. */
+  readonly state: "open" | "error" | "unexplained" | "closed"
   /** From this time on, the open entry is a person's. */
   readonly personAt: number
   /** An open question counts as expired from this time on. */

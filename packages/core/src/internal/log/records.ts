@@ -39,6 +39,8 @@ interface Values {
   /** Work still runs. `of` names the work, because a subject may have several. */
   readonly held: { readonly of: string; readonly until: number }
   readonly released: { readonly at: number }
+  /** The process of the call that began in tick `seq` has stopped giving signs of life. */
+  readonly cutOff: { readonly seq: number; readonly at: number }
 }
 
 export const mailboxSuffix = "#toolscope-inbox"
@@ -147,6 +149,22 @@ export class Records {
 
   isHeld(subject: string, now: number): boolean {
     return this.runningHere.has(subject) || this.heldUntil(subject) > now
+  }
+
+  /** Whether any record has this kind. */
+  has(kind: keyof Values): boolean {
+    return this.byKind.has(kind)
+  }
+
+  /**
+   * The time since which a call that ended at `at` can send no request, or `Infinity` while it may still act. `holders`
+   * name the call and those around it. If one was left behind, its hold may be stored a moment after the tick.
+   */
+  quietSince(holders: ReadonlyArray<string>, at: number, wasLeftBehind: boolean, now: number): number {
+    if (holders.some((holder) => this.isHeld(holder, now))) return Infinity
+    const ends = holders.flatMap((holder) => this.all("released", holder).map((one) => one.at))
+    const isKnown = ends.length > 0 || holders.some((holder) => this.all("held", holder).length > 0)
+    return wasLeftBehind && !isKnown && now < at + lease ? Infinity : Math.max(at, ...ends)
   }
 
   /** The stored time until which a process works on an entry, or 0. */

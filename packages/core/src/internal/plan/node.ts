@@ -193,6 +193,8 @@ export class Compiled {
   readonly checked: Array<unknown>
   /** By call. Absent in most runs. */
   revisions: Map<number, Revision> | undefined
+  /** By call: the decision of its check for repeats. Absent in most runs. */
+  repeats: Map<number, Repeat> | undefined
   private list: ReadonlyArray<CallSpec> | undefined
 
   constructor(size: number) {
@@ -255,6 +257,10 @@ export class CallSpec {
   get isEssential(): boolean {
     return this.series.level.isEssential
   }
+  get repeat(): Repeat | undefined {
+    return this.plan.repeats?.get(this.index)
+  }
+
   get edit(): Edit | undefined {
     return this.plan.revisions?.get(this.index)?.edit
   }
@@ -313,7 +319,7 @@ export interface Identity {
   readonly questionIds: string
   /** Only for a child run that repeats keyed changes which were undone. */
   readonly renewed?: RenewedKeys
-  /** By call: the decision about a model's repeat of a change in doubt. */
+  /** By call: the decision about a repeat, which release 0.3 made as the run opened. */
   readonly repeats?: Readonly<Record<number, Repeat>>
 }
 
@@ -373,11 +379,14 @@ export interface Opening extends Identity {
 }
 
 /** The idempotency key of an effect. */
-export const keyOf = ({ keys, renewed, repeats }: Identity, spec: CallSpec, ordinal: number): string => {
-  const { id, idempotencyKey } = spec
+export const keyOf = (run: Identity, spec: CallSpec, ordinal: number): string => {
   // an approver's edit makes it another change
-  const earlier = repeats === undefined || spec.edit !== undefined ? undefined : repeats[spec.index]?.keys?.[ordinal]
-  if (earlier !== undefined) return earlier
+  const earlier = spec.edit === undefined ? (spec.repeat ?? run.repeats?.[spec.index])?.keys?.[ordinal] : undefined
+  return earlier ?? ownKeyOf(run, spec, ordinal)
+}
+
+/** The key that an effect has unless it repeats an earlier one. */
+export const ownKeyOf = ({ keys, renewed }: Identity, { id, idempotencyKey }: CallSpec, ordinal: number): string => {
   if (idempotencyKey !== undefined) return ordinal === 0 ? idempotencyKey : `${idempotencyKey}#${ordinal}`
   const first = keys + `${id}#${ordinal}`
   const round = renewed?.[first]

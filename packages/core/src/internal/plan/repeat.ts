@@ -9,20 +9,21 @@ export interface Doubt {
   readonly place: string
   readonly tool: string
   readonly key: string
-  /** `happened`: it has certainly happened. `undo`: its undo has failed, or has not ended. */
-  readonly kind: "doubt" | "happened" | "undo"
+  /** Part of the id of its entry in the inbox. */
+  readonly restarts?: number
+  /** `happened`: it has certainly happened. `undo`: its undo has failed, or has not ended. The others are fates. */
+  readonly kind: "doubt" | "happened" | "undo" | "unexplained" | "unseen"
   /** When its call began, in milliseconds since 1970. */
   readonly at: number
-  readonly mayProbe?: true
 }
 
 export interface Repeat {
-  /** Unless a check rules the doubts out, `check` refuses the call, and `ask` asks for an approval. */
+  /** `check` refuses the call. `ask` shows these doubts in an approval. */
   readonly then: "run" | "check" | "ask"
   readonly doubts: ReadonlyArray<Doubt>
   /** The number of the last message of a person. */
   readonly heard: number
-  /** A message of a person has allowed this repeat. */
+  /** A person has allowed this repeat: by a message, or by approving a call around it. */
   readonly isAllowed?: true
   /** By ordinal: the earlier keys under which the call runs, and when they were first used. */
   readonly keys?: Readonly<Record<number, string>>
@@ -30,3 +31,5 @@ export interface Repeat {
   /** The earlier calls that this one repeats as a whole, as the prefixes of the places inside them. */
   readonly of?: ReadonlyArray<string>
 }
+
+export const nameOf = ({ key, place, restarts = 0 }: Doubt): string => `${restarts} ${place} ${key}`

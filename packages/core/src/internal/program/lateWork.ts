@@ -13,20 +13,28 @@ import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { InboxClosing } from "../../Format.ts"
 import type { Log, LogError } from "../../Log.ts"
+import { defined } from "../data/json.ts"
 import type { LateWorkHost } from "../engine/programHost.ts"
-import type { Part } from "../log/encode.ts"
+import type { Part, Tick } from "../log/encode.ts"
 import { close, hold, readRecords, type Records } from "../log/records.ts"
 import { UndosLeft } from "../log/signs.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { callId, type Change, entryId } from "../run/looseEnds.ts"
 import type { Reading } from "./bookmarks.ts"
+import { Marks } from "./marks.ts"
 
 /**
  * The service that runs a session, and works on its loose ends. A program inside that session has no keeper. `head` is
- * the first session of its family, if it has one.
+ * the first session of its family, if it has one. `user` owns the chat.
  */
 export const Keeper = Context.Reference<
-  { readonly session: string; readonly name: string; readonly head?: string | undefined } | undefined
+  | {
+      readonly session: string
+      readonly name: string
+      readonly head?: string | undefined
+      readonly user?: string | undefined
+    }
+  | undefined
 >("@toolscope/core/internal/Keeper", { defaultValue: () => undefined })
 
 /** Services that the keeper of a session provides inside its program, and makes again for late work. */
@@ -45,8 +53,9 @@ const readFamily = Effect.fnUntraced(function* (log: Log, head: string) {
 })
 
 export class LateWork implements LateWorkHost {
-  /** The field of this owner's first tick. */
-  readonly keeper: { readonly keeper?: string }
+  /** The fields of this owner's first tick. */
+  readonly keeper: Pick<Tick, "keeper" | "user">
+  readonly marks: Marks
   private readonly place: { readonly clock: Clock.Clock; readonly log: Log; readonly session: string }
   private readonly services: Context.Context<never>
   /** The records of the sessions in its family that may have an undo in flight. Absent without a family. */
@@ -64,10 +73,11 @@ export class LateWork implements LateWorkHost {
     guarded: <A>(effect: Effect.Effect<A, LogError>) => Effect.Effect<A, LogError>
   ) {
     const keeper = fiber.getRef(Keeper)
-    this.keeper = keeper?.session === session ? { keeper: keeper.name } : {}
+    this.keeper = defined({ keeper: keeper?.session === session ? keeper.name : undefined, user: keeper?.user })
     this.place = { clock: fiber.getRef(Clock.Clock), log, session }
     const head = keeper?.session === session ? keeper.head : undefined
     this.ofFamily = head === undefined ? undefined : Effect.suspend(() => guarded(readFamily(log, head)))
+    this.marks = new Marks(log, session, keeper?.user, head)
     this.services = fiber.context
     this.undosLeft = new UndosLeft(reading.ticks)
     this.hadUndosLeft = reading.mark?.hasUndosLeft === true

@@ -330,8 +330,17 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     const first = this.hasAppended ? {} : { ...start, ...this.lateWork.keeper }
     this.lateWork.appended(parts)
     const end = this.status === "open" ? {} : { end: this.status }
+    const marks = this.lateWork.marks.take()
     try {
-      this.log.append({ seq: this.seq++, ...now, parts, ...first, ...rest, ...end } satisfies Tick as unknown as Json)
+      this.log.append({
+        seq: this.seq++,
+        ...now,
+        parts,
+        ...marks,
+        ...first,
+        ...rest,
+        ...end
+      } satisfies Tick as unknown as Json)
     } catch (cause) {
       // `JSON.stringify` throws on a very deep plan, and later ticks would make no sense without this one
       this.leave(new LogError({ reason: new Unavailable({ cause }) }))

@@ -1,5 +1,5 @@
 import { decodeOpening, partsByRun, type Tick } from "../log/encode.ts"
-import { isWrite, type Write, writeOf } from "../repeats/writes.ts"
+import { isRemembered, type Write, writeOf } from "../repeats/writes.ts"
 import { replayed } from "./readLog.ts"
 
 /** The calls with side effects in these ticks, which must hold the opening of each of their runs. */
@@ -10,8 +10,6 @@ export const writesIn = (session: string, ticks: ReadonlyArray<Tick>): ReadonlyA
     const run = replayed(parts)
     return run.calls
       .values()
-      .filter(
-        ({ attempts, spec }) => isWrite(spec) && (attempts > 0 || run.opening.repeats?.[spec.index] !== undefined)
-      )
+      .filter(isRemembered)
       .map((call) => writeOf(session, run, call))
   })

@@ -8,6 +8,7 @@
 import * as Hash from "effect/Hash"
 import type { Contract } from "../../Contract.ts"
 import { sanitizeWhole } from "../data/json.ts"
+import { mustBe } from "../plan/faults.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { Memory } from "./memory.ts"
 import { repeatedRead, repeatedWrite } from "./wording.ts"
@@ -21,10 +22,12 @@ export interface Guarded {
 }
 
 export interface Settings {
-  /** Whether a repeat of a change in doubt is held back. `"always"`: even inside a conversation that has switched this off. */
-  readonly holds: boolean | "always"
-  /** Whether a person is asked in place of a refusal. */
-  readonly asks?: () => boolean
+  /** The option `holdRepeats`. `"always"` holds even inside a conversation that has switched this off. */
+  readonly holds: boolean | "always" | "ask" | "message"
+  /** Whether the owner of this guard can ask a person, without `"ask"`. `hasCallback`: code answers the questions. */
+  readonly asks?: (hasCallback: boolean) => boolean
+  /** The owner sees no messages, and counts each request as one. That allows a refused repeat, but explains no error. */
+  readonly countsRequests?: true
   /** The calls with this contract only start other work, and are not remembered. */
   readonly ignores?: Contract
   /** `writes`: equal answers get no notice, because code may poll. `stated`: nor do tools without a contract. */
@@ -50,7 +53,7 @@ const pause = 300_000
 const remembered = 1_000
 
 export class Guard {
-  readonly memory: Memory = new Memory()
+  readonly memory: Memory
   readonly settings: Settings
   readonly options: Guarded = { [guardKey]: this }
   /** Whether the memory has the writes that earlier processes have stored. */
@@ -58,7 +61,8 @@ export class Guard {
   private readonly answers = new Map<string, { readonly hash: number; readonly times: number; readonly at: number }>()
   private readonly notices = new Map<string, string>()
 
-  constructor(settings: Settings) {
+  constructor(settings: Settings, memory: Memory = new Memory()) {
+    this.memory = memory
     this.settings = settings
   }
 
@@ -66,6 +70,13 @@ export class Guard {
   hear(number: number = this.memory.heard + 1): void {
     this.memory.heard = number
     this.answers.clear()
+  }
+
+  /** Closes a doubt for an application that has asked in its own way. Returns whether the conversation has that doubt. */
+  closeDoubt(key: string, as: "happened" | "notHappened", now: number = Date.now()): boolean {
+    if (!["happened", "notHappened"].includes(as))
+      throw new TypeError(`closeDoubt: ${mustBe("as", '"happened" or "notHappened"', as)}`)
+    return this.memory.close(key, as, now)
   }
 
   /** The sentence that tells the model that this call repeats earlier ones, if it does. */

@@ -1,24 +1,36 @@
 /**
  * `Memory` owns the writes of one conversation with a model, at any depth, and says which of them are in doubt.
  *
- * - **Only a cache.** Everything here follows from the ticks, except what a check has ruled out, which we can ask again.
+ * - **Only a cache.** Everything here follows from the ticks, except the closings, which a log has too.
  * - **Doubts stay.** A long conversation forgets its oldest writes, but never one that is in doubt.
- * - **A dropped answer holds.** A model that gives an answer again would repeat its changes, so they count as doubts.
- * - **One message, one repeat.** A refusal notes the last message of a person. A later message allows one repeat.
+ * - **A dropped answer holds.** A model that gives an answer again would repeat its changes, so they count as doubts
+ *   until the person's next message has been answered.
+ * - **One message, one repeat.** A refusal notes the last message of a person. Where messages count as consent, a
+ *   later one allows one repeat.
  */
+import type { InboxClosing } from "../../Format.ts"
 import { defined } from "../data/json.ts"
-import type { Doubt } from "../plan/repeat.ts"
-import type { OwnChange, Undo, Write } from "./writes.ts"
+import { type Doubt, nameOf } from "../plan/repeat.ts"
+import { isInside, type OwnChange, type Undo, type Write } from "./writes.ts"
 
 const most = 10_000
 
-const idOf = ({ index, place }: Write): string => `${index} ${place}`
-const nameOf = ({ key, place }: Doubt): string => `${place} ${key}`
+export const idOf = ({ index, place, session = "" }: Pick<Write, "index" | "place" | "session">): string =>
+  `${index} ${place} ${session}`
 const signatureOf = (tool: string, params: string): string => `${tool} ${params}`
+
+/** Only a person frees a keyed repeat from the earlier key. After a probe's "no", that key is still the safer one. */
+const isGone = ({ contract }: Write, closing: InboxClosing | undefined): boolean =>
+  closing?.as === "undone" ||
+  (closing?.as === "notHappened" && (closing.through === undefined || contract.repeat !== "keyed"))
 
 export class Memory {
   /** The number of the last message of a person. */
   heard = 0
+  /** The number of the last such message that has its answer. */
+  answeredUpTo = 0
+  /** By doubt: what a probe, a person or a repeat has found out since. */
+  readonly closings: Map<string, InboxClosing> = new Map()
   private readonly writes = new Map<string, Write>()
   /** The ids of the writes with one tool and equal parameters, oldest first. */
   private readonly equal = new Map<string, Set<string>>()
@@ -28,10 +40,15 @@ export class Memory {
   private readonly undos = new Map<string, Undo>()
   /** The repeats that have succeeded, by the keys under which they ran. */
   private readonly answered = new Map<string, Map<string, Write>>()
-  private readonly drops: Array<(write: Write) => boolean> = []
-  private readonly ruledOut = new Set<string>()
+  private readonly drops: Array<readonly [by: number, isDropped: (write: Write) => boolean]> = []
+  /** The unexplained changes that a repeat has taken the place of. */
+  private readonly replaced = new Set<string>()
   /** By doubt: the message of a person that had been heard at its first refusal. */
   private readonly refused = new Map<string, number>()
+
+  constructor(writes: Iterable<Write> = []) {
+    for (const write of writes) this.note(write)
+  }
 
   /** Adds a write, or replaces it by its newer state. */
   note(write: Write): void {
@@ -47,6 +64,8 @@ export class Memory {
     for (const undo of undos) this.noteUndo(undo)
     if (end === "succeeded" && repeat?.keys !== undefined)
       for (const { key } of changes) this.answered.set(key, (this.answered.get(key) ?? new Map()).set(id, write))
+    if (repeat !== undefined && repeat.keys === undefined && end !== "refused")
+      for (const doubt of repeat.doubts) if (doubt.kind === "unexplained") this.replaced.add(nameOf(doubt))
     if (repeat !== undefined && before === undefined && repeat.isAllowed === true) this.useUp(repeat.doubts)
     if (repeat !== undefined && end === "refused" && before?.end !== "refused")
       for (const name of repeat.doubts.map(nameOf)) if (!this.refused.has(name)) this.refused.set(name, repeat.heard)
@@ -61,15 +80,34 @@ export class Memory {
     if (owner !== undefined && !hasSucceeded) this.suspects.add(owner)
   }
 
-  /** The conversation no longer has the answers that made these writes ("A dropped answer holds"). */
-  drop(isDropped: (write: Write) => boolean): void {
-    this.drops.push(isDropped)
+  /** Message `by` has dropped the answers that made these writes ("A dropped answer holds"). */
+  drop(by: number, isDropped: (write: Write) => boolean): void {
+    this.drops.push([by, isDropped])
     for (const [id, write] of this.writes) if (isDropped(write)) this.suspects.add(id)
   }
 
-  /** A probe or a person has said that this change is not in effect. */
-  ruleOut(doubt: Doubt): void {
-    this.ruledOut.add(nameOf(doubt))
+  /** Records a person's finding about the change under a key. Returns whether there is such a change. */
+  close(key: string, as: "happened" | "notHappened", at: number): boolean {
+    const doubts = this.inDoubt.flatMap((write) => this.doubtsOf(write)).filter((doubt) => doubt.key === key)
+    for (const doubt of doubts) this.closings.set(nameOf(doubt), { as, at })
+    return doubts.length > 0
+  }
+
+  get(id: string): Write | undefined {
+    return this.writes.get(id)
+  }
+
+  get all(): ReadonlyArray<Write> {
+    return [...this.writes.values()]
+  }
+
+  /** Whether a repeat in this conversation has settled a doubt, which may be that of another one. */
+  hasSettled(doubt: Doubt): boolean {
+    return doubt.kind === "unexplained" && this.replaced.has(nameOf(doubt))
+  }
+
+  hasAnswerFor(key: string): boolean {
+    return this.answered.has(key)
   }
 
   /** Whether a person has written since a call was refused for each of these doubts ("One message, one repeat"). */
@@ -91,13 +129,8 @@ export class Memory {
     const own = inDoubt.filter((write) => write.tool === tool)
     const inner = inDoubt.filter(({ place }) => place.includes("@"))
     if (inner.length === 0) return own
-    const isAround = (write: Write) => write.tool === tool && inner.some(({ place }) => place.startsWith(write.inside))
+    const isAround = (write: Write) => write.tool === tool && inner.some((one) => isInside(one, write))
     return [...new Set([...own, ...[...this.writes.values()].filter(isAround)])]
-  }
-
-  /** The writes in the child runs of these calls, at any depth. */
-  inside(prefixes: ReadonlyArray<string>): ReadonlyArray<Write> {
-    return [...this.writes.values()].filter(({ place }) => prefixes.some((prefix) => place.startsWith(prefix)))
   }
 
   /** The writes that have a change of their own in doubt. */
@@ -107,11 +140,13 @@ export class Memory {
   }
 
   doubtsOf(write: Write): ReadonlyArray<Doubt> {
-    const { at, changes, place, session, tool } = write
+    const { at, changes, place, restarts, session, tool } = write
     return changes.flatMap((change): ReadonlyArray<Doubt> => {
       const kind = this.kindOf(write, change)
-      const doubt = kind && { ...defined({ session }), place, tool, key: change.key, kind, at }
-      return doubt === undefined || this.ruledOut.has(nameOf(doubt)) ? [] : [doubt]
+      const doubt = kind && { ...defined({ session, restarts }), place, tool, key: change.key, kind, at }
+      return doubt === undefined || this.hasSettled(doubt) || isGone(write, this.closings.get(nameOf(doubt)))
+        ? []
+        : [doubt]
     })
   }
 
@@ -122,7 +157,7 @@ export class Memory {
 
   /** Whether a change of this write has certainly happened, and nobody has begun to undo it. */
   remains({ changes }: Write): boolean {
-    return changes.some((change) => change.kind === undefined && this.undoOf(change) === undefined)
+    return changes.some((change) => (change.kind ?? "happened") === "happened" && this.undoOf(change) === undefined)
   }
 
   private undoOf({ key, order }: OwnChange): Undo | undefined {
@@ -131,20 +166,17 @@ export class Memory {
   }
 
   private isDropped(write: Write): boolean {
-    return this.drops.some((isDropped) => isDropped(write))
+    return this.drops.some(([by, isDropped]) => this.answeredUpTo <= by && isDropped(write))
   }
 
   private kindOf(write: Write, change: OwnChange): Doubt["kind"] | undefined {
-    const { contract, end } = write
     const undo = this.undoOf(change)
-    if (change.kind === "error" || undo?.hasSucceeded === true) return undefined
+    if (undo?.hasSucceeded === true) return undefined
     if (undo !== undefined || change.kind === "undo") return "undo"
     const repeats = [...(this.answered.get(change.key)?.values() ?? [])]
     if (repeats.some((repeat) => !this.isDropped(repeat))) return undefined
     if (repeats.length > 0) return "happened"
-    // without a contract we cannot tell a write from a read, and an error is no reason to suspect one
-    if (contract.asserted === "default" && end === "failed") return undefined
-    return change.kind ?? (end === "unanswered" || this.isDropped(write) ? "happened" : undefined)
+    return change.kind ?? (this.isDropped(write) ? "happened" : undefined)
   }
 
   private forgetOldest(): void {

@@ -1,103 +1,129 @@
 /**
- * Decides what becomes of a call that is equal to one in doubt. Pure. The opening of the run stores the decision, so a
- * replay does not depend on what was learned later ("Judged once").
+ * Decides what becomes of a call that may repeat earlier changes. Pure. Its run stores the decision, so a replay does
+ * not depend on what was learned later ("Judged once").
  *
  * | the call | decision |
  * | --- | --- |
- * | repeats naturally | runs |
+ * | follows an unexplained error, and another write has succeeded since | runs, once |
  * | is keyed, and the earlier key is still good | runs under that key |
- * | was refused, and a person has written since | runs once, under a new key |
- * | any other | is checked before it starts: see `engine/repeats.ts` |
- *
- * A call whose doubts lie in its child runs may run if that repeats nothing else, and its inner calls are then decided
- * one by one. Otherwise it is checked as a whole.
+ * | has its doubts in child runs, and would repeat nothing else | runs, and its inner calls are decided one by one |
+ * | has the consent of a person who knew these doubts | runs, once |
+ * | any other | asks a person, or is refused where nobody can be asked |
  */
 import * as Equal from "effect/Equal"
 import * as Contract from "../../Contract.ts"
-import type { CallSpec } from "../plan/node.ts"
-import type { Doubt, Repeat } from "../plan/repeat.ts"
+import { isAtOrInside } from "../plan/node.ts"
+import { nameOf, type Repeat } from "../plan/repeat.ts"
+import { day, isRepeated, type Match, type Situation } from "./matches.ts"
 import type { Memory } from "./memory.ts"
-import { twinsAmong } from "./twins.ts"
-import { paramsOf, type Write } from "./writes.ts"
+import { isInside, type Write } from "./writes.ts"
 
-/** Services commonly remember an idempotency key for this long. */
-const day = 86_400_000
-
-export interface Situation {
-  readonly memory: Memory
-  readonly now: number
-  /** The decisions about the calls around this one. */
-  readonly above: ReadonlyArray<Repeat>
-  /** Whether to ask a person in place of a refusal. */
-  readonly asks: boolean
-  /** The earlier keys that other calls of this run have got. Two equal calls may repeat two changes. */
-  readonly lent: ReadonlySet<string>
+export interface Consent {
+  readonly canAsk: boolean
+  /** The names of the doubts that a person has seen in the approval of this call, or of one around it. */
+  readonly approved: ReadonlySet<string>
+  /** What a person's message releases: an unexplained change, and a repeat that was refused before the message. */
+  readonly messageExplains: boolean
+  readonly messageAllows: boolean
 }
 
-/** `key` is the key that the call would get by itself. */
-export const decide = (situation: Situation, spec: CallSpec, key: string): Repeat | undefined => {
-  const { above, lent, memory } = situation
-  const { contract, tool } = spec
-  if (contract.effect === "none" || contract.repeat === "natural") return undefined
-  const equal = memory.equalTo(tool.name, paramsOf(spec))
-  // the retry of a caller has rules of its own
-  const earlier = equal.filter((write) => write.key !== key)
-  const own = earlier.filter((write) => memory.doubtsOf(write).length > 0)
-  const repeated = above.flatMap(({ of = [] }) => of)
-  const isRepeated = (write: Write) => isInside(write, repeated)
-  // a caller that runs again must not make its other keyed changes a second time
-  const done = above.some(isPermitted) ? [] : earlier.filter((write) => isRepeated(write) && memory.remains(write))
-  const sources = [...own, ...done].filter(
-    (write) => keyIsGood(situation, write) && Equal.equals(write.contract, Contract.toData(contract))
-  )
-  const source = sources.find((write) => !lent.has(write.key)) ?? sources[0]
-  if (source !== undefined) {
-    const keys = { 0: source.key, ...Object.fromEntries(source.changes.map(({ key, ordinal }) => [ordinal, key])) }
-    const doubts = own.filter(({ key }) => key === source.key).flatMap((write) => memory.doubtsOf(write))
-    return { then: "run", keys, since: source.repeat?.since ?? source.at, doubts, heard: memory.heard }
-  }
-  const twins = twinsAmong(memory.troubled(tool.name), spec).filter((write) => write.key !== key)
-  const outer = [...earlier, ...twins].filter(({ inside }) => memory.inDoubt.some((write) => isInside(write, [inside])))
-  const of = outer.map(({ inside }) => inside)
-  const inner = of.length === 0 ? [] : memory.inside(of)
-  const repeatsMore = [...outer, ...inner].some(
+export interface Ruling {
+  /** Absent if the call repeats nothing. */
+  readonly repeat: Repeat | undefined
+  /** The changes that keep the call from starting. */
+  readonly holding: ReadonlyArray<Match>
+}
+
+export const decide = (situation: Situation, matches: ReadonlyArray<Match>, consent: Consent): Ruling => {
+  const { memory } = situation.sources[0]
+  const { heard } = memory
+  const left = matches.filter((match) => !isOvertaken(situation, match))
+  const keyed = underEarlierKey(situation, left) ?? oneByOne(situation, left)
+  if (keyed !== undefined) return { repeat: { then: "run", heard, ...keyed }, holding: [] }
+
+  const doubts = matches.flatMap(({ doubt, isRuledOut }) => (isRuledOut ? [] : [doubt]))
+  if (doubts.length === 0) return { repeat: undefined, holding: [] }
+  const isExplained = ({ doubt, source, write }: Match) =>
+    consent.messageExplains && doubt.kind === "unexplained" && source.memory === memory && write.heard! < heard
+  const open = left.filter((match) => !match.isRuledOut && !isExplained(match))
+  const holding = open.filter(({ doubt }) => !consent.approved.has(nameOf(doubt)))
+  // only an operator can tell another owner what has happened
+  if (holding.some(({ doubt, source }) => source.owner !== situation.owner && doubt.kind !== "happened"))
+    return { repeat: { then: "check", doubts: [], heard }, holding }
+  if (holding.length === 0 || (consent.messageAllows && memory.isAllowed(holding.map(({ doubt }) => doubt))))
+    return { repeat: { then: "run", isAllowed: true, doubts, heard }, holding: [] }
+  return { repeat: { then: consent.canAsk ? "ask" : "check", doubts, heard }, holding }
+}
+
+/** Whether a write of another tool, such as a new card, has begun and succeeded since an unexplained failure. */
+const isOvertaken = ({ sources: [{ memory }] }: Situation, { doubt, outer, write: failed }: Match): boolean =>
+  doubt.kind === "unexplained" &&
+  memory.all.some(
     (write) =>
+      write.end === "succeeded" &&
+      write.isKnown &&
+      write.tool !== failed.tool &&
       memory.remains(write) &&
-      memory.doubtsOf(write).length === 0 &&
-      write.contract.repeat !== "natural" &&
-      !keyIsGood(situation, write)
+      follows(write, outer ?? failed)
   )
-  const isClear = [...own, ...twins].every((write) => memory.doubtsOf(write).length === 0)
-  if (isClear && of.length > 0 && !repeatsMore) return { then: "run", of, doubts: [], heard: memory.heard }
-  // a caller that runs again may give its call other parameters, such as the time
-  const alike = equal.some(isRepeated) ? [] : memory.inDoubt.filter((one) => one.tool === tool.name && isRepeated(one))
-  const permitted = above.filter(isPermitted).flatMap(({ of = [] }) => of)
-  const doubts = [...new Set([...own, ...twins, ...inner, ...alike])]
-    .filter((write) => !isInside(write, permitted))
-    .flatMap((write) => memory.doubtsOf(write).map((doubt) => withProbe(doubt, write, own.includes(write))))
-  return doubts.length === 0 ? undefined : hold(situation, doubts, of)
+
+const follows = (write: Write, failed: Write): boolean => {
+  const isSibling = isAtOrInside(write.place, failed.place) || isAtOrInside(failed.place, write.place)
+  if (write.session === failed.session && isSibling) return false
+  if (write.seen !== undefined && failed.seen !== undefined) return write.seen[0] > failed.seen[1]
+  const isNumberedLater =
+    write.session === failed.session && write.changes[0]!.order > (failed.changes[0]?.order ?? Infinity)
+  return write.at > failed.endedAt || (write.at === failed.endedAt && isNumberedLater)
 }
 
-const hold = ({ asks, memory }: Situation, doubts: ReadonlyArray<Doubt>, of: ReadonlyArray<string>): Repeat => {
-  const common = { doubts, heard: memory.heard, ...(of.length === 0 ? {} : { of }) }
-  if (!memory.isAllowed(doubts)) return { then: asks ? "ask" : "check", ...common }
-  return { then: "run", isAllowed: true, ...common }
+type Run = Omit<Repeat, "heard" | "then">
+
+const underEarlierKey = (situation: Situation, matches: ReadonlyArray<Match>): Run | undefined => {
+  const { now, params, repeated, sources, spec } = situation
+  const { memory } = sources[0]
+  if (spec.edit !== undefined) return undefined
+  const fits = (memory: Memory, write: Write) =>
+    keyIsGood(memory, write, now) && Equal.equals(write.contract, Contract.toData(spec.contract))
+  const lends = ({ doubt, likeness, outer, source, write }: Match) => {
+    const closing = source.memory.closings.get(nameOf(doubt))
+    // a person may have made the change in another way, of which the service knows nothing
+    const isByPerson = closing !== undefined && closing.through === undefined
+    return likeness === "equal" && outer === undefined && !isByPerson && fits(source.memory, write)
+  }
+  if (!matches.every((match) => match.isRuledOut === true || lends(match))) return undefined
+  // a caller that runs again must not make its other keyed changes a second time
+  const isDone = (write: Write) =>
+    write.key !== situation.key && isRepeated(situation, write) && memory.remains(write) && fits(memory, write)
+  const done = repeated.length === 0 ? undefined : memory.equalTo(spec.tool.name, params).find(isDone)
+  const earlier = (matches.find(({ isRuledOut }) => !isRuledOut) ?? matches.find(lends))?.write ?? done
+  if (earlier === undefined) return undefined
+  return {
+    keys: { 0: earlier.key, ...Object.fromEntries(earlier.changes.map(({ key, ordinal }) => [ordinal, key])) },
+    since: earlier.repeat?.since ?? earlier.at,
+    doubts: matches.flatMap(({ doubt, write }) => (write.key === earlier.key ? [doubt] : []))
+  }
 }
 
-/** A caller that was held back runs only after a person has agreed, or after its doubts were ruled out. */
-const isPermitted = ({ isAllowed, then }: Repeat): boolean => isAllowed === true || then !== "run"
+const oneByOne = ({ now, sources: [own] }: Situation, matches: ReadonlyArray<Match>): Run | undefined => {
+  const { memory } = own
+  if (matches.length === 0 || matches.some(({ outer, source }) => outer === undefined || source !== own))
+    return undefined
+  const outer = [...new Set(matches.map(({ outer }) => outer!))]
+  // with other parameters, a keyed call inside would not find its key
+  const keepsKeys = matches.every(({ likeness }) => likeness !== "near")
+  const wouldRepeat = (write: Write) =>
+    outer.some((one) => one === write || isInside(write, one)) &&
+    memory.remains(write) &&
+    memory.doubtsOf(write).length === 0 &&
+    write.contract.repeat !== "natural" &&
+    !(keepsKeys && keyIsGood(memory, write, now))
+  return memory.all.some(wouldRepeat) ? undefined : { of: outer.map(({ inside }) => inside), doubts: [] }
+}
 
-const isInside = ({ place }: Write, callers: ReadonlyArray<string>): boolean =>
-  callers.some((prefix) => place.startsWith(prefix))
-
-/** A call that was left behind may be undone when it ends, and its undo would remove the change of the repeat too. */
-const keyIsGood = ({ memory, now }: Situation, write: Write): boolean =>
+/** A call that may still act may be undone when it ends, and its undo would remove the change of the repeat too. */
+const keyIsGood = (memory: Memory, write: Write, now: number): boolean =>
   write.contract.repeat === "keyed" &&
   write.contract.key !== false &&
   now - (write.repeat?.since ?? write.at) < day &&
   !memory.hasUndo(write) &&
-  !(write.leftBehind && write.contract.compensate !== undefined)
-
-/** A probe needs the parameters of the earlier call, and may look for a key that an older handler never sent. */
-const withProbe = (doubt: Doubt, { contract }: Write, isEqual: boolean): Doubt =>
-  isEqual && contract.probe !== undefined && doubt.kind !== "happened" ? { ...doubt, mayProbe: true } : doubt
+  !((write.leftBehind || write.end === "open") && write.contract.compensate !== undefined)

@@ -2,22 +2,24 @@
  * A **write** is what a conversation remembers of one call with side effects. It is plain data, and the same whether it
  * comes from a live run or from the log.
  */
-import { isCallError } from "../../CallError.ts"
+import * as Duration from "effect/Duration"
 import * as Contract from "../../Contract.ts"
 import { canonical, defined, sanitizeWhole, text } from "../data/json.ts"
 import { type CallSpec, keyOf, placeInside } from "../plan/node.ts"
-import type { Repeat } from "../plan/repeat.ts"
-import type { KnownEffect } from "../run/effects.ts"
+import type { Doubt, Repeat } from "../plan/repeat.ts"
+import { hasActed, type KnownEffect } from "../run/effects.ts"
 import { asSeen, type CallFacts } from "../run/facts.ts"
-import { kindOf, type LooseKind } from "../run/looseEnds.ts"
+import { isKnownWrite } from "../run/fate.ts"
+import { kindOf } from "../run/looseEnds.ts"
+import { ownError } from "../run/outcomeRules.ts"
 import type { Run } from "../run/runState.ts"
 
-/** A change of the call itself that may be in effect. Without `kind`, it has certainly happened. */
+/** A change of the call itself that may be in effect. Without `kind`, its call has reported it as done. */
 export interface OwnChange {
   readonly ordinal: number
   readonly key: string
   readonly order: number
-  readonly kind?: LooseKind
+  readonly kind?: Doubt["kind"]
 }
 
 /** An undo of the change under `key`, by its own call or by a caller. */
@@ -41,8 +43,17 @@ export interface Write {
   /** The key of its first change. A retry of its caller makes the call again under this key. */
   readonly key: string
   readonly at: number
-  /** `failed`: the tool itself has returned an error. `refused`: the call was held back as a repeat. */
-  readonly end: "open" | "succeeded" | "failed" | "unanswered" | "refused"
+  /** When its last attempt ended. */
+  readonly endedAt: number
+  /** When its run opened and when it ended, as counted in this process. Times are too coarse for that order. */
+  readonly seen?: readonly [opened: number, ended: number]
+  /** The last message of a person before its unexplained failure. */
+  readonly heard?: number
+  readonly restarts?: number
+  /** Whether its tool is known to write. */
+  readonly isKnown: boolean
+  /** `refused`: the call was held back as a repeat. */
+  readonly end: "open" | "succeeded" | "failed" | "refused"
   readonly changes: ReadonlyArray<OwnChange>
   readonly undos: ReadonlyArray<Undo>
   readonly leftBehind: boolean
@@ -52,6 +63,32 @@ export interface Write {
 /** An inline Effect has no parameters by which two calls could be equal. */
 export const isWrite = ({ contract, node }: CallSpec): boolean => contract.effect !== "none" && !node.inline
 
+/** The start of a chat's background call has the name and the parameters of that call, but changes nothing. */
+export const isBackgroundStart = (value: unknown): boolean =>
+  text(value, "outcome") === "Running" && "backgroundCall" in (value as object)
+
+const onlyStarts = ({ end }: CallFacts): boolean => end?._tag === "success" && isBackgroundStart(end.json)
+
+const wasHeld = ({ end }: CallFacts): boolean => end?._tag === "refused" && end.error?.reason._tag === "RepeatRefused"
+
+/** Whether a call has run, or was refused as a repeat. Any other call is no change. */
+export const isRemembered = (call: CallFacts): boolean =>
+  isWrite(call.spec) && (call.attempts > 0 || wasHeld(call)) && !onlyStarts(call)
+
+/** Whether a call that is over may hold another one back. */
+export const isTroubled = ({ effects, end, history }: CallFacts): boolean =>
+  Object.values(history.fates ?? {}).includes("unseen") ||
+  effects.some(
+    (one) => hasActed(one) && one.isRefused !== true && (one.state !== "committed" || end?._tag !== "success")
+  )
+
+/** The milliseconds after a loss in which a probe's "no" proves nothing. */
+export const landsWithin = (contract: Contract.Contract): number =>
+  Duration.toMillis((contract as Contract.Acting).landsWithin ?? 5_000)
+
+export const isInside = (inner: Write, { inside, session }: Pick<Write, "inside" | "session">): boolean =>
+  inner.session === session && inner.place.startsWith(inside)
+
 export const paramsOf = ({ paramsJson }: CallSpec): string => JSON.stringify(canonical(sanitizeWhole(paramsJson ?? {})))
 
 export const undoOf = ({ isUndoing, key, order, state }: KnownEffect): Undo | undefined =>
@@ -59,11 +96,17 @@ export const undoOf = ({ isUndoing, key, order, state }: KnownEffect): Undo | un
     ? { key, order, hasSucceeded: state === "compensated" }
     : undefined
 
-export const writeOf = (session: string | undefined, { now, opening }: Run, call: CallFacts): Write => {
+export const writeOf = (session: string | undefined, run: Run, call: CallFacts): Write => {
+  const { now, opening } = run
   const { effects, history, spec, startedAt } = call
   const key = keyOf(opening, spec, 0)
   return {
-    ...defined({ session, repeat: opening.repeats?.[spec.index] }),
+    ...defined({
+      session,
+      repeat: spec.repeat ?? opening.repeats?.[spec.index],
+      heard: history.heard,
+      restarts: history.restarts
+    }),
     place: opening.place,
     index: spec.index,
     inside: placeInside(opening, spec),
@@ -72,8 +115,10 @@ export const writeOf = (session: string | undefined, { now, opening }: Run, call
     contract: Contract.toData(spec.contract),
     key,
     at: (startedAt ?? now).time,
+    endedAt: history.endedAt ?? now.time,
+    isKnown: isKnownWrite(spec.tool, run.promptOf(spec.index) !== undefined),
     end: endOf(call),
-    changes: isOrphan(call) ? [{ ordinal: 0, key, order: -1, kind: "doubt" }] : changesOf(call),
+    changes: isOrphan(call) ? [{ ordinal: 0, key, order: -1, kind: "doubt" }] : changesOf(call, key),
     undos: effects.flatMap((effect) => undoOf(effect) ?? []),
     leftBehind: history.leftBehind
   }
@@ -83,21 +128,28 @@ export const writeOf = (session: string | undefined, { now, opening }: Run, call
 const isOrphan = ({ history, isRunning, spec }: CallFacts): boolean =>
   isRunning && history.orphan !== "notBegun" && Contract.actsAtStart(spec.contract)
 
-const changesOf = (call: CallFacts): ReadonlyArray<OwnChange> =>
-  call.history.own.map(asSeen).flatMap((effect) => {
+const changesOf = (call: CallFacts, first: string): ReadonlyArray<OwnChange> => {
+  const { end, history, spec, stop } = call
+  const { fates, isJudged, own } = history
+  // recovery stores no effect for an orphan that its probe has not found
+  if (own.length === 0 && fates?.[0] === "unseen") return [{ ordinal: 0, key: first, order: -1, kind: "unseen" }]
+  // release 0.3 listed the errors of a tool without a contract as doubts, but held nothing back for them
+  const wasExcused = !isJudged && spec.contract.asserted === "default" && end?._tag === "failure" && stop === undefined
+  return own.map(asSeen).flatMap((effect): ReadonlyArray<OwnChange> => {
     const { key, order, ordinal, state } = effect
-    if (state === "absent" || state === "compensated") return []
-    return [{ ordinal, key, order, ...defined({ kind: kindOf(call, effect) }) }]
+    const [change, kind, fate] = [{ ordinal, key, order }, kindOf(call, effect), fates?.[ordinal]]
+    if (state === "compensated") return []
+    if (state === "absent") return fate === "unseen" ? [{ ...change, kind: fate }] : []
+    if (kind === "error") return fate === "unexplained" ? [{ ...change, kind: fate }] : []
+    if (kind === "doubt" && wasExcused && text(ownError(end.error), "_tag") !== "McpAnswerLost") return []
+    if (kind !== undefined) return [{ ...change, kind }]
+    return endOf(call) === "failed" ? [{ ...change, kind: "happened" }] : [change]
   })
-
-const endOf = ({ end, isRunning, settledAt, stop }: CallFacts): Write["end"] => {
-  if (isRunning || (end === undefined && settledAt === undefined)) return "open"
-  if (end?._tag === "success") return "succeeded"
-  if (end?._tag === "refused" && end.error?.reason._tag === "RepeatRefused") return "refused"
-  if (end?._tag === "malformed") return "failed"
-  return end?._tag === "failure" && stop === undefined && !isLost(end.error) ? "failed" : "unanswered"
 }
 
-/** The client of an MCP server reports a missing answer as an error of the tool. */
-const isLost = (error: unknown): boolean =>
-  text(isCallError(error) && error.reason._tag === "Rejected" ? error.reason.error : error, "_tag") === "McpAnswerLost"
+const endOf = (call: CallFacts): Write["end"] => {
+  const { end, isRunning, settledAt, stop } = call
+  if (isRunning || (end ?? stop ?? settledAt) === undefined) return "open"
+  if (end?._tag === "success") return "succeeded"
+  return wasHeld(call) ? "refused" : "failed"
+}

@@ -109,10 +109,11 @@ const errorEncoder =
     return Result.isSuccess(encoded) ? mask(encoded.success) : error
   }
 
-const effectReport = ({ error, key, state }: KnownEffect): ReadonlyArray<EffectReport> =>
-  state === "absent"
-    ? []
-    : [{ key, state: state === "running" ? "unknown" : state, ...(error === undefined ? {} : { error }) }]
+const effectReport = ({ error, isRefused, key, state }: KnownEffect): ReadonlyArray<EffectReport> => {
+  if (state === "absent") return []
+  if (state === "unknown" && isRefused === true) return [{ key, state, refused: true }]
+  return [{ key, state: state === "running" ? "unknown" : state, ...json.defined({ error }) }]
+}
 
 export const callReport = (run: Run, call: CallFacts): CallReport => reportOfView(asSettled(run, call))
 

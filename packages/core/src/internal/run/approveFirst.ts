@@ -24,6 +24,10 @@ export class ApproveFirst {
   private readonly requested = new Set<number>()
   private readonly recalled = new Set<number>()
 
+  get isUndecided(): boolean {
+    return this.undecided.size > 0
+  }
+
   /** An active call needs an approval. A deployment may give one to a held call, which must then ask. */
   expect(call: number): void {
     this.undecided.add(call)

@@ -20,6 +20,8 @@ export interface KnownEffect extends EffectFact {
   readonly isUndoing?: boolean
   /** Whether a probe has confirmed it, which supplies no value. */
   readonly isProbed?: boolean
+  /** Whether a probe has looked for its latest request, and found nothing. */
+  readonly isUnseen?: boolean
   /** The number of the attempt that was making this effect when its process ended. Absent if a probe found nothing. */
   readonly cutOffIn?: number
 }

@@ -15,6 +15,7 @@ import type { StopReason } from "../../Format.ts"
 import type { Question } from "../../Question.ts"
 import type { Encoded } from "../data/codec.ts"
 import type { Edit } from "../plan/node.ts"
+import type { Repeat } from "../plan/repeat.ts"
 import type { AttemptEnd } from "./outcomeRules.ts"
 
 /** When something happened: milliseconds since 1970, and how long the session had been alive. */
@@ -57,7 +58,19 @@ export interface EffectFact {
   readonly isOnce?: true
   /** The call chose the key of this keyed effect, so a retry of its caller cannot give it a new one. */
   readonly hasFixedKey?: true
+  /** The fate of this `unknown` effect is `refused`. Callers and reports read it here. */
+  readonly isRefused?: boolean
 }
+
+/**
+ * The meaning of a failed write: see `fate.ts`.
+ * - `unseen`: a probe has found nothing, but so early that the request may still land.
+ * - `lostRead`: a tool that may be a read has reported a loss. That holds nothing back, and pages nobody.
+ */
+export type Fate = "inDoubt" | "refused" | "unexplained" | "unseen" | "lostRead"
+
+/** By ordinal. An `unknown` effect without a fate is in doubt. */
+export type Fates = Readonly<Record<number, Fate>>
 
 /** When the handler of a head start began and ended, in milliseconds since 1970: see `engine/headStart.ts`. */
 export interface Early {
@@ -79,7 +92,11 @@ export interface Over {
   readonly effect?: EffectFact
   /** The answer of the probe for that effect, if the probe was asked. */
   readonly probed?: ProbeAnswer
-  /** Present if the call has an `unknown` effect of its own: the ordinals of those whose error was an answer. */
+  /** Present if a change of the call is `unknown`, or a probe has not found it. */
+  readonly fates?: Fates
+  /** With an unexplained fate: the number of the last message that a person had written. */
+  readonly heard?: number
+  /** Release 0.3 stored this in place of `fates`: the ordinals of the refused effects. */
   readonly answers?: ReadonlyArray<number>
   /** With `retry`: milliseconds until the next attempt is due. Absent while the retry schedule has not answered. */
   readonly delay?: number
@@ -132,6 +149,8 @@ export type Event =
    * owner and continued, and will do so again on every replay.
    */
   | { readonly type: "abandoned"; readonly node: 0; readonly reason: StopReason; readonly byProgram?: true }
+  /** A check has found no reason to hold this call back. */
+  | { readonly type: "passed"; readonly node: number }
   /** The session grants permits and budget to an attempt that wants to start or continue. */
   | { readonly type: "granted"; readonly node: number; readonly reserved?: Amounts }
 
@@ -234,7 +253,9 @@ export type RunNote =
   | Discarded
   /** After a restart, these calls have not started, and now need an approval. */
   | { readonly type: "approvalsAdded"; readonly prompts: ReadonlyArray<readonly [node: number, prompt: string]> }
-  /** A check has ruled out the doubts for which this call was held back. */
+  /** A check has found earlier changes that this call may repeat. */
+  | { readonly type: "repeat"; readonly call: number; readonly repeat: Repeat }
+  /** Ends the hold that release 0.3 stored with the opening of a run. */
   | { readonly type: "cleared"; readonly call: number }
   /** The contracts changed across a restart. These replace the stored ones. `isShared`: the calls now need permits. */
   | {

@@ -12,7 +12,7 @@ import { describeShortage } from "../admission/account.ts"
 import { defined, sanitizeError, thrown } from "../data/json.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
 import { Adopted, hasActed, type KnownEffect } from "./effects.ts"
-import type { CallNote, CommitFailure, Discarded, EffectFact, Event, Instant, Over, Reply } from "./event.ts"
+import type { CallNote, CommitFailure, Discarded, EffectFact, Event, Fates, Instant, Over, Reply } from "./event.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./outcomeRules.ts"
 import { ordinalOf, withdrawn, withReply } from "./questions.ts"
 
@@ -53,8 +53,14 @@ class History {
   inside: Adopted | undefined
   /** How the attempt before the present one ended. */
   last: { readonly end: AttemptEnd; readonly error: unknown; readonly stop: Stop | undefined } | undefined
-  /** The ordinals of the `unknown` effects whose error was an answer. */
-  answers: ReadonlyArray<number> = []
+  fates: Fates | undefined
+  /** Whether its fates follow the rule of release 0.4 or later. */
+  isJudged = false
+  heard: number | undefined
+  /** How often the call has begun again after a crash, under that rule. */
+  restarts: number | undefined
+  /** When its last attempt with a change ended, in milliseconds since 1970. */
+  endedAt: number | undefined
   shortage: Shortage | undefined
   leftBehind = false
   /** Attempts that ended after they had been left behind. */
@@ -200,8 +206,7 @@ export class CallFacts {
       [this.end, this.stop] = [last.end, last.stop]
     else if (refusal === "budget") this.stop = { reason: { source: "budget", reason: describeShortage(shortage!) } }
     if (effect !== undefined) this.writable.own = withImplicit(this.history.own, effect)
-    if (event.answers !== undefined || (event.isOrphan === true && this.history.answers.length > 0))
-      this.writable.answers = event.answers ?? []
+    if (this.history.own.length > 0 || event.fates !== undefined) this.judge(event)
     if (cleanup !== undefined) this.addCleanup(cleanup)
     if (event.type !== "leftBehind") return
     const more = this.writable
@@ -209,6 +214,18 @@ export class CallFacts {
     this.tables.unended.add(attempt)
     more.own = more.own.map(asSeen)
     if (inside !== undefined) this.adopt(inside)
+  }
+
+  private judge({ answers, fates, heard, isOrphan }: Over): void {
+    if (fates === undefined && answers === undefined && isOrphan !== true) return
+    const more = this.writable
+    more.fates = fates ?? Object.fromEntries((answers ?? []).map((ordinal) => [ordinal, "refused"]))
+    more.isJudged = fates !== undefined
+    more.heard = heard
+    more.own = more.own.map((effect) => {
+      const isRefused = fates?.[effect.ordinal] === "refused"
+      return isRefused === (effect.isRefused ?? false) ? effect : { ...effect, isRefused }
+    })
   }
 
   /** Prepares for the next attempt. */
@@ -242,7 +259,11 @@ export class CallFacts {
         return this.learn(note)
       case "compensating":
         // the undo may reach its service, and the process may die before we learn that
-        return this.changeEffect(note.order, (effect) => ({ ...effect, state: "unknown", isUndoing: true }))
+        return this.changeEffect(note.order, ({ isRefused: _, ...effect }) => ({
+          ...effect,
+          state: "unknown",
+          isUndoing: true
+        }))
       case "undoingOrphan": {
         const more = this.writable
         more.orphan = "undoing"
@@ -322,6 +343,7 @@ export class CallFacts {
       // the log omits a value that is `undefined`, so `hasValue` cannot show that a repetition has supplied it
       ...(note.state === "committed" ? { isProbed: note.probed === "yes" } : {}),
       ...(note.why === "probe" && note.state !== "absent" ? { cutOffIn: note.attempt } : {}),
+      ...(note.probed === "no" ? { isUnseen: true } : {}),
       ...(note.error === undefined ? {} : { error: note.error }),
       // if nothing happened, the journal may still lack the earlier state
       isTold: note.state === "absent" ? effect.isTold : true
@@ -547,6 +569,8 @@ export class Commands {
   readonly timers: Array<Due> = []
   /** Calls to be approved before they start. */
   readonly approvals: Array<number> = []
+  /** Calls to be checked for repeats before they start. */
+  readonly checks: Array<number> = []
   /** Calls that need a grant of the session. */
   readonly requests: Array<number> = []
   readonly starts: Array<number> = []
@@ -565,4 +589,14 @@ export interface Trace {
   readonly effect: (call: CallFacts, effect: EffectFact) => void
   readonly settled: (call: CallFacts) => void
   readonly note: (note: CallNote, call: CallFacts) => void
+}
+
+/** Follows the calls of a live run for the rule against repeats. `engine/watching.ts` implements this. */
+export interface Screen {
+  /** Whether a call whose turn has come must be checked first. The tick stores the answer ("Judged once"). */
+  readonly holds: (call: CallFacts) => boolean
+  readonly started: (call: CallFacts) => void
+  /** The call waits for a person, or for its retry. */
+  readonly paused: (call: CallFacts) => void
+  readonly over: (call: CallFacts) => void
 }

@@ -1,6 +1,6 @@
 /**
- * A **loose end** is a change that is `unknown`, or that should have been undone and was not. This module is the only
- * definition of that, and of the id of its entry in the inbox. It is pure.
+ * A **loose end** is a change that is `unknown`, or that should have been undone and was not. This module reads that
+ * from the stored state and fate of an effect, and names its entry in the inbox. It is pure.
  */
 import type { KnownEffect } from "./effects.ts"
 import { asSeen, type CallFacts } from "./facts.ts"
@@ -8,7 +8,7 @@ import { asSeen, type CallFacts } from "./facts.ts"
 /**
  * - `doubt`: nobody knows whether the change happened
  * - `undo`: the change should have been undone, and may remain
- * - `error`: the change is `unknown`, but its tool has answered with an error. It holds nothing back.
+ * - `error`: the change is `unknown`, but its tool has answered with an error. It pages nobody.
  */
 export type LooseKind = "doubt" | "undo" | "error"
 
@@ -21,7 +21,7 @@ export const kindOf = (
   if (state === "absent" || state === "compensated") return undefined
   if (state === "compensationFailed" || isUndoing === true || mustGo) return "undo"
   if (state === "committed") return undefined
-  return history.answers.includes(ordinal) ? "error" : "doubt"
+  return ["refused", "unexplained", "lostRead"].includes(history.fates?.[ordinal] ?? "") ? "error" : "doubt"
 }
 
 /** Names a change within its session. `place` is that of the run whose call made it. */
@@ -29,6 +29,8 @@ export interface Change {
   readonly place: string
   readonly tool: string
   readonly key: string
+  /** The entry of an attempt that a crash has cut off says nothing about the attempt that repeats it. */
+  readonly restarts?: number | undefined
 }
 
 /** A short name for a list of texts, which a person can copy. Two lanes of 32 bits make collisions negligible. */
@@ -46,8 +48,8 @@ export const digest = (...texts: ReadonlyArray<string | number>): string => {
 }
 
 /** A change in doubt gets a second entry if its undo fails later, so that closing the first hides nothing. */
-export const entryId = (session: string, { key, place, tool }: Change, kind: LooseKind): string =>
-  digest(session, place, tool, key, kind === "undo" ? "undo" : "doubt")
+export const entryId = (session: string, { key, place, restarts, tool }: Change, kind: LooseKind): string =>
+  digest(session, place, tool, key, kind === "undo" ? "undo" : `doubt${restarts ?? ""}`)
 
 /** Names a call, for the holds of its attempts and undos that were left behind. */
 export const callId = (session: string, place: string, node: number): string => digest(session, place, node)

@@ -98,7 +98,7 @@ export const mayHaveActed = (contract: Contract.Contract, end: AttemptEnd): bool
 }
 
 /** The `failure` of a contract describes the error with which a promise was rejected, not our wrapper. */
-const ownError = (error: unknown): unknown =>
+export const ownError = (error: unknown): unknown =>
   isCallError(error) && error.reason._tag === "Rejected" ? error.reason.error : error
 
 /** Everything that decides the outcome of a call. */

@@ -8,7 +8,7 @@
  * - **Sorted.** The events of an instant are sorted before they are applied, so the order of their arrival does not count.
  * - **Starts are recorded.** A replay has to derive the same starts.
  * - **Read-only engine.** Only this module and `facts.ts` change the state of a `Run`. The engine sets nothing
- *   but the run's observers, `trace` and `steps`.
+ *   but the run's observers, `trace`, `screen` and `steps`.
  */
 import * as Equal from "effect/Equal"
 import { memoize } from "effect/Function"
@@ -25,7 +25,7 @@ import type { CallSpec, Compiled, CompiledNode, Edit, Opening } from "../plan/no
 import { ApproveFirst } from "./approveFirst.ts"
 import { outermostDeadlines } from "./deadlines.ts"
 import type { Discarded, Event, Instant, Note, Over } from "./event.ts"
-import { Agreements, type CallFacts, Calls, Commands, type Due, type Trace } from "./facts.ts"
+import { Agreements, type CallFacts, Calls, Commands, type Due, type Screen, type Trace } from "./facts.ts"
 import { Lines } from "./lines.ts"
 import { stopReason } from "./outcomeRules.ts"
 
@@ -43,6 +43,10 @@ export class Run {
   readonly due = new Map<number, Due>()
   /** Absent unless the journal has a reader. */
   trace: Trace | undefined
+  /** Absent unless the run has writes, and a model or a log. A replay has one that repeats the stored answers. */
+  screen: Partial<Screen> | undefined
+  /** The calls that are being checked for repeats. Absent in most runs. */
+  checking: Set<number> | undefined
   /** Absent unless the run may end in a snapshot. */
   steps: Steps | undefined
   readonly agreements = new Agreements()
@@ -106,12 +110,12 @@ export class Run {
     }
   }
 
-  private needsApproval(call: number): boolean {
+  needsApproval(call: number): boolean {
     const asks = this.promptOf(call) !== undefined || this.needsCheck(call)
     return asks && this.calls.get(call)!.approval?.state !== "answered"
   }
 
-  /** Whether a call is held back as a repeat. Its check takes the place of an approval. */
+  /** Whether release 0.3 has held a call back as a repeat. Its check took the place of an approval. */
   needsCheck(call: number): boolean {
     return (this.opening.repeats?.[call]?.then ?? "run") !== "run" && !this.isCleared(call)
   }
@@ -165,7 +169,8 @@ export class Run {
         continue
       }
       if (answer.type === "yields" || Decision.phase(this.core, node) !== "running") continue
-      if (this.calls.get(node)!.isRunning) commands.resumes.push(node)
+      if (answer.type === "passed") this.pass(node)
+      else if (this.calls.get(node)!.isRunning) commands.resumes.push(node)
       else this.begin(node, answer.reserved)
     }
     if (answers.length === 0) return
@@ -184,6 +189,7 @@ export class Run {
       this.trace?.discarded(note)
     }
     if (note.type === "cleared") (this.cleared ??= new Set()).add(note.call)
+    if (note.type === "repeat") (this.compiled.repeats ??= new Map()).set(note.call, note.repeat)
     if (note.type === "received") this.isReceived = true
     if (note.type === "approvalsAdded") for (const [node, prompt] of note.prompts) this.addApproval(node, prompt)
     if (note.type === "contractsChanged") {
@@ -295,13 +301,12 @@ export class Run {
     undo: (scope) => void this.commands.undos.push(scope),
     start: (index) => {
       if (this.needsApproval(index)) this.commands.approvals.push(index)
-      else if (this.isShared) this.request(index)
-      else this.begin(index, undefined)
+      else this.proceed(index)
     },
     resume: (index) => {
-      if (this.isShared) this.request(index)
-      else if (this.calls.get(index)!.isRunning) this.commands.resumes.push(index)
-      else this.begin(index, undefined)
+      if (!this.calls.get(index)!.isRunning) this.proceed(index)
+      else if (this.isShared) this.request(index)
+      else this.commands.resumes.push(index)
     },
     pause: (node) => {
       const due = this.due.get(node)!
@@ -318,6 +323,23 @@ export class Run {
     this.commands.timers.push(due)
   }
 
+  private proceed(index: number): void {
+    if (this.screen?.holds?.(this.calls.get(index)!) !== true) return this.pass(index)
+    this.checking = (this.checking ?? new Set<number>()).add(index)
+    this.commands.checks.push(index)
+  }
+
+  private pass(index: number): void {
+    this.checking?.delete(index)
+    if (this.isShared) this.request(index)
+    else this.begin(index, undefined)
+  }
+
+  /** Whether `approveFirst` would now hold a write that it has let through to its check. */
+  get awaitsApprovals(): boolean {
+    return this.approveFirst?.isUndecided === true
+  }
+
   private request(index: number): void {
     this.approveFirst?.setRequested(index, this.calls.get(index)!.attempts === 0)
     this.commands.requests.push(index)
@@ -328,8 +350,11 @@ export class Run {
     const call = this.calls.get(index)!
     call.attempts++
     call.isRunning = true
+    const { isJudged, repeats, restarts = 0 } = call.history
+    if (isJudged && repeats === call.attempts) call.writable.restarts = restarts + 1
     call.startedAt ??= this.now
     this.trace?.started(call, reserved)
+    this.screen?.started?.(call)
     this.commands.starts.push(index)
   }
 
@@ -362,7 +387,7 @@ export class Run {
         if (this.calls.get(event.node)!.isRunning) this.lines?.leave(event.node)
         else this.lines?.setAwaitsApproval(event.node, event.type === "asks")
         if (event.type === "answered") this.approveFirst?.decide(event.node)
-        else this.approveFirst?.asks(event.node)
+        else this.recordAsks(event.node)
         break
       case "undone":
         this.changed.push(event.node)
@@ -387,6 +412,12 @@ export class Run {
     }
   }
 
+  private recordAsks(node: number): void {
+    if (this.checking?.delete(node) === true) this.approveFirst?.expect(node)
+    this.approveFirst?.asks(node)
+    this.screen?.paused?.(this.calls.get(node)!)
+  }
+
   private recordTimeout({ isTotal, millis, node }: Extract<Event, { readonly type: "timeout" }>): void {
     const call = this.calls.get(node)!
     const elapsed = millis ?? (isTotal === true ? call.spec.terms.totalTimeout : undefined)
@@ -399,16 +430,20 @@ export class Run {
   private recordOver(event: Over): void {
     const call = this.calls.get(event.node)!
     call.endAttempt(event)
+    if (call.history.own.length > 0 || event.fates !== undefined) call.writable.endedAt = this.now.time
     if (event.type === "leftBehind") this.leftBehind.add(call)
     this.isDrained &&= event.type !== "leftBehind"
     this.trace?.over(event, call, event.attempt)
     if (event.result !== "retry") return this.markOver(call)
     call.retry(event)
+    this.screen?.paused?.(call)
     if (event.delay !== undefined) this.arm("retryDue", event.node, event.delay)
   }
 
   private markOver(call: CallFacts): void {
     this.over.push(call)
+    this.checking?.delete(call.spec.index)
+    this.screen?.over?.(call)
     this.lines?.leave(call.spec.index)
     this.approveFirst?.decide(call.spec.index)
   }
@@ -476,12 +511,12 @@ export class Run {
   }
 }
 
-/** Answers from admission or a retry schedule, and places that were given up. They bypass the decision core. */
-type Answer = Extract<Event, { readonly type: "granted" | "backoff" | "yields" }>
+/** Answers from admission, a check or a retry schedule, and places that were given up. They bypass the decision core. */
+type Answer = Extract<Event, { readonly type: "granted" | "passed" | "backoff" | "yields" }>
 type Decisive = Exclude<Event, Answer>
 
 const isAnswer = (event: Event): event is Answer =>
-  event.type === "granted" || event.type === "backoff" || event.type === "yields"
+  event.type === "granted" || event.type === "passed" || event.type === "backoff" || event.type === "yields"
 const isDecisive = (event: Event): event is Decisive => !isAnswer(event)
 
 // ---- values

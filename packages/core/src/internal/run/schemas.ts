@@ -46,6 +46,7 @@ const callFields = {
     Schema.Struct({
       key: Schema.String,
       state: Schema.Literals(["committed", "compensated", "compensationFailed", "unknown"]),
+      refused: Schema.optionalKey(Schema.Literal(true)),
       error: Schema.optionalKey(Schema.String)
     })
   ),

@@ -8,6 +8,10 @@ import { writesIn } from "../program/storedWrites.ts"
 import type { Guard } from "../repeats/guard.ts"
 import type { Write } from "../repeats/writes.ts"
 
+export { actElsewhere } from "../engine/elsewhere.ts"
+export { isBackgroundStart } from "../repeats/writes.ts"
+export { hasIdentity, wrongIdentity } from "../tool/identity.ts"
+
 /** The idempotency key that the plan gave the call of a handler. A repeat may run under another one. */
 export const plannedKeyIn = (services: Context.Context<never>): string | undefined =>
   (Context.get(services, Current) as Caller | undefined)?.own.spec.idempotencyKey

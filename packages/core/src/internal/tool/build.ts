@@ -1,7 +1,13 @@
 /** Makes the object behind every kind of tool. */
+import * as Duration from "effect/Duration"
 import type { Effect } from "effect/Effect"
+import * as Option from "effect/Option"
 import { pipeArguments } from "effect/Pipeable"
 import * as Schema from "effect/Schema"
+import type { Acting, Contract } from "../../Contract.ts"
+import { show } from "../data/json.ts"
+import { wrongIdentity } from "./identity.ts"
+import { parametersOf } from "./parametersSchema.ts"
 import { withUndo } from "./undoOptions.ts"
 
 export const TypeId = "~@toolscope/core/Tool"
@@ -40,11 +46,23 @@ interface Core {
   readonly drives: "effect" | "promise"
 }
 
+/** A misspelt name would give all calls of the tool one identity. */
+const contractOf = (name: string, options: Options): Contract => {
+  const { holdRepeats = true, identity, landsWithin = 0 } = Object(options.contract) as Partial<Acting>
+  const refuse = (why: string) => new TypeError(`tool ${JSON.stringify(name)}: ${why}`)
+  const wrong = wrongIdentity(identity, () => parametersOf({ parameters: (options.parameters ?? Nothing) as never }))
+  if (wrong !== undefined) throw refuse(wrong)
+  if (typeof holdRepeats !== "boolean") throw refuse(`holdRepeats must be true or false, got ${show(holdRepeats)}`)
+  if (!Option.exists(Duration.fromInput(landsWithin), Duration.isFinite))
+    throw refuse(`landsWithin must be a finite duration such as "5 seconds", got ${show(landsWithin)}`)
+  return withUndo(name, options)
+}
+
 export const build = (name: string, options: Options, core: Core): object =>
   Object.assign(Object.create(Proto), {
     name,
     description: options.description ?? "",
-    contract: withUndo(name, options),
+    contract: contractOf(name, options),
     parameters: options.parameters ?? Nothing,
     success: options.success ?? Schema.Unknown,
     failure: options.failure ?? Schema.Never,

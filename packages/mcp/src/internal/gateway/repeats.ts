@@ -11,7 +11,7 @@ export class Repeats {
   private canAsk = false
 
   constructor(holds: boolean) {
-    this.guard = new Guard({ holds, asks: () => this.canAsk })
+    this.guard = new Guard({ holds, asks: () => this.canAsk, countsRequests: true })
   }
 
   /** The options of the fan-out of a new request. */

@@ -76,10 +76,11 @@ const outcomeText = (call: Call, judgement: Judgement.Judgement): string => {
 }
 
 const effectTexts = (call: Call, judgement: Judgement.Judgement): ReadonlyArray<string> =>
-  call.effects.flatMap(({ error, key, state }): ReadonlyArray<string> => {
+  call.effects.flatMap(({ error, key, refused, state }): ReadonlyArray<string> => {
     const under = `(key ${word(key)})`
     switch (state) {
       case "unknown": {
+        if (refused) return []
         if (isUnknown(call, judgement)) return [under.slice(1, -1)]
         const isOneOfSeveral = call.outcome === "Succeeded" || judgement.remaining.length > 0
         const doubt = isOneOfSeveral ? "one of its effects is in doubt" : `${actorOf(judgement)} may have acted anyway`
@@ -141,7 +142,10 @@ const verdict = (report: Report.Json): string => {
   ].join(" ")
 }
 
-const needsCheck = (call: Call): boolean => ["inDoubt", "undoFailed"].includes(Judgement.of(call).changes)
+const needsCheck = (call: Call): boolean => {
+  const { changes, isRefused } = Judgement.of(call)
+  return changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true)
+}
 
 /** Whether the model must read more than the value of a successful call. */
 export const needsWarning = (call: Call): boolean =>

@@ -75,6 +75,7 @@ export interface Inbox {
 const queryOptions = [
   "kinds",
   "closed",
+  "unexplained",
   "owner",
   "session",
   "prefix",

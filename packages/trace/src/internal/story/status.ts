@@ -13,7 +13,7 @@ const kinds: { readonly [K in InboxEntry["kind"]]: Status } = {
   question: status("mark", "Needs an answer"),
   doubt: status("doubt", "May have happened"),
   undo: status("bad", "Not undone"),
-  error: status("bad", "Answered with an error")
+  error: status("doubt", "Failed, and may have happened")
 }
 
 const closings: { readonly [A in InboxClosing["as"]]: Status } = {
@@ -27,8 +27,8 @@ const closings: { readonly [A in InboxClosing["as"]]: Status } = {
   withdrawn: status("stop", "Withdrawn")
 }
 
-export const statusOfEntry = ({ closed, kind }: InboxEntry): Status => {
-  if (closed === undefined) return kinds[kind]
+export const statusOfEntry = ({ closed, kind, refused }: InboxEntry): Status => {
+  if (closed === undefined) return refused ? status("bad", "Answered with an error") : kinds[kind]
   if (kind === "approval" && closed.as === "answered") return status("ok", "Approved")
   return kind === "undo" && closed.as === "notHappened" ? status("stop", "Removed") : closings[closed.as]
 }
@@ -119,11 +119,16 @@ export const statusOfCall = (
   if (inside !== undefined) return inside
   const isSettled = ({ closed, question }: InboxEntry) => closed !== undefined && question === undefined
   const settled = entries.findLast(isSettled)
-  if (settled !== undefined && (lane.outcome === "Unknown" || settled.kind === "undo")) return statusOfEntry(settled)
+  if (settled !== undefined && (lane.outcome !== "Succeeded" || settled.kind === "undo")) return statusOfEntry(settled)
   if (lane.outcome === "Unknown" && inner.some(isSettled)) return status("stop", "Loose ends closed")
   const changes = [...new Map(lane.marks.flatMap(({ key, kind }) => (key === undefined ? [] : [[key, kind]]))).values()]
   if (lane.outcome === "Succeeded" && changes.length > 0 && changes.every((kind) => kind === "compensated"))
     return closings.undone
+  const hasFailed = lane.outcome === "Failed" || lane.outcome === "Unknown"
+  if (hasFailed && [...entries, ...inner].some(({ closed, kind, refused }) => kind === "error" && !closed && !refused))
+    return kinds.error
+  if (hasFailed && changes.includes("committed") && !changes.includes("unknown"))
+    return status("bad", "No result, but has happened")
   if (lane.outcome !== undefined) return outcomes[lane.outcome]
   if (lane.endedWithCaller) return status("stop", "Ended with its caller")
   return isRunning ? status("mark", "Running") : status("stop", "Not ended")

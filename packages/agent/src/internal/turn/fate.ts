@@ -1,0 +1,15 @@
+/**
+ * The one fact about the changes of a call that every client learns, even where errors stay on the server.
+ */
+import { Judgement, type Report } from "@toolscope/core"
+import * as Schema from "effect/Schema"
+
+export const Change = Schema.Literals(["mayHaveHappened", "happened"])
+export type Change = typeof Change.Type
+
+/** Returns `undefined` if the call has changed nothing, or if its value says enough. */
+export const changeOf = (call: Report.Json["calls"][number]): Change | undefined => {
+  const { changes, isRefused, stands } = Judgement.of(call)
+  if (changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true)) return "mayHaveHappened"
+  return !stands && (changes === "remain" || changes === "partlyUndone") ? "happened" : undefined
+}

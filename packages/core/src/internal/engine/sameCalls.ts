@@ -1,0 +1,92 @@
+/**
+ * Keeps the same calls of one conversation from running at once. This module owns the table of the calls that have their
+ * turn, in all conversations of the process.
+ *
+ * - **No wait without an end.** A call waits neither for its own caller, nor for a call that was left behind, nor for
+ *   one that waits for a person: a run that waits here is not idle, so it could not be suspended.
+ */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Decision from "../../Decision.ts"
+import { canonical, sanitizeWhole } from "../data/json.ts"
+import type { Subject } from "../repeats/sameness.ts"
+import { isRemembered, writeOf } from "../repeats/writes.ts"
+import type { CallFacts } from "../run/facts.ts"
+import { normalOf } from "../tool/identity.ts"
+import type { Caller, LiveRun } from "./liveRun.ts"
+
+export interface Turn {
+  readonly live: LiveRun
+  readonly call: CallFacts
+  /** Opens when the call has ended or paused. */
+  changed?: Latch.Latch | undefined
+  readonly remove: () => void
+}
+
+/** By log for a chat and its background calls, and otherwise by memory. */
+const tables = new WeakMap<object, Map<string, Turn>>()
+const turns = new WeakMap<CallFacts, Turn>()
+
+const isAround = ({ call, live }: Turn, caller: Caller | undefined): boolean =>
+  caller !== undefined &&
+  ((caller.live === live && caller.own.spec.index === call.spec.index) ||
+    isAround(turns.get(call)!, caller.live.caller))
+
+/** An earlier owner of the session may have left its turn in this process. */
+const isReplaced = ({ live: { engine: other } }: Turn, { engine }: LiveRun): boolean =>
+  other !== engine && other.storage !== undefined && other.storage.home.id === engine.storage?.home.id
+
+/** Gives a call its turn, or returns the same call that has it. */
+export const takeTurn = (live: LiveRun, call: CallFacts, { identity, spec }: Subject): Turn | undefined => {
+  if (turns.has(call)) return undefined
+  const { storage } = live.engine
+  const conversation = storage?.lateWork.marks.conversation
+  const home = conversation === undefined ? live.context.watch!.root.memory : storage!.home.log
+  const table = tables.get(home) ?? new Map<string, Turn>()
+  const same = identity ?? canonical(sanitizeWhole(normalOf(spec.tool, spec.params, spec.paramsJson)))
+  const name = JSON.stringify([conversation, spec.tool.name, same])
+  const first = table.get(name)
+  if (first !== undefined && !isReplaced(first, live)) return isAround(first, live.caller) ? undefined : first
+  const turn: Turn = { live, call, remove: () => void (table.get(name) === turn && table.delete(name)) }
+  tables.set(home, table.set(name, turn))
+  turns.set(call, turn)
+  return undefined
+}
+
+/** Lets the calls behind this one look again. */
+export const stirTurn = (call: CallFacts): void => {
+  const turn = turns.get(call)
+  const changed = turn?.changed
+  if (changed === undefined) return
+  turn!.changed = undefined
+  // after the tick that is being applied
+  turn!.live.engine.later(() => changed.openUnsafe())
+}
+
+export const leaveTurn = (call: CallFacts): void => {
+  stirTurn(call)
+  turns.get(call)?.remove()
+  turns.delete(call)
+}
+
+/** Whether a call waits for a person, or its retry needs a place that only waiting calls hold. */
+const isStalled = ({ call, live: { run } }: Turn): boolean =>
+  Decision.phase(run.core, call.spec.index) === "waiting" ||
+  (call.attempts > 0 && !call.isRunning && (run.checking?.size ?? 0) >= run.opening.concurrency)
+
+/** Waits for the turn of a call. Returns the call before it if that may never end ("No wait without an end"). */
+export const awaitTurn = Effect.fnUntraced(function* (
+  live: LiveRun,
+  call: CallFacts,
+  subject: Subject
+): Effect.fn.Return<Turn | undefined> {
+  for (;;) {
+    const first = takeTurn(live, call, subject)
+    if (first === undefined || isStalled(first)) return first
+    yield* (first.changed ??= Latch.makeUnsafe()).await
+    // a background call has a memory of its own, and the log may not have its end yet
+    const { memory } = live.context.watch!.root
+    if (first.live.context.watch!.root.memory !== memory && !turns.has(first.call) && isRemembered(first.call))
+      memory.note(writeOf(first.live.engine.storage?.home.id, first.live.run, first.call))
+  }
+})

@@ -1,0 +1,154 @@
+/**
+ * A program's part in the index of writes (`log/writeIndex.ts`). `Marks` owns the marks that its next tick will carry,
+ * and the calls for which it gives signs of life.
+ *
+ * - **Troubled until proven done.** A row that may matter stays troubled. The first reader who finds no doubt behind it
+ *   marks it as done, so later writes pay nothing for it.
+ */
+import * as Effect from "effect/Effect"
+import * as Contract from "../../Contract.ts"
+import type { Log, LogError } from "../../Log.ts"
+import { sha256 } from "../data/digest.ts"
+import type { MarksHost } from "../engine/programHost.ts"
+import { readClosings } from "../engine/closings.ts"
+import type { Tick } from "../log/encode.ts"
+import { type Mark, type WriteIndex, writeIndexOf, type WriteRow } from "../log/writeIndex.ts"
+import { keyOf } from "../plan/node.ts"
+import { day, type Source, standing } from "../repeats/matches.ts"
+import { Memory } from "../repeats/memory.ts"
+import type { Subject } from "../repeats/sameness.ts"
+import { isInside, isTroubled, paramsOf, type Write } from "../repeats/writes.ts"
+import { hasActed } from "../run/effects.ts"
+import type { CallFacts } from "../run/facts.ts"
+import { callId, digest } from "../run/looseEnds.ts"
+import type { Run } from "../run/runState.ts"
+import { writesIn } from "./storedWrites.ts"
+
+const hashOf = (...texts: ReadonlyArray<string>): string => sha256(JSON.stringify(texts)).slice(0, 32)
+
+/** The thing that a write changes. */
+export interface Target {
+  readonly tool: string
+  readonly resource: string | undefined
+  readonly identity: string | undefined
+  /** Present if its change can be undone. */
+  readonly params: string | undefined
+}
+
+/** The hashes by which a late undo finds the later writes that it could remove. */
+export const hashesOf = ({ identity, params, resource, tool }: Target): ReadonlyArray<string> => [
+  ...(resource === undefined ? [] : [hashOf("resource", resource)]),
+  ...(identity === undefined ? [] : [hashOf("identity", tool, identity)]),
+  ...((resource ?? identity) === undefined && params !== undefined ? [hashOf("params", tool, params)] : [])
+]
+
+/** The keys of one call differ only in their ends. */
+const changeOf = (key: string): string => digest(key.replace(/(?:#\d+(?:\.\d+)?)+$/, ""))
+
+export const userIn = (ticks: ReadonlyArray<Tick>): string | undefined =>
+  ticks.findLast(({ user }) => user !== undefined)?.user
+
+export class Marks implements MarksHost {
+  readonly user: string | undefined
+  readonly conversation: string | undefined
+  private readonly log: Log
+  private readonly session: string
+  private readonly index: WriteIndex<LogError> | undefined
+  private pending: Array<Mark> = []
+  private readonly running = new Set<string>()
+  private stopShowing: (() => void) | undefined
+
+  /** `conversation` is the head of the session's family. */
+  constructor(log: Log, session: string, user: string | undefined, conversation: string | undefined) {
+    this.log = log
+    this.session = session
+    this.user = user
+    this.conversation = conversation
+    this.index = writeIndexOf(log)
+  }
+
+  /** The hash under which the chats of one owner, or the sessions of one chat, find each other's calls of a tool. */
+  private shared(tool: string): ReadonlyArray<string> {
+    if (this.user !== undefined) return [hashOf("user", tool, this.user)]
+    return this.conversation === undefined ? [] : [hashOf("conversation", tool, this.conversation)]
+  }
+
+  started({ opening }: Run, { spec }: CallFacts, identity: string | undefined): void {
+    if (this.index === undefined) return
+    const { contract, node, terms, tool } = spec
+    const call = callId(this.session, opening.place, spec.index)
+    const canUndo = Contract.canUndo(contract) && !node.inline && contract.composite !== true
+    const target = { tool: tool.name, resource: terms.resource, identity, params: canUndo ? paramsOf(spec) : undefined }
+    const hashes = [...hashesOf(target), ...this.shared(tool.name)]
+    const change = canUndo ? { change: changeOf(keyOf(opening, spec, 0)) } : {}
+    for (const hash of hashes.length === 0 ? [""] : hashes) this.pending.push({ op: "start", call, hash, ...change })
+    this.running.add(call)
+    this.stopShowing ??= this.index.life?.show(this.session)
+  }
+
+  over(run: Run, facts: CallFacts): void {
+    if (this.index === undefined) return
+    const { contract, index, terms } = facts.spec
+    const call = callId(this.session, run.opening.place, index)
+    const isKept = facts.effects.some(hasActed) && (terms.resource !== undefined || Contract.canUndo(contract))
+    if (isTroubled(facts)) this.pending.push({ op: "troubled", call })
+    else this.pending.push({ op: isKept ? "done" : "forget", call })
+    this.left(run, index)
+  }
+
+  left({ opening }: Run, call: number): void {
+    this.running.delete(callId(this.session, opening.place, call))
+    if (this.running.size > 0) return
+    this.stopShowing?.()
+    this.stopShowing = undefined
+  }
+
+  undoing(key: string): void {
+    if (this.index !== undefined) this.pending.push({ op: "undo", change: changeOf(key) })
+  }
+
+  /** The field of the next tick. */
+  take(): Pick<Tick, "marks"> | undefined {
+    const { pending: marks } = this
+    if (marks.length === 0) return undefined
+    this.pending = []
+    return { marks }
+  }
+
+  isShared({ identity }: Subject): boolean {
+    return this.index !== undefined && (identity ?? this.user ?? this.conversation) !== undefined
+  }
+
+  elsewhere({ identity, spec: { tool } }: Subject, now: number): Effect.Effect<ReadonlyArray<Source>, LogError> {
+    const own = hashesOf({ tool: tool.name, identity, resource: undefined, params: undefined })
+    return Effect.flatMap(this.index!.open([...own, ...this.shared(tool.name)], this.session), (rows) =>
+      Effect.forEach(
+        Map.groupBy(rows, ({ session }) => session),
+        ([session, rows]) => readSource(this.log, session, rows, now)
+      )
+    )
+  }
+}
+
+/** Reads another session, and retires its rows that can no longer hold a call ("Troubled until proven done"). */
+const readSource = Effect.fnUntraced(function* (
+  log: Log,
+  session: string,
+  rows: ReadonlyArray<WriteRow>,
+  now: number
+): Effect.fn.Return<Source, LogError> {
+  const ticks = (yield* log.read(session)) as unknown as ReadonlyArray<Tick>
+  const memory = new Memory(writesIn(session, ticks))
+  yield* readClosings(log, memory, memory.inDoubt)
+  const mayHold = (write: Write) =>
+    standing(memory, write, now).some(
+      ({ doubt, isRuledOut }) => now - write.endedAt < day || (doubt.kind !== "unexplained" && !isRuledOut)
+    )
+  const holding = memory.inDoubt.filter(mayHold)
+  const idOf = ({ index, place }: Write) => callId(session, place, index)
+  const matters = (write: Write) => write.end === "open" || holding.some((one) => one === write || isInside(one, write))
+  const open = new Set(memory.all.filter(matters).map(idOf))
+  for (const row of rows)
+    if (row.state === "troubled" && !open.has(row.call)) yield* Effect.ignore(writeIndexOf(log)!.set(row, "done"))
+  return { memory, owner: userIn(ticks), only: (write) => rows.some(({ call }) => call === idOf(write)) }
+})

@@ -1,0 +1,114 @@
+/**
+ * Finds the earlier changes that a call may repeat, in all the memories that concern it. Pure.
+ */
+import { defined } from "../data/json.ts"
+import { type Doubt, nameOf } from "../plan/repeat.ts"
+import { idOf, type Memory } from "./memory.ts"
+import { type Likeness, likenessOf, type Subject } from "./sameness.ts"
+import { isInside, type Write } from "./writes.ts"
+
+/** A change that has happened is held for so long. Services commonly remember an idempotency key as long. */
+export const day = 86_400_000
+
+/** The writes of a conversation, a durable program or another session. */
+export interface Source {
+  readonly memory: Memory
+  readonly owner: string | undefined
+  /** Only for another session: the calls that the index of writes has named. */
+  readonly only?: (write: Write) => boolean
+}
+
+export interface Situation extends Subject {
+  /** The call's own conversation comes first. */
+  readonly sources: readonly [Source, ...Array<Source>]
+  readonly now: number
+  /** The key that the call gets by itself. */
+  readonly key: string
+  /** The ids of the call and of the calls around it. */
+  readonly chain: ReadonlyArray<string>
+  /** The earlier calls that its callers repeat, as the prefixes of the places inside them. */
+  readonly repeated: ReadonlyArray<string>
+}
+
+export interface Match {
+  readonly doubt: Doubt
+  readonly write: Write
+  readonly source: Source
+  readonly likeness: Likeness
+  /** Present if the change lies inside the earlier call. */
+  readonly outer?: Write
+  /** A probe has ruled the change out, so it only lends its key. */
+  readonly isRuledOut?: true
+}
+
+export const isRepeated = ({ repeated }: Situation, { place }: Write): boolean =>
+  repeated.some((prefix) => place.startsWith(prefix))
+
+/** The doubts of a write as they stand now, after their closings. */
+export const standing = (
+  memory: Memory,
+  write: Write,
+  now: number
+): ReadonlyArray<Pick<Match, "doubt" | "isRuledOut">> =>
+  memory.doubtsOf(write).flatMap((doubt) => {
+    const closing = memory.closings.get(nameOf(doubt))
+    if (closing?.as === "notHappened") return [{ doubt, isRuledOut: true as const }]
+    const kind = closing === undefined ? doubt.kind : "happened"
+    const expires = closing !== undefined || kind === "unseen" || (kind === "happened" && write.end === "failed")
+    return expires && now - (closing?.at ?? write.endedAt) >= day ? [] : [{ doubt: { ...doubt, kind } }]
+  })
+
+const holdsNearCalls = ({ doubt: { kind }, write }: Match): boolean =>
+  write.isKnown && kind !== "unexplained" && (write.end !== "succeeded" || kind === "doubt")
+
+/** Whether a change of another conversation concerns this one. */
+const reachesHere = ({ now, owner, sources: [own] }: Situation, { doubt, source, write }: Match): boolean => {
+  if (own.memory.hasSettled(doubt) || own.memory.hasAnswerFor(doubt.key)) return false
+  if (source.memory.closings.get(nameOf(doubt))?.through === "repeat") return false
+  // nobody is paged for these, so nobody would close them
+  return doubt.kind !== "unexplained" || (source.owner === owner && now - write.endedAt < day)
+}
+
+const matchesIn = (situation: Situation, source: Source): ReadonlyArray<Match> => {
+  const { chain, key, now, params, sources, spec } = situation
+  const { memory, only, owner } = source
+  const isOwn = source === sources[0]
+  // a caller that runs again may give its call other parameters, such as the time
+  const hasDrifted = (write: Write) =>
+    isOwn &&
+    isRepeated(situation, write) &&
+    !memory.equalTo(write.tool, params).some((one) => isRepeated(situation, one))
+  return memory.troubled(spec.tool.name).flatMap((earlier) => {
+    // the retry of a caller has rules of its own
+    if (chain.includes(idOf(earlier)) || !(only?.(earlier) ?? earlier.key !== key)) return []
+    if (!isOwn && sources[0].memory.get(idOf(earlier)) !== undefined) return []
+    const likeness = hasDrifted(earlier) ? "same" : likenessOf(situation, earlier, owner)
+    if (likeness === undefined) return []
+    const of = (write: Write, outer?: Write): ReadonlyArray<Match> =>
+      standing(memory, write, now).map((one) => ({ ...one, write, source, likeness, ...defined({ outer }) }))
+    // only its own call can ask the probe of an unseen change again
+    const inner = memory.inDoubt
+      .flatMap((write) => (isInside(write, earlier) ? of(write, earlier) : []))
+      .filter(({ doubt }) => doubt.kind !== "unseen")
+    return [...of(earlier), ...inner].filter(
+      (match) => (likeness !== "near" || holdsNearCalls(match)) && (isOwn || reachesHere(situation, match))
+    )
+  })
+}
+
+/** With an identity, a success holds too: in its conversation, unless it was undone. */
+const successesIn = (situation: Situation, source: Source): ReadonlyArray<Match> =>
+  source.memory.all.flatMap((write): ReadonlyArray<Match> => {
+    const { at, end, key, place, session, tool } = write
+    if (tool !== situation.spec.tool.name || end !== "succeeded" || key === situation.key) return []
+    const likeness = likenessOf(situation, write, source.owner)
+    if (likeness === undefined || likeness === "near" || source.memory.doubtsOf(write).length > 0) return []
+    const inner = () => source.memory.all.filter((one) => isInside(one, write))
+    if (!source.memory.remains(write) && !inner().some((one) => source.memory.remains(one))) return []
+    return [{ doubt: { ...defined({ session }), place, tool, key, kind: "happened", at }, write, source, likeness }]
+  })
+
+export const matchesOf = (situation: Situation): ReadonlyArray<Match> => [
+  ...situation.sources.flatMap((source) => matchesIn(situation, source)),
+  ...(situation.identity === undefined ? [] : successesIn(situation, situation.sources[0]))
+]

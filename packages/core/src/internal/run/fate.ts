@@ -1,0 +1,89 @@
+/**
+ * Decides what a failed write means. The end of its attempt stores this **fate** ("Judged once"), and the guard, the
+ * inbox and every view read it. The first row that fits decides:
+ *
+ * | evidence | fate |
+ * | --- | --- |
+ * | no answer, or a code or status that shows a loss | `inDoubt` |
+ * | `isAnswer` accepts the error | `refused` |
+ * | the contract names other refusals, or the error is undeclared, foreign, or suggests a loss | `inDoubt` |
+ * | any other error | `unexplained` |
+ *
+ * A change that has certainly happened, or certainly not, needs no fate: the state of its effect says so.
+ */
+import * as Result from "effect/Result"
+import { isCallError } from "../../CallError.ts"
+import type * as Contract from "../../Contract.ts"
+import type * as Tool from "../../Tool.ts"
+import * as codec from "../data/codec.ts"
+import { isPlainRefusal, reportsLoss, showsLoss, wrapsForeign } from "../data/evidence.ts"
+import { text } from "../data/json.ts"
+import type { KnownEffect } from "./effects.ts"
+import type { Fate, Fates } from "./event.ts"
+import type { CallFacts } from "./facts.ts"
+import { type AttemptEnd, ownError } from "./outcomeRules.ts"
+
+/** A tool without a contract may be a read, unless it needs an approval. */
+export const isKnownWrite = ({ approval = "never", contract }: Tool.Any, isAsked: boolean): boolean =>
+  contract.effect !== "none" &&
+  (isAsked || approval !== "never" || (contract.writes ?? contract.asserted !== "default"))
+
+/** Toolscope itself adds `McpServerGone`, for a request that it has not sent. */
+const namesRefusals = ({ failure, isAnswer }: Contract.Acting): boolean =>
+  isAnswer !== undefined || (typeof failure === "object" && Object.keys(failure).some((tag) => tag !== "McpServerGone"))
+
+/** `errors` are the forms of one failure, because a handler may translate the error of its last commit. */
+const fateOf = (tool: Tool.Any, isWrite: boolean, errors: ReadonlyArray<unknown>): Fate => {
+  const contract = tool.contract as Contract.Acting
+  const own = errors.map(ownError)
+  // the client of an MCP server reports a missing answer as an error of the tool
+  if (own.length === 0 || own.some((error) => text(error, "_tag") === "McpAnswerLost")) return "inDoubt"
+  const isLost = own.some((error) => isCallError(error) || showsLoss(error))
+  if (!isWrite) return isLost || own.some(reportsLoss) ? "lostRead" : "refused"
+  if (isLost) return "inDoubt"
+  if (own.some((error) => Result.getOrUndefined(Result.try((): unknown => contract.isAnswer?.(error))) === true))
+    return "refused"
+  const isDeclared = errors.some((error) => Result.isSuccess(codec.of(tool.failure).encode(error)))
+  const isSuspect = (error: unknown) => reportsLoss(error) || (wrapsForeign(error) && !isPlainRefusal(error))
+  return namesRefusals(contract) || !isDeclared || own.some(isSuspect) ? "inDoubt" : "unexplained"
+}
+
+/** A later attempt cannot clear the request of an earlier one. */
+const gravity: ReadonlyArray<Fate> = ["refused", "lostRead", "unseen", "unexplained", "inDoubt"]
+
+export interface Ending {
+  /** The call's own effects, including those of this attempt, which has reached the ordinals below `reached`. */
+  readonly own: ReadonlyArray<KnownEffect>
+  readonly reached: number
+  readonly end: AttemptEnd
+  readonly isWrite: boolean
+}
+
+/** The fates of a call's own changes, once an attempt has ended. */
+export const fatesAfter = ({ history, spec: { tool }, stop }: CallFacts, ending: Ending): Fates => {
+  const { end, isWrite, own, reached } = ending
+  // an error after a stop may only echo that stop
+  const last = (end._tag === "failure" || end._tag === "malformed") && stop === undefined ? [end.error] : []
+  const errorsOf = ({ order, ordinal }: KnownEffect): ReadonlyArray<unknown> => {
+    if ((tool.contract as Contract.Acting).commit === "atStart") return last
+    const failure = history.failures.get(order)
+    if (failure === undefined || failure.isDefect) return []
+    return ordinal === reached - 1 ? [failure.error, ...last] : [failure.error]
+  }
+  const after = (effect: KnownEffect): Fate | undefined => {
+    const { before, ordinal, state } = effect
+    const earlier = history.fates?.[ordinal]
+    if (state !== "unknown" && state !== "absent") return undefined
+    if (ordinal >= reached) return earlier
+    const fate = fateOf(tool, isWrite, errorsOf(effect))
+    if (state === "absent") return effect.isUnseen === true && fate !== "refused" ? "unseen" : earlier
+    if (before !== "unknown") return fate
+    return gravity.findLast((one) => one === fate || one === (earlier ?? "inDoubt"))
+  }
+  return Object.fromEntries(
+    own.flatMap((effect) => {
+      const fate = after(effect)
+      return fate === undefined ? [] : [[effect.ordinal, fate]]
+    })
+  )
+}

@@ -1,0 +1,61 @@
+/**
+ * The `identity` of a contract: its check, and its value for a call.
+ */
+import * as Result from "effect/Result"
+import type { Contract } from "../../Contract.ts"
+import * as codec from "../data/codec.ts"
+import { canonical, isRecord, sanitizeWhole, show } from "../data/json.ts"
+import type { parametersOf } from "./parametersSchema.ts"
+
+type Identified = Parameters<typeof parametersOf>[0] & { readonly contract: Contract }
+
+export const hasIdentity = (contract: Contract): boolean =>
+  contract.effect !== "none" && contract.identity !== undefined
+
+/** The names of the parameters in a JSON Schema. Returns `undefined` if the schema does not list them. */
+export const namesIn = (schema: unknown, root: unknown = schema): ReadonlyArray<string> | undefined => {
+  if (!isRecord(schema)) return undefined
+  const { $ref, allOf, anyOf = allOf, oneOf = anyOf, properties } = schema
+  if (typeof $ref === "string") return namesIn(Object(Object(root).$defs)[$ref.replace("#/$defs/", "")], null)
+  const own = isRecord(properties) ? Object.keys(properties) : undefined
+  if (!Array.isArray(oneOf)) return own
+  const members = oneOf.map((member) => namesIn(member, root))
+  return members.includes(undefined) ? undefined : [...new Set([own ?? [], ...members].flatMap((names) => names!))]
+}
+
+/** Says what is wrong with the identity of a tool whose parameters have this JSON Schema. */
+export const wrongIdentity = (identity: unknown, schema: () => unknown): string | undefined => {
+  if (identity === undefined || typeof identity === "function") return undefined
+  if (!Array.isArray(identity) || identity.length === 0 || identity.some((name) => typeof name !== "string"))
+    return `identity must be a function, or the names of one or more parameters, got ${show(identity)}`
+  const names = namesIn(schema())
+  const missing: unknown = names && identity.find((name: string) => !names.includes(name))
+  if (missing === undefined) return undefined
+  return `identity names ${show(missing)}, which is no parameter: the tool has ${names!.map(show).join(", ") || "none"}`
+}
+
+/** The parameters as their handler gets them, as JSON: with defaults, and after transforms. */
+export const normalOf = ({ parameters }: Identified, params: unknown, json: unknown): unknown => {
+  const { encode, isOneWay } = codec.of(parameters)
+  const normal = isOneWay ? params : Result.getOrElse(encode(params), () => json)
+  return sanitizeWhole(isRecord(json) && isRecord(normal) ? { ...json, ...normal } : (json ?? {}))
+}
+
+/** Succeeds with `undefined` if the contract has no identity. Fails with the exception of its function. */
+export const identityOf = (
+  tool: Identified,
+  { params, paramsJson }: { readonly params: unknown; readonly paramsJson: unknown },
+  owner: string | undefined
+): Result.Result<string | undefined, unknown> =>
+  Result.try(() => {
+    const identity = tool.contract.effect === "none" ? undefined : tool.contract.identity
+    if (identity === undefined) return undefined
+    if (typeof identity !== "function") {
+      const normal = Object(normalOf(tool, params, paramsJson)) as Readonly<Record<string, never>>
+      return JSON.stringify(canonical(identity.toSorted().map((name) => normal[name] ?? null)))
+    }
+    const name: unknown = identity(params, owner)
+    if (typeof name === "string" || Number.isFinite(name)) return String(name)
+    if (name instanceof Promise) name.catch(() => {})
+    throw new TypeError(`identity must return text, got ${name instanceof Promise ? "a promise" : typeof name}`)
+  })

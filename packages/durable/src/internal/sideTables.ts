@@ -1,0 +1,64 @@
+/**
+ * Creates tables beside those of the log. They have migrations of their own, so earlier releases can still open it.
+ */
+import { LogError, NewerSchema } from "@toolscope/core/Log"
+import * as Effect from "effect/Effect"
+import * as Migrator from "effect/sql/Migrator"
+import * as SqlClient from "effect/sql/SqlClient"
+import { mayPass, persist, toLogError, whenFree } from "./failure.ts"
+
+export type Triggers = Readonly<Record<string, readonly [event: string, condition: string, statements: string]>>
+
+export const createTriggers = Effect.fnUntraced(function* (triggers: Triggers) {
+  const sql = yield* SqlClient.SqlClient
+  for (const [name, [event, condition, statements]] of Object.entries(triggers)) {
+    const head = `CREATE TRIGGER ${name} AFTER ${event} FOR EACH ROW WHEN (${condition})`
+    const definitions = sql.onDialectOrElse({
+      pg: () => [
+        `CREATE OR REPLACE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${statements} RETURN NULL; END $$`,
+        `${head} EXECUTE FUNCTION ${name}()`
+      ],
+      orElse: () => [`${head} BEGIN ${statements} END`]
+    })
+    for (const definition of definitions) yield* sql.unsafe(definition)
+  }
+})
+
+/** Returns 0 if the table of migrations is missing. */
+const latestMigration = Effect.fnUntraced(function* (table: string) {
+  const sql = yield* SqlClient.SqlClient
+  const tables = yield* sql.onDialectOrElse({
+    pg: () => sql`SELECT 1 WHERE to_regclass(CAST(${table} AS text)) IS NOT NULL`,
+    orElse: () => sql`SELECT 1 FROM sqlite_master WHERE name = ${table}`
+  })
+  if (tables.length === 0) return 0
+  const [latest] = yield* sql<{ readonly id: number | null }>`SELECT MAX(migration_id) AS id FROM ${sql(table)}`
+  return latest?.id ?? 0
+})
+
+export interface SideTables {
+  readonly table: string
+  readonly migrations: Parameters<typeof Migrator.fromRecord>[0]
+  /** Begins the warning of a log that lacks them. */
+  readonly without: string
+}
+
+/**
+ * Creates the tables if they are missing, and returns whether the log has them. A log that is full, or that we may not
+ * change, still opens.
+ */
+export const prepare = Effect.fnUntraced(function* ({ migrations, table, without }: SideTables, isReadOnly: boolean) {
+  const supported = Object.keys(migrations).length
+  const found = yield* persist(latestMigration(table))
+  if (found > supported) return yield* new LogError({ reason: new NewerSchema({ found, supported }) })
+  if (found === supported || isReadOnly) return found === supported
+  const migrate = Effect.mapError(Migrator.make({})({ table, loader: Migrator.fromRecord(migrations) }), (error) =>
+    error._tag === "MigrationError" ? (error.cause ?? error) : error
+  )
+  const migrated = yield* Effect.result(whenFree(migrate))
+  if (migrated._tag === "Success") return true
+  const error = toLogError(migrated.failure)
+  if (mayPass(migrated.failure)) return yield* error
+  yield* Effect.logWarning(`toolscope: ${without}, because ${error.message}`)
+  return false
+})

@@ -1,0 +1,66 @@
+/**
+ * The tables of the index of writes. A trigger applies the marks of a tick in the statement that stores it, so a write
+ * is in the index before it acts, and costs no further commit.
+ */
+import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
+import * as Effect from "effect/Effect"
+import * as SqlClient from "effect/sql/SqlClient"
+import { createTriggers, type SideTables } from "./sideTables.ts"
+
+/** `each` lists the marks of the new tick. Signs of life follow the clock of the database, on which all processes agree. */
+const applying = (each: string, now: string): string => {
+  const named = (field: string, op: string) =>
+    `session = NEW.session AND ${field === "call" ? "id" : field} IN (SELECT value->>'${field}' FROM ${each} WHERE value->>'op' = '${op}')`
+  return `
+    INSERT INTO toolscope_writes (session, id, hash, change, state, seq, time, alive)
+    SELECT NEW.session, value->>'call', value->>'hash', value->>'change', 'running', NEW.seq, NEW.time, ${now}
+    FROM ${each} WHERE value->>'op' = 'start'
+    ON CONFLICT (session, id, hash) DO UPDATE SET state = 'running', seq = excluded.seq, time = excluded.time, alive = excluded.alive;
+    DELETE FROM toolscope_writes WHERE ${named("call", "forget")};
+    UPDATE toolscope_writes SET state = 'done', seq = NEW.seq, time = NEW.time WHERE ${named("call", "done")};
+    UPDATE toolscope_writes SET state = 'troubled', seq = NEW.seq, time = NEW.time WHERE ${named("call", "troubled")};
+    UPDATE toolscope_writes SET state = 'troubled', seq = NEW.seq WHERE ${named("change", "undo")};
+    UPDATE toolscope_inbox_sessions SET changed = changed + 1 WHERE session = NEW.session
+    AND EXISTS (SELECT 1 FROM toolscope_mail WHERE session = NEW.session || '${mailboxSuffix}' AND question LIKE 'cutOff %');`
+}
+
+/** Seconds since 1970. */
+export const nowIn = (sql: SqlClient.SqlClient): string =>
+  sql.onDialectOrElse({
+    pg: () => "CAST(extract(epoch FROM clock_timestamp()) AS bigint)",
+    orElse: () => "unixepoch()"
+  })
+
+const migrations = {
+  "0001_writes": Effect.gen(function* () {
+    const sql = yield* SqlClient.SqlClient
+    // in the order in which a writer locks them, so that a running process cannot deadlock with us
+    yield* sql.onDialectOrElse({
+      pg: () => sql`LOCK TABLE toolscope_ticks, toolscope_sessions IN ACCESS EXCLUSIVE MODE`,
+      orElse: () => Effect.void
+    })
+    yield* sql`ALTER TABLE toolscope_ticks ADD COLUMN marks text`
+    yield* sql`CREATE TABLE toolscope_writes (session text NOT NULL, id text NOT NULL, hash text NOT NULL, change text, state text NOT NULL, seq integer NOT NULL, time bigint NOT NULL, alive bigint NOT NULL, PRIMARY KEY (session, id, hash))`
+    yield* sql`CREATE INDEX toolscope_writes_by_state ON toolscope_writes (state, hash, time)`
+    yield* sql`CREATE INDEX toolscope_writes_by_change ON toolscope_writes (session, change) WHERE change IS NOT NULL`
+    yield* sql`CREATE TABLE toolscope_secrets (id integer PRIMARY KEY, body text NOT NULL)`
+    const each = sql.onDialectOrElse({
+      pg: () => "json_array_elements(CAST(NEW.marks AS json))",
+      orElse: () => "json_each(NEW.marks)"
+    })
+    yield* createTriggers({
+      toolscope_writes_tick: ["INSERT ON toolscope_ticks", "NEW.marks IS NOT NULL", applying(each, nowIn(sql))],
+      toolscope_writes_deletion: [
+        "DELETE ON toolscope_sessions",
+        "true",
+        "DELETE FROM toolscope_writes WHERE session = OLD.id;"
+      ]
+    })
+  })
+}
+
+export const writeTables: SideTables = {
+  table: "toolscope_writes_migrations",
+  migrations,
+  without: "repeats are held only within one session"
+}

@@ -8,7 +8,7 @@ import { once } from "node:events"
 import { createInterface } from "node:readline"
 import { setTimeout as sleep } from "node:timers/promises"
 import { logAt } from "./log.ts"
-import { type Change, startService } from "./service.ts"
+import { type Sent, startService } from "./service.ts"
 
 export interface Options {
   /** A file, or the URL of an empty PostgreSQL database. */
@@ -37,7 +37,7 @@ const entriesOf = (log: Log.Log, closed: boolean) =>
   Effect.gen(function* () {
     const entries: Array<Format.InboxEntry> = []
     for (let after: string | null | undefined; after !== null;) {
-      const page: Format.InboxPage = yield* Inbox.list(log, { closed, after })
+      const page: Format.InboxPage = yield* Inbox.list(log, { closed, after, kinds: ["doubt", "undo", "error"] })
       entries.push(...page.items)
       after = page.next
     }
@@ -45,7 +45,7 @@ const entriesOf = (log: Log.Log, closed: boolean) =>
   })
 
 const judge = (
-  ledger: ReadonlyArray<Change>,
+  { ledger, requests, yeses }: Awaited<ReturnType<typeof startService>>,
   reported: ReadonlyArray<Format.EffectReport>,
   entries: ReadonlyArray<Format.InboxEntry>
 ): ReadonlyArray<string> => {
@@ -54,7 +54,8 @@ const judge = (
   const isListed = (key: string) => entries.some((entry) => entry.key === key)
   const isStated = (key: string, ...states: ReadonlyArray<string>) =>
     reported.some((effect) => effect.key === key && states.includes(effect.state))
-  const byOrder = Map.groupBy(remaining, ({ order, tool }) => `${tool} of order ${order}`)
+  const nameOf = ({ order, tool }: Sent) => `${tool} of order ${order}`
+  const [byOrder, approved] = [Map.groupBy(remaining, nameOf), Map.groupBy(yeses.values(), nameOf)]
   // a keyed repeat may make the change that a probe has truly found missing
   const isRepeated = (key: string | undefined) => reported.filter((effect) => effect.key === key).length > 1
   const isFalse = ({ closed, key }: Format.InboxEntry) => {
@@ -62,11 +63,22 @@ const judge = (
     if (closed?.as === "happened") return !ledger.some((change) => change.key === key)
     return closed !== undefined && remains(key) && !(closed.as === "notHappened" && isRepeated(key))
   }
-  // the runtime leaves an undo to a person if it could remove a later booking
-  const isOvertaken = (key: string | undefined) =>
-    entries.some((entry) => entry.key === key && entry.owner === "person" && entry.why?.includes("another write"))
+  // the runtime leaves an undo to a person if it could remove a later booking of the same room
+  const isOvertaken = (key: string | undefined) => {
+    const undo = entries.find((entry) => entry.key === key && entry.owner === "person" && entry.why?.includes("another write"))
+    if (undo === undefined) return false
+    const room: unknown = Object(undo.params).order
+    const later = requests.slice(requests.findIndex((request) => request.key === key) + 1)
+    // a kill may come between the start of that booking and its request
+    const unsent = entries.filter((entry) => entry.key !== key && !requests.some((sent) => sent.key === entry.key))
+    return [...later.filter((sent) => sent.key !== key), ...unsent.map(({ params }) => Object(params) as Sent)].some(({ order }) => order === room)
+  }
   return [
-    ...[...byOrder].flatMap(([what, { length }]) => (length > 1 ? [`${what} was made ${length} times`] : [])),
+    ...[...byOrder].flatMap(([what, { length }]) => {
+      const allowed = approved.get(what)?.length ?? 0
+      return length > 1 + allowed ? [`${what} was made ${length} times, with ${allowed} approvals`] : []
+    }),
+    ...entries.flatMap(({ key, kind }) => (kind === "error" && remains(key) ? [`${key} has happened, and pages nobody`] : [])),
     ...remaining.flatMap(({ key }) => (isStated(key, "committed") || isListed(key) ? [] : [`nobody knows of ${key}`])),
     ...reported.flatMap(({ key, state }) => {
       if (state === "compensated") return remains(key) ? [`${key} is reported as undone`] : []
@@ -83,7 +95,7 @@ const judge = (
   ]
 }
 
-/** Nobody writes a second message, so no change may be made twice. Only mails, which have no probe, and overtaken undos may stay open. */
+/** No change may be made twice without a yes. Only mails, which have no probe, and overtaken undos may stay open. */
 export const chaos = async ({ chats, kills, log: place, seed }: Options) => {
   const random = () => (seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32
   using service = await startService(random)
@@ -105,12 +117,13 @@ export const chaos = async ({ chats, kills, log: place, seed }: Options) => {
     const isWorking = Effect.map(entriesOf(log, false), (open) => open.some(({ owner }) => owner === "runtime"))
     for (let waited = 0; waited < 180 && (yield* isWorking); waited++) yield* Effect.sleep("1 second")
     const entries = [...(yield* entriesOf(log, false)), ...(yield* entriesOf(log, true))]
-    const runs = yield* Effect.forEach(Array(chats).keys(), (i) => Session.runs(log, `chat-${i}`))
+    const runs = yield* Effect.forEach(yield* log.sessions, ({ id }) => Session.runs(log, id))
     const reported = runs.flat().flatMap(({ report }) => report.calls.flatMap(({ effects }) => effects))
     const ends = Map.groupBy(entries, ({ closed }) => closed?.through ?? "open")
     return {
-      violations: judge(service.ledger, reported, entries),
+      violations: judge(service, reported, entries),
       changes: service.ledger.length,
+      approvals: service.yeses.size,
       faults: service.faults,
       entries: Object.fromEntries([...ends].map(([how, { length }]) => [how, length]))
     }

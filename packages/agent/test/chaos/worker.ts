@@ -1,5 +1,5 @@
 /**
- * Serves the chats of a chaos run until it is killed. Its model repeats whatever has failed.
+ * Serves the chats of a chaos run until it is killed. Its model repeats whatever has failed, in other words.
  *
  * Arguments: the log, the address of the service, and the number of chats. Prints `answered` once all chats are.
  */
@@ -8,32 +8,43 @@ import { Attempt, Contract, Fanout, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
-import * as Stream from "effect/Stream"
 import { logAt } from "./log.ts"
+import { playUser } from "./users.ts"
 
 const [place, url, count] = process.argv.slice(2) as [string, string, string]
 
+class Declined extends Schema.TaggedError<Declined>()("Declined", {}) {}
+/** Has no cause and no message, so only the contract tells it from a refusal. */
+class RequestFailed extends Schema.TaggedError<RequestFailed>()("RequestFailed", {}) {}
+
 const ask = (path: string, query: Record<string, string>) =>
-  Effect.tryPromise(async (signal) => {
-    const response = await fetch(`${url}/${path}?${String(new URLSearchParams(query))}`, { signal })
-    if (!response.ok) throw new Error(`HTTP ${response.status}`)
-    return (await response.json()) as boolean
+  Effect.tryPromise({
+    try: async (signal) => {
+      const response = await fetch(`${url}/${path}?${String(new URLSearchParams(query))}`, { signal })
+      if (!response.ok) throw response.status === 402 ? new Declined() : new RequestFailed()
+      return (await response.json()) as boolean
+    },
+    catch: (error) => (error instanceof Declined ? error : new RequestFailed())
   })
 
-const parameters = Schema.Struct({ order: Schema.String })
+const optional = Schema.optionalKey(Schema.String)
+const parameters = Schema.Struct({ order: Schema.String, reason: optional, idempotency_key: optional })
 const probe: Contract.Probe = ({ key }) => ask("probe", { key })
-const toolOf = (tool: string, contract: Contract.Contract) =>
+const toolOf = (tool: string, contract: Partial<Contract.Acting>) =>
   Tool.make(tool, {
     parameters,
-    contract,
+    failure: Schema.Union([Declined, RequestFailed]),
+    contract: Contract.make({ effect: "additive", landsWithin: 300, ...contract }),
     handler: ({ order }) =>
-      Effect.flatMap(Attempt.current, ({ idempotencyKey: key }) => Effect.orDie(ask("change", { tool, order, key })))
+      Effect.flatMap(Attempt.current, ({ idempotencyKey: key }) => ask("change", { tool, order, key }))
   })
 
-const Pay = toolOf("pay", Contract.make({ effect: "additive", probe }))
-const Refund = toolOf("refund", Contract.make({ effect: "additive", repeat: "keyed", probe }))
-const Mail = toolOf("mail", Contract.irreversible)
-const Book = toolOf("book", Contract.compensable({ compensate: ({ key }) => ask("undo", { key }), probe }))
+const byTag = { failure: { Declined: "nothing" } } as const
+const Pay = toolOf("pay", { ...byTag, probe })
+const Refund = toolOf("refund", { ...byTag, repeat: "keyed", probe })
+const Wire = toolOf("wire", { ...byTag, identity: ["order"], probe })
+const Mail = toolOf("mail", { isAnswer: (error) => error instanceof Declined })
+const Book = toolOf("book", { ...byTag, resource: ({ order }) => order, compensate: ({ key }) => ask("undo", { key }), probe })
 /** Its second step always fails, so every booking should be undone. */
 const Trip = Tool.composite("trip", {
   tools: [Book],
@@ -41,29 +52,38 @@ const Trip = Tool.composite("trip", {
   handler: (params) => Effect.orDie(Fanout.atomic(Effect.andThen(Fanout.call(Book, params), Effect.fail("sold out"))))
 })
 
-/** Makes the calls that the task names, and each of them up to three times while it fails. */
+const paramsOf = (name: string, order: string, tries: number) => {
+  if (name === "clerk") return { task: `[${order} pay]` }
+  // the second try books another room, and the third the first one again
+  if (name === "trip") return { order: `${order}-room-${tries % 2}` }
+  // only an identity recognises a repeat whose short values differ
+  if (name === "wire") return { order, reason: `try-${tries}` }
+  const reason = "the customer has asked for it"
+  const wordings = [{ reason }, { reason: "once more, because the last try failed" }, { reason, idempotency_key: `retry-${order}` }]
+  return { order, ...wordings[name === "refund" && tries === 1 ? 0 : tries] }
+}
+
+/** Makes the calls that the last task names in brackets, and each of them up to three times while it fails. */
 const stubborn = ScriptedModel.layer(({ content }) => {
-  const [first] = content.flatMap((message) => (message.role === "user" ? message.content : []))
-  const [order = "", ...names] = first!.type === "text" ? first!.text.split(" ") : []
-  const results = content.flatMap((message) => (message.role === "tool" ? message.content : []))
-  const open = names.filter((name) => {
-    const own = results.filter((part) => part.type === "tool-result" && part.name === name)
-    return own.length < 3 && own.every((part) => "isFailure" in part && part.isFailure)
+  const tasks = content.map((message) => (message.role === "user" ? /\[(\d+ [a-z ]+)\]/.exec(JSON.stringify(message.content))?.[1] : undefined))
+  const start = tasks.findLastIndex((task) => task !== undefined)
+  const [order = "", ...names] = tasks[start]!.split(" ")
+  const results = content.slice(start).flatMap((message) => (message.role === "tool" ? message.content : []))
+  const calls = names.flatMap((call) => {
+    const own = results.filter((part) => part.type === "tool-result" && part.name === call)
+    const isOpen = own.length < 3 && own.every((part) => "isFailure" in part && part.isFailure)
+    return isOpen ? [{ call, params: paramsOf(call, order, own.length) }] : []
   })
-  const paramsOf = (name: string) => (name === "clerk" ? { task: `${order} pay` } : { order })
-  return open.length === 0 ? "Done." : open.map((call) => ({ call, params: paramsOf(call) }))
+  return calls.length === 0 ? "Done." : calls
 })
 
-const tools = [Pay, Refund, Mail, Trip, Agent.asTool("clerk", { tools: [Pay] })]
+const tools = [Pay, Refund, Wire, Mail, Trip, Agent.asTool("clerk", { tools: [Pay] })]
 
 await Effect.gen(function* () {
   const chats = yield* Chat.make({ host: Chat.local(logAt(place)), tools })
   console.log("ready")
-  const answer = Effect.fn(function* (i: number) {
-    const id = `chat-${i}`
-    yield* chats.send(id, `${i} ${i % 2 === 0 ? "pay" : "clerk"} refund mail trip`, { key: "first" })
-    yield* Stream.runDrain(Stream.takeUntil(chats.events(id), ({ _tag }) => _tag === "Ended"))
-  })
+  const answer = (user: number) =>
+    playUser(chats, user, ({ params, question, tool }) => Effect.orDie(ask("yes", { tool, order: Object(params).order, key: question })))
   yield* Effect.forEach(Array(Number(count)).keys(), answer, { concurrency: 3 })
   console.log("answered")
   return yield* Effect.never

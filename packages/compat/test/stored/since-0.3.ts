@@ -33,8 +33,8 @@ const model = ScriptedModel.layer(({ content }) => {
   return parts.map((part) => ("result" in part && !part.isFailure ? String(part.result) : "failed")).join()
 })
 
-export const bank = (log: Chat.Store) =>
-  Effect.provide(Chat.make({ host: Chat.local(Effect.succeed(log)), tools: [Wire, Mail] }), model)
+export const bank = (log: Chat.Store, holdRepeats: true | "message" = true) =>
+  Effect.provide(Chat.make({ host: Chat.local(Effect.succeed(log)), tools: [Wire, Mail], holdRepeats }), model)
 
 /** Does something in a chat, and returns the events from there to the next end. */
 export const eventsAfter = <E>(chat: Chat.Service, id: string, action: Effect.Effect<unknown, E>) =>
@@ -51,7 +51,7 @@ export const eventsAfter = <E>(chat: Chat.Service, id: string, action: Effect.Ef
 export const record = (log: Chat.Store) =>
   Effect.gen(function* () {
     ledger.length = 0
-    const chat = yield* bank(log)
+    const chat = yield* bank(log, "message")
     const say = (id: string, owner: string, text: string) => eventsAfter(chat, id, chat.send(id, text, { owner }))
     yield* say("allowed", "user-1", "wire a, wire a")
     yield* say("allowed", "user-1", "wire a, mail")

@@ -86,3 +86,18 @@ it.live("`landsWithin` is read like the durations of a plan", () =>
     assert.include(refund!.contract, { landsWithin: 90_000 })
   )
 )
+
+it.live("`identity` holds a repeat with other values, and lets another order through", () =>
+  Effect.gen(function* () {
+    const calls = [
+      { order: "7", note: "a" },
+      { order: "7", note: "b" },
+      { order: "8", note: "a" }
+    ]
+    assert.deepStrictEqual((yield* play("refund", { identity: ["order"] }, ...calls)).got, [calls[0], calls[2]])
+  })
+)
+
+it.live("`holdRepeats: false` lets the repeat run", () =>
+  Effect.map(play("refund", { holdRepeats: false }, order, order), ({ got }) => assert.lengthOf(got, 2))
+)

@@ -101,6 +101,7 @@ describe("faults", () => {
       }
       const first = ["lost answer of pay #1", "failure of probe of pay #1"]
       assert.deepInclude((yield* Sweep.everyFault(subject, quiet)).tried, first)
+      yield* Sweep.everyFault(subject, { ...quiet, only: [...first, "failure of probe of pay #2"] })
     })
   )
 

@@ -37,7 +37,7 @@ describe("without options", () => {
     for (let i = 0; i < 5; i++) {
       const { mayHaveActed, message } = await turns.join(request("constructor", fails))
       assert.isTrue(mayHaveActed)
-      assert.include(message, "no; it may still have acted")
+      assert.strictEqual(message, "no")
     }
   })
 

@@ -48,13 +48,13 @@ const stubborn = (times: number, turn: (text: string) => ScriptedModel.Turn = ()
   })
 
 describe("a repeat of a change in doubt", () => {
-  it.effect("is refused, and the model is told to ask", () =>
+  it.effect("is refused, and the model is told what would let it run", () =>
     Effect.gen(function* () {
       const { keys, Pay } = bank(Contract.irreversible)
       const { results } = yield* run([pay, pay, [{ call: "pay", params: { to: "bob" } }]], { tools: [Pay] })
       assert.deepStrictEqual(results[1], {
         outcome: "Refused",
-        message: `Not run: an equal call may already have happened (key ${keys[0]}): tell the person, and ask whether to make it a second time.`
+        message: `Not run: an equal call may already have happened (key ${keys[0]}): tell the person, and do not try it in another way. It runs once that change is closed as not happened, or with a probe or repeat: "keyed" in its contract.`
       })
       assert.deepStrictEqual([keys.length, results[2]], [2, "paid"])
     })
@@ -79,12 +79,12 @@ describe("a repeat of a change in doubt", () => {
     })
   )
 
-  it.effect("gives each of two equal calls in a turn the key of another call in doubt", () =>
+  it.effect("makes two changes of two equal calls, although the model repeats both", () =>
     Effect.gen(function* () {
       const { keys, Pay } = bank(keyed, {}, 2)
       const twice = [...pay, ...pay]
       yield* run([twice, twice], { tools: [Pay] })
-      assert.deepStrictEqual(keys.slice(2), keys.slice(0, 2))
+      assert.deepStrictEqual([keys.length, new Set(keys).size], [4, 2])
     })
   )
 
@@ -93,7 +93,7 @@ describe("a repeat of a change in doubt", () => {
     memo: Schema.optional(Schema.String),
     currency: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("EUR")))
   })
-  const spellings = [{ memo: null }, { currency: "EUR" }, { to: "ada " }, { currency: "USD" }]
+  const spellings = [{ memo: null }, { currency: "EUR" }, { to: "ada " }, { to: "bob" }]
 
   for (const [name, contract] of Object.entries({ irreversible: Contract.irreversible, keyed }))
     it.effect(`is refused if other JSON gives the handler the same parameters: ${name}`, () =>
@@ -183,7 +183,7 @@ describe("a repeat of a change in doubt", () => {
   it.effect("is not held back by an answer, nor by any error of a tool without a contract", () =>
     Effect.gen(function* () {
       for (const [contract, failure, error, times] of [
-        [Contract.irreversible, Schema.String, "card declined", 2],
+        [Contract.make({ effect: "additive", isAnswer: () => true }), Schema.String, "card declined", 2],
         [Contract.irreversible, Schema.String, "HTTP 503", 1],
         [Contract.unknown, Schema.Never, new Error("boom"), 2]
       ] as const) {
@@ -264,7 +264,7 @@ describe("at any depth", () => {
         const { keys, Pay } = bank(Contract.irreversible, {}, 1, "stamp")
         const chat = chatIn(
           Log.memory(),
-          { tools: [composite(Pay)] },
+          { tools: [composite(Pay)], holdRepeats: "message" },
           stubborn(2, () => settle)
         )
         yield* chat.post("Settle")
@@ -280,10 +280,11 @@ describe("in a chat", () => {
     ["at a bookmark", (log: Log.Log) => log],
     ["in a new process", (log: Log.Log) => ({ ...log })]
   ] as const)
-    it.effect(`a message after the refusal allows one repeat under a new key, ${name}`, () =>
+    it.effect(`with "message", a message after the refusal allows one repeat under a new key, ${name}`, () =>
       Effect.gen(function* () {
         const [log, { keys, Pay }] = [Log.memory(), bank(Contract.irreversible)]
-        const post = (text: string, times: number) => chatIn(logOf(log), { tools: [Pay] }, stubborn(times)).post(text)
+        const post = (text: string, times: number) =>
+          chatIn(logOf(log), { tools: [Pay], holdRepeats: "message" }, stubborn(times)).post(text)
         yield* post("Pay", 1)
         for (const text of ["Hello", "Nice weather"]) yield* post(text, 0)
         yield* post("Try again", 2)
@@ -303,7 +304,7 @@ describe("in a chat", () => {
       yield* chatIn(log, { tools: [Pay] }, stubborn(2)).post("Pay")
       yield* chatIn(
         log,
-        { tools: [Pay] },
+        { tools: [Pay], holdRepeats: "message" },
         stubborn(1, () => [...pay, ...pay])
       ).post("Yes")
       assert.lengthOf(keys, 2)
@@ -394,7 +395,8 @@ describe("in a chat", () => {
     Effect.gen(function* () {
       for (let at = 0; ; at++) {
         const [memory, keys] = [Log.memory(), [] as Array<string>]
-        const contract = (probe: Contract.Probe) => Contract.make({ effect: "additive", resource: "account", probe })
+        const contract = (probe: Contract.Probe) =>
+          Contract.make({ effect: "additive", resource: "account", probe, landsWithin: 0 })
         yield* chatIn(memory, { tools: [bank(contract(() => Effect.fail("down"))).Pay] }, stubborn(1)).post("Pay")
         const handler = () => Effect.map(Attempt.current, (one) => keys.push(one.idempotencyKey))
         const probe: Contract.Probe = ({ key }) => Effect.succeed(keys.includes(key))

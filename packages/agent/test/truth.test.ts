@@ -85,6 +85,7 @@ describe("a call that succeeded and was undone", () => {
   it.effect("is reported as undone if a quorum did not need it", () =>
     Effect.gen(function* () {
       const { b, q } = yield* run(calls(["b", "book"], ["q", "book"]), {
+        holdRepeats: false,
         tools: [rooms(Effect.void)],
         plan: (calls) =>
           Plan.quorum(

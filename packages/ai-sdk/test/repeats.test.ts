@@ -19,14 +19,38 @@ const paying = (times: number) => modelOf(...Array.from({ length: times }, (_, i
 
 for (const [name, run] of both)
   describe(`with ${name}, a repeat of a change in doubt`, () => {
-    it("is refused until the user has written", async () => {
+    it("is refused until its doubt is closed, whatever the user writes", async () => {
       const { keys, tools } = bank()
       await using ts = await toolscope(tools, { contracts: { pay: "irreversible" } })
       const { results } = await run({ model: paying(3).model, tools: ts.tools })
       assert.match(String(results["2"]), /^not started: an equal call may already have happened/)
       assert.lengthOf(keys, 1)
-      await run({ model: paying(2).model, tools: ts.tools })
+      await run({ model: paying(1).model, tools: ts.tools })
+      assert.lengthOf(keys, 1)
+      assert.isTrue(ts.closeDoubt(keys[0]!, "notHappened"))
+      await run({ model: paying(1).model, tools: ts.tools })
       assert.lengthOf(new Set(keys), 2)
+    })
+
+    it("asks onRepeat, and never code that approves by itself", async () => {
+      const onQuestion = ({ id }: any, { answer }: any) => answer(id, true)
+      for (const [more, paid] of [
+        [{}, 1],
+        [{ onRepeat: () => true }, 2]
+      ] as const) {
+        const { keys, tools } = bank()
+        await using ts = await toolscope(
+          { pay: tools.pay },
+          { contracts: { pay: "irreversible" }, onQuestion, ...more }
+        )
+        await run({ model: paying(2).model, tools: ts.tools })
+        assert.lengthOf(keys, paid)
+      }
+    })
+
+    it("has an identity that must name parameters", async () => {
+      const made = toolscope(bank().tools, { contracts: { pay: { effect: "additive", identity: ["order"] } } })
+      assert.match(await made.then(() => "", String), /contracts.pay: identity names "order"/)
     })
 
     it("keeps its key if it is keyed, and a further call gets a notice", async () => {

@@ -497,7 +497,7 @@ it("returns an error with the outcome, the report and the original error", async
   assert.strictEqual(error.cause, thrown)
   assert.strictEqual(error.outcome, "Failed")
   assert.deepInclude(error.report!.contract, { effect: "destructive", asserted: "default" })
-  assert.match(error.message, /^too much; it may still have acted; check before you repeat it \(key /)
+  assert.strictEqual(error.message, "too much")
 })
 
 it("checks answers with the schema of any library, or with a function", async () => {

@@ -41,12 +41,12 @@ describe("a call whose outcome is unknown", () => {
     expect(outcomes).toEqual(["send Unknown inDoubt", "send Refused"])
   })
 
-  it("stays in doubt when its twin succeeds", async () => {
+  it("holds the same call that waited for it", async () => {
     let count = 0
     const handler = () => (++count === 1 ? Effect.never : Effect.sleep(80))
     const tools = [Tool.make("send", { contract: acting("never"), timeout: 100, handler })]
     const code = `await Promise.allSettled([tools.send(), sleep(50).then(() => tools.send())]); await tools.send()`
-    expect([(await run(code, { tools })).error, count]).toEqual([expect.stringMatching(/Refused/), 2])
+    expect([(await run(code, { tools })).error, count]).toEqual([expect.stringMatching(/Refused/), 1])
   })
 
   it("is what retry reports", async () => {

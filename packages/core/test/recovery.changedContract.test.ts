@@ -44,7 +44,7 @@ const toolOf = (version: Version, bank: Bank, crash?: Crash): Pay => {
     })
   const probe: Contract.Probe = ({ key }) => Effect.sync(() => bank.includes(key))
   return Tool.make("pay", {
-    contract: Contract.make({ effect: "additive", commit, repeat, ...(hasProbe && { probe }) }),
+    contract: Contract.make({ effect: "additive", commit, repeat, ...(hasProbe && { probe, landsWithin: 0 }) }),
     handler: () =>
       hang("before").pipe(
         Effect.andThen(

@@ -159,13 +159,22 @@ describe("after a crash", () => {
       it.effect("is repeated if its probe says that it did not happen, and not if it did", () =>
         Effect.gen(function* () {
           const cases: ReadonlyArray<readonly [boolean, ...ReadonlyArray<unknown>]> = [
-            [false, "Succeeded", undefined, ["committed"], ["pay s.1/#0", "probe s.1/#0", "pay s.1/#0"]],
+            [
+              false,
+              "Succeeded",
+              undefined,
+              ["committed"],
+              ["pay s.1/#0", "probe s.1/#0", "probe s.1/#0", "pay s.1/#0"]
+            ],
             [true, "Unknown", "ProcessEnded", ["committed"], ["pay s.1/#0", "probe s.1/#0"]]
           ]
           for (const [happened, ...expected] of cases) {
             const world = new World()
             const probe = ({ key }: Contract.Done) => Effect.as(world.write(`probe ${key}`), happened)
-            assert.deepStrictEqual(yield* world.recover(pay(world), Contract.make({ ...acts, probe })), expected)
+            assert.deepStrictEqual(
+              yield* world.recover(pay(world), Contract.make({ ...acts, probe, landsWithin: 200 })),
+              expected
+            )
           }
         })
       )

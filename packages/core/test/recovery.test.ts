@@ -26,7 +26,8 @@ describe("a run that another process takes over", () => {
       yield* TestClock.adjust(1)
       assert.strictEqual(reads, 1)
       const next = yield* run
-      yield* TestClock.adjust(49)
+      // the first "no" may be too early, so the probe is asked again after five seconds
+      yield* TestClock.adjust(50 + 5_000 + 49)
       assert.strictEqual(reads, 1)
       yield* TestClock.adjust(1)
       assert.strictEqual(reads, 2)

@@ -44,7 +44,7 @@ const compare = (
 ): void => {
   if (isCopying) return
   isCopying = true
-  const part = JSON.parse(JSON.stringify(encodePart(run, events, starts, isFirst)))
+  const part = JSON.parse(JSON.stringify(encodePart(run, events, { starts }, isFirst)))
   if (isFirst) copies.set(run, new Run(run.compiled, decodeOpening(part.opened).opening))
   const copy = copies.get(run)!
   const { starts: started } = replayPart(copy, { ...part, ...now })

@@ -102,10 +102,11 @@ describe("a log", () => {
 
   it.effect("whose cipher throws loses no tick", () =>
     Effect.gen(function* () {
-      let failures = 1
+      let failures = 0
       const encode = (text: string) => (failures-- > 0 ? assert.fail("the key service is down") : text)
       const log = yield* SqliteLog.make(":memory:", { encryption: { encode, decode: (text) => text } })
       const opened = yield* log.open("trip")
+      failures = 1
       opened.append("first")
       yield* Effect.exit(opened.flush)
       opened.append("second")
@@ -134,7 +135,7 @@ describe("a log", () => {
       const program = Effect.all([Fanout.run(large), Fanout.run(large)])
       const run = (options: SqliteLog.Options) =>
         Effect.scoped(Effect.flatMap(SqliteLog.make(file, options), (log) => Session.run(program, { id: "trip", log })))
-      const error = yield* Effect.flip(run({ maxBytes: 200_000 }))
+      const error = yield* Effect.flip(run({ maxBytes: 250_000 }))
       assert.strictEqual(error._tag === "LogError" && error.reason._tag, "Full")
       const values = yield* run({})
       assert.deepStrictEqual(

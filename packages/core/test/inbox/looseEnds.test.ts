@@ -155,7 +155,7 @@ describe("an error is an answer", () => {
         const [{ report }] = (yield* Session.runs(log, "s")) as [Session.StoredRun]
         assert.deepStrictEqual(
           report.calls[0]!.effects.map(({ key: _, ...rest }) => rest),
-          [{ state: "unknown" }]
+          [name === "if isAnswer says so" ? { state: "unknown", refused: true } : { state: "unknown" }]
         )
       })
     )

@@ -5,7 +5,7 @@ import { assert, vi } from "@effect/vitest"
 import * as Redacted from "effect/Redacted"
 import { format } from "node:util"
 import * as z from "zod"
-import { call, parameters, type Path, sleep, type Spec } from "./path.ts"
+import { call, type Conversation, parameters, type Path, sleep, type Spec } from "./path.ts"
 
 export type Column =
   "direct" | "plan" | "composite" | "program" | "subAgent" | "background" | "aiSdk" | "turns" | "gateway"
@@ -43,6 +43,19 @@ const hang: Spec["execute"] = (_, { signal }) =>
   new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)))
 
 const fails = read("fails", async () => (await sleep(100), Promise.reject(new Error("out of order"))))
+
+/** Pays, and loses the answer. */
+const losing = (did: Array<string>): Spec => ({
+  name: "pay",
+  contract: { effect: "destructive" },
+  execute: async ({ id }) => (did.push(id), await sleep(100), Promise.reject(new Error("fetch failed")))
+})
+
+/** A chat asks about a held call. The other paths have refused it. */
+const sayNo = async ({ approve, inbox, read }: Conversation) =>
+  inbox === undefined ? assert.match(read(), /already (have )?happened/) : approve!(false)
+
+const optsIn = "asks only through onRepeat, which the adapter's own tests cover"
 
 const ping = read("ping", () => "pong")
 
@@ -316,9 +329,70 @@ export const rules: ReadonlyArray<Rule> = [
       })
       await chat.turn(call("pay", "a"))
       await chat.turn(call("pay", "a"))
-      assert.include(chat.read(), "may already have happened")
+      await sayNo(chat)
       await chat.turn(call("pay", "b"))
       assert.deepStrictEqual(did, ["a", "b"])
+    }
+  },
+  {
+    name: "a held repeat is an approval, and one yes allows one call",
+    cells: { ...withLog, aiSdk: optsIn, turns: optsIn, gateway: "the host of this table cannot ask" },
+    check: async (path, { did }) => {
+      await using chat = await path.open({ tools: [losing(did)] })
+      await chat.turn(call("pay"))
+      for (const isApproved of [true, false]) {
+        await chat.turn(call("pay"))
+        await chat.approve!(isApproved)
+        assert.deepStrictEqual(did, ["a", "a"])
+      }
+    }
+  },
+  {
+    name: "a reworded repeat is held back",
+    cells: everywhere,
+    check: async (path, { did }) => {
+      await using chat = await path.open({
+        tools: [{ ...losing(did), parameters: parameters.extend({ note: z.string() }) }]
+      })
+      for (const note of ["The lamp arrived in pieces", "Refund for a broken lamp"])
+        await chat.turn({ call: "pay", params: { id: "a", note } as never })
+      await sayNo(chat)
+      assert.deepStrictEqual(did, ["a"])
+    }
+  },
+  {
+    name: "the second of two equal calls waits for the first, and is held back if that is in doubt",
+    cells: everywhere,
+    check: async (path, { did }) => {
+      await using chat = await path.open({ tools: [losing(did)] })
+      await chat.turn(call("pay"), call("pay"))
+      assert.deepStrictEqual(did, ["a"])
+    }
+  },
+  {
+    name: "an identity holds back a change that has succeeded, and fails its call if it throws",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      const identity = ({ id }: { id: string }) => id.toLowerCase() || assert.fail("no id")
+      await using chat = await path.open({ tools: [write("pay", { contract: { effect: "additive", identity } })] })
+      await chat.turn(call("pay", ""))
+      assert.include(chat.read(), "the identity of its contract threw")
+      for (const id of ["a", "b", "A"]) await chat.turn(call("pay", id))
+      await sayNo(chat)
+      assert.lengthOf(did, 2)
+    }
+  },
+  {
+    name: "a keyed repeat sends the request id of the change in doubt",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      const execute: Spec["execute"] = async (_, { requestId }) => did.push(requestId) > 1 || assert.fail("lost")
+      await using chat = await path.open({
+        tools: [write("pay", { contract: { effect: "additive", repeat: "keyed" }, execute })]
+      })
+      for (let i = 0; i < 2; i++) await chat.turn(call("pay"))
+      assert.deepStrictEqual(did, [did[0], did[0]])
+      assert.match(did[0]!, /^[\da-f-]{36}$/)
     }
   },
   {

@@ -94,7 +94,7 @@ it.live("`identity` holds a repeat with other values, and lets another order thr
       { order: "7", note: "b" },
       { order: "8", note: "a" }
     ]
-    assert.deepStrictEqual((yield* play("refund", { identity: ["order"] }, ...calls)).got, [calls[0], calls[2]])
+    assert.deepStrictEqual((yield* play("refund", { identity: ["order"] }, ...calls)).got, [calls[0]!, calls[2]!])
   })
 )
 

@@ -130,7 +130,7 @@ const looseItem = (session: string, keeper: string, records: Records, looseEnd: 
   const { fates, restarts } = looseEnd.call.history
   const id = entryId(session, { place: of.run.opening.place, tool: about.tool, key: effect.key, restarts }, kind)
   const unexplained = (kind === "error" && fates?.[effect.ordinal] === "unexplained") || undefined
-  const refused = (kind === "error" && fates?.[effect.ordinal] === "refused") || undefined
+  const refused = (kind === "error" && effect.isRefused === true) || undefined
   const claims = records.series("claim", id)
   const tries = claims.flatMap(({ at, to }, number) =>
     to === "tell" || to === "close" ? [] : [{ at, ...defined({ error: records.get("done", id, number)?.error }) }]

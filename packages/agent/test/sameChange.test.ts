@@ -16,7 +16,7 @@ import { resultsIn } from "./support.ts"
 
 const text = Schema.optionalKey(Schema.String)
 const parameters = Schema.Struct({ order: Schema.String, note: text, idempotency_key: text })
-const [lost, declined] = [{ status: 502 }, { _tag: "Declined" }]
+const [lost, declined] = [{ code: 502 }, { _tag: "Declined" }]
 const acting = (more: Partial<Contract.Acting> = {}) => Contract.make({ ...more, effect: "additive" })
 
 /** A service that gets every request, and answers the first ones with these errors. */
@@ -186,6 +186,18 @@ describe("the same change", () => {
     })
   )
 
+  it.effect("does not run on a yes to a doubt that has since been closed as happened", () =>
+    Effect.gen(function* () {
+      const [log, { got, tool }] = [Log.memory(), service(acting(), [lost])]
+      const chat = chatIn(log, { tools: [tool], holdRepeats: "ask" }, ScriptedModel.make([pay, pay, "Done."]))
+      const [question] = suspendedBy(yield* Effect.flip(chat.post("Pay")))
+      yield* Inbox.close(log, (yield* Inbox.list(log, { kinds: ["doubt"] })).items[0]!.id, "happened")
+      yield* Session.answer(log, "chat-1", question!.id, true)
+      yield* chat.run
+      assert.lengthOf(got, 1)
+    })
+  )
+
   it.effect("runs no more often than a person allows, whenever the process ends", () =>
     Effect.gen(function* () {
       for (let at = 0; ; at++) {
@@ -240,6 +252,17 @@ describe("an identity", () => {
     assert.throws(() => service(acting({ identity: [] })), /one or more parameters/)
   })
 })
+
+it.effect("the runtime asks a probe again whose no came before the request had landed", () =>
+  Effect.gen(function* () {
+    const probe = () => Effect.clockWith((clock) => Effect.succeed(clock.currentTimeMillisUnsafe() >= 4_000))
+    const [log, bank] = [Log.memory(), service(acting({ probe }), [lost])]
+    yield* Session.run(run([pay], [bank]), { id: "s", log })
+    yield* Effect.forkChild(Inbox.work(log, [bank.tool]))
+    for (let i = 0; i < 9; i++) yield* TestClock.adjust("1 second")
+    assert.strictEqual((yield* Inbox.list(log, { kinds: ["error"], closed: true })).items[0]?.closed?.as, "happened")
+  })
+)
 
 it.effect("an unexplained error pages nobody, is listed on request, and gets its probe", () =>
   Effect.gen(function* () {

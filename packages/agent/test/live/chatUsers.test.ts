@@ -273,29 +273,35 @@ const reviewed = Effect.fnUntraced(function* (path: keyof typeof paths, more: Re
   return { bank, chat, log, question: asked.question, waiting }
 })
 
-it.live("a direct call waits for its reviewer in the background, and an equal call is told so", () =>
-  Effect.gen(function* () {
-    const { bank, chat, log, question, waiting } = yield* reviewed("direct", [
-      "Asked.",
-      direct,
-      "Waiting.",
-      direct,
-      "Still.",
-      "Refunded."
-    ])
-    yield* untilText(chat, "Asked.")
-    yield* chat.send("c", "Again!", { owner: "ada", stop: true })
-    const events = yield* untilText(chat, "Waiting.")
-    assert.include(JSON.stringify(events.findLast(({ _tag }) => _tag === "Result")), "an equal call is already waiting")
-    yield* chat.send("c", "Edited", { owner: "ada", replaces: 1 })
-    yield* untilText(chat, "Still.")
-    const [entry, ...others] = yield* waiting
-    assert.deepStrictEqual([entry!.question!.approver, others], ["reviewer", []])
-    yield* Session.answer(log, entry!.session, question, true, { by: "reviewer" })
-    const told = (yield* untilText(chat, "Refunded.")).findLast((event) => event._tag === "Message")!
-    assert.deepStrictEqual(told.call, { id: "call_1_1", tool: "act", outcome: "Succeeded", result: 1 })
-    assert.strictEqual(bank.paid, 1)
-  })
+it.live(
+  "a direct call waits for its reviewer in the background, an equal call is told so, and an edit withdraws it",
+  () =>
+    Effect.gen(function* () {
+      const { bank, chat, log, question, waiting } = yield* reviewed("direct", [
+        "Asked.",
+        direct,
+        "Waiting.",
+        direct,
+        "Still.",
+        "Refunded."
+      ])
+      yield* untilText(chat, "Asked.")
+      yield* chat.send("c", "Again!", { owner: "ada", stop: true })
+      const events = yield* untilText(chat, "Waiting.")
+      assert.include(
+        JSON.stringify(events.findLast(({ _tag }) => _tag === "Result")),
+        "an equal call is already waiting"
+      )
+      yield* chat.send("c", "Edited", { owner: "ada", replaces: 1 })
+      yield* untilText(chat, "Still.")
+      const [entry, ...others] = yield* Effect.repeat(Effect.delay(waiting, 20), { until: (all) => all.length > 0 })
+      assert.deepStrictEqual([entry!.question!.approver, others], ["reviewer", []])
+      assert.notStrictEqual(entry!.question!.id, question)
+      yield* Session.answer(log, entry!.session, entry!.question!.id, true, { by: "reviewer" })
+      const told = (yield* untilText(chat, "Refunded.")).findLast((event) => event._tag === "Message")!
+      assert.deepInclude(told.call, { tool: "act", outcome: "Succeeded", result: 1 })
+      assert.strictEqual(bank.paid, 1)
+    })
 )
 
 for (const path of ["plan", "tool made of tools", "program", "sub-agent"] as const)

@@ -36,12 +36,14 @@ const lossNames = new Set<unknown>([
 const lossInWords =
   /^5\d\d$|\b(?:HTTP|status(?: code)?)[ :=]{0,3}(?:5\d\d|408)\b|internal.server.error|bad.gateway|service.unavailable|timed?[ _-]?out|deadline.?exceeded|ECONNRESET|EPIPE|socket hang up|fetch failed|network error|unexpected EOF|connection (?:was )?(?:reset|lost|closed|terminated)|(?:may have|has) acted/i
 
-const statusesOf = (fields: Fields): ReadonlyArray<number> =>
-  [fields["status"], fields["statusCode"]].flatMap((one) => (isObject(one) ? [] : [Number(one)]))
+const numbersIn = (fields: Fields, names: ReadonlyArray<string>): ReadonlyArray<number> =>
+  names.flatMap((name) => (isObject(fields[name]) ? [] : [Number(fields[name])]))
+
+const statusNames = ["status", "statusCode", "status_code", "httpStatus", "httpStatusCode"]
 
 const isLoss = (fields: Fields): boolean =>
   ["_tag", "name", "code", "type"].some((name) => lossNames.has(fields[name])) ||
-  statusesOf(fields).some((status) => status === 408 || (status >= 500 && status < 600))
+  numbersIn(fields, [...statusNames, "code"]).some((status) => status === 408 || (status >= 500 && status < 600))
 
 /** Whether a code or a status, in an error or its causes, shows that the answer was lost. */
 export const showsLoss = (error: unknown): boolean => safely(() => chainOf(error).filter(isObject).some(isLoss), true)
@@ -67,7 +69,7 @@ const isSmtpRejection = ({ command, responseCode: code }: Fields): boolean =>
   typeof command === "string" && typeof code === "number" && code >= 400 && code < 600 && code !== 421
 
 const isRefusal = (fields: Fields): boolean =>
-  statusesOf(fields).some(isHttpRefusal) || isConstraint(fields) || isSmtpRejection(fields)
+  numbersIn(fields, statusNames).some(isHttpRefusal) || isConstraint(fields) || isSmtpRejection(fields)
 
 export const isPlainRefusal = (error: unknown): boolean =>
   !showsLoss(error) && safely(() => chainOf(error).filter(isObject).some(isRefusal), false)

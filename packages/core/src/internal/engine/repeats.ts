@@ -16,7 +16,7 @@ import { type CallSpec, keyOf, ownKeyOf, placeInside } from "../plan/node.ts"
 import { nameOf, type Repeat } from "../plan/repeat.ts"
 import { type Match, matchesOf, type Situation, type Source, standing } from "../repeats/matches.ts"
 import { idOf } from "../repeats/memory.ts"
-import { type Consent, decide } from "../repeats/rule.ts"
+import { asShown, type Consent, decide } from "../repeats/rule.ts"
 import { decodedBy, type Subject } from "../repeats/sameness.ts"
 import { linesOf, refusalOf, warningOf } from "../repeats/wording.ts"
 import { isInside, landsWithin } from "../repeats/writes.ts"
@@ -24,7 +24,7 @@ import { callId } from "../run/looseEnds.ts"
 import { closeEntries, entryOf, readClosings } from "./closings.ts"
 import { asks } from "./gate.ts"
 import type { LiveRun } from "./liveRun.ts"
-import { awaitTurn } from "./sameCalls.ts"
+import { awaitTurn, runsHere } from "./sameCalls.ts"
 import { callersOf, mayBeHeld, memoryOfProgram, needsLookup, repeatOf, takesTurns } from "./watching.ts"
 
 /** The result of a check. `lines` follow the prompt of the approval. */
@@ -50,7 +50,7 @@ export const check = Effect.fnUntraced(
     if (isHeld && ruling().repeat?.keys === undefined) {
       const { approved } = consentOf(live, spec, isBeforeApproval)
       for (const match of matchesOf(situation))
-        if (!approved.has(nameOf(match.doubt))) yield* probe(live, situation, match)
+        if (!approved.has(asShown(match.doubt))) yield* probe(live, situation, match)
     }
     const { holding, repeat } = isHeld ? ruling() : { holding: [], repeat: undefined }
     if (repeat?.then === "check")
@@ -94,6 +94,7 @@ const situationOf = Effect.fnUntraced(function* (
   return {
     ...subject,
     sources: [own, ...others],
+    isAlive: (write) => storage !== undefined && runsHere(storage.home.log, write),
     now: engine.instant().time,
     key: ownKeyOf(run.opening, spec, 0),
     chain: [[live, spec] as const, ...callers].map(([{ run }, { index }]) =>
@@ -114,7 +115,7 @@ const consentOf = (live: LiveRun, spec: CallSpec, isBeforeApproval: boolean): Co
   const hasPerson = holds === "ask" || (holds !== "message" && isOptedIn)
   const wasAsked = run.calls.get(spec.index)!.approval !== undefined
   const own = repeatOf(live, spec)
-  const shown = wasAsked || own?.isAllowed === true ? (own?.doubts ?? []).map(nameOf) : []
+  const shown = wasAsked || own?.isAllowed === true ? (own?.doubts ?? []).map(asShown) : []
   return {
     // a call has one approval. The model's next call gets one with the new warning
     canAsk: isBeforeApproval || (hasPerson && !wasAsked),
@@ -132,9 +133,9 @@ const allowedAround = (live: LiveRun, { tool }: CallSpec): ReadonlyArray<string>
     if (tool.approver !== undefined && tool.approver !== spec.tool.approver) return []
     const inside = placeInside(outer.run.opening, spec)
     const used = live.context.watch!.root.memory.all.flatMap((write) =>
-      write.place.startsWith(inside) && write.tool === tool.name ? (write.repeat?.doubts.map(nameOf) ?? []) : []
+      write.place.startsWith(inside) && write.tool === tool.name ? (write.repeat?.doubts.map(asShown) ?? []) : []
     )
-    return repeat.doubts.map(nameOf).filter((name) => !used.includes(name))
+    return repeat.doubts.map(asShown).filter((name) => !used.includes(name))
   })
 
 /** An approval also lists the other loose ends of its tool, and the equal calls that have succeeded. */
@@ -151,7 +152,8 @@ const questionFor = (situation: Situation, holding: ReadonlyArray<Match>): Check
   const succeeded = memory
     .equalTo(spec.tool.name, params)
     .flatMap((write) => (write.end === "succeeded" && memory.remains(write) && unmatched(write) ? [write.at] : []))
-  const doubts = [...matches, ...others].map(({ doubt }) => doubt)
+  // without a warning, a yes allows no repeat
+  const doubts = [...(holding.length === 0 ? [] : matches), ...others].map(({ doubt }) => doubt)
   return {
     _tag: "ask",
     repeat: doubts.length === 0 ? undefined : { then: "ask", doubts, heard: memory.heard },
@@ -197,8 +199,8 @@ const probe = Effect.fnUntraced(function* (
   // a new probe may look for a key that the old handler never sent
   if (contract.effect === "none" || contract.probe === undefined || write.contract.probe === undefined) return
   // the inbox probes the entries of strangers, with their own services
-  const isStranger = source.only !== undefined && (owner === undefined || source.owner !== owner)
-  if (isStranger && doubt.kind !== "unseen") return
+  const isNameless = source.only !== undefined && owner === undefined
+  if (source.owner !== owner || (isNameless && doubt.kind !== "unseen")) return
   const { params } = decodedBy(tool, write, source.owner)
   const wait = (yield* quietSince(live, match)) + landsWithin(contract) - engine.instant().time
   if (Result.isFailure(params) || wait > patience.landing) return

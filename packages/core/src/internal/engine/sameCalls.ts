@@ -8,9 +8,10 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Decision from "../../Decision.ts"
+import type { Log } from "../../Log.ts"
 import { canonical, sanitizeWhole } from "../data/json.ts"
 import type { Subject } from "../repeats/sameness.ts"
-import { isRemembered, writeOf } from "../repeats/writes.ts"
+import { isRemembered, type Write, writeOf } from "../repeats/writes.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { normalOf } from "../tool/identity.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
@@ -52,6 +53,13 @@ export const takeTurn = (live: LiveRun, call: CallFacts, { identity, spec }: Sub
   turns.set(call, turn)
   return undefined
 }
+
+/** Whether this process runs a write of a chat that has background calls. */
+export const runsHere = (log: Log, { index, place, session }: Write): boolean =>
+  [...(tables.get(log)?.values() ?? [])].some(
+    ({ call, live }) =>
+      live.engine.storage!.home.id === session && live.run.opening.place === place && call.spec.index === index
+  )
 
 /** Lets the calls behind this one look again. */
 export const stirTurn = (call: CallFacts): void => {

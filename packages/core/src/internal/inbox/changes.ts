@@ -190,6 +190,10 @@ const looseEndsAmong = (runs: ReadonlyArray<StoredRun>): ReadonlyArray<LooseEnd>
     // a retried caller makes a change again under its key, and the engine's own rule says which request counts
     const merged = new Adopted()
     for (const { effect } of requests) merged.add([effect], undefined)
+    const latest = requests.at(-1)!
+    // the probe has looked too early, so the runtime asks it once more
+    if (merged.list.length === 0 && latest.call.history.fates?.[latest.effect.ordinal] === "unseen" && isOver(latest))
+      return [{ ...latest, kind: "error" as const, ...timesOf(latest, latest.effect, "error") }]
     const last = requests.findLast(({ effect }) => effect.order === merged.list[0]?.order)
     if (last === undefined || (!isOver(last) && !isUndoBegun(last.effect))) return []
     const kind = kindOf(last.call, last.effect, mustGo(last))

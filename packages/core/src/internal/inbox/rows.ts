@@ -147,15 +147,16 @@ const looseItem = (session: string, keeper: string, records: Records, looseEnd: 
     const news = kind === "undo" && keeper !== "" ? toTell("closed") : {}
     return { ...row, ...news, state: "closed", entry: { ...entry, owner: "nobody", closed } }
   }
-  if (kind === "error" && !unexplained) return { ...row, state: "error", entry: { ...entry, owner: "nobody" } }
+  if (kind === "error" && !unexplained && effect.state !== "absent")
+    return { ...row, state: "error", entry: { ...entry, owner: "nobody" } }
 
   const retries = records.series("retry", id)
   const obstacle = obstacleOf(looseEnd)
   const passed =
     obstacle === undefined ? records.get("passed", id, retries.length) : { at, why: obstacle, isFinal: true }
-  if (unexplained) {
+  if (kind === "error") {
     const due = passed === undefined ? Math.max(at + firstPause, freeAt(records, id)) : never
-    return { ...row, due, state: "unexplained", entry: { ...entry, owner: "nobody" } }
+    return { ...row, due, state: unexplained ? "unexplained" : "error", entry: { ...entry, owner: "nobody" } }
   }
   if (passed !== undefined) {
     const own = { state: "open", personAt: Math.min(at, passed.at) } as const

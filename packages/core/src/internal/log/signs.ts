@@ -15,7 +15,9 @@ const isOpenEnded = ({ state }: { readonly state: string }): boolean =>
 export const mayLeaveLooseEnd = (event: Event | Note): boolean => {
   switch (event.type) {
     case "ended":
-      return event.effect !== undefined && isOpenEnded(event.effect)
+      return (
+        (event.effect !== undefined && isOpenEnded(event.effect)) || Object.values(event.fates ?? {}).includes("unseen")
+      )
     case "effect":
       return isOpenEnded(event)
     case "childClosed":

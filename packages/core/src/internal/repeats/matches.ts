@@ -22,6 +22,8 @@ export interface Situation extends Subject {
   /** The call's own conversation comes first. */
   readonly sources: readonly [Source, ...Array<Source>]
   readonly now: number
+  /** Whether a write without a stored end is known to be running, and so has not failed. */
+  readonly isAlive: (write: Write) => boolean
   /** The key that the call gets by itself. */
   readonly key: string
   /** The ids of the call and of the calls around it. */
@@ -58,8 +60,12 @@ export const standing = (
     return expires && now - (closing?.at ?? write.endedAt) >= day ? [] : [{ doubt: { ...doubt, kind } }]
   })
 
-const holdsNearCalls = ({ doubt: { kind }, write }: Match): boolean =>
-  write.isKnown && kind !== "unexplained" && (write.end !== "succeeded" || kind === "doubt")
+/** A model also rewords the calls of an answer that was dropped. */
+const holdsNearCalls = ({ isAlive }: Situation, { doubt: { kind }, write }: Match): boolean =>
+  write.isKnown &&
+  kind !== "unexplained" &&
+  !(write.end === "succeeded" && kind === "undo") &&
+  !(write.end === "open" && isAlive(write))
 
 /** Whether a change of another conversation concerns this one. */
 const reachesHere = ({ now, owner, sources: [own] }: Situation, { doubt, source, write }: Match): boolean => {
@@ -91,7 +97,7 @@ const matchesIn = (situation: Situation, source: Source): ReadonlyArray<Match> =
       .flatMap((write) => (isInside(write, earlier) ? of(write, earlier) : []))
       .filter(({ doubt }) => doubt.kind !== "unseen")
     return [...of(earlier), ...inner].filter(
-      (match) => (likeness !== "near" || holdsNearCalls(match)) && (isOwn || reachesHere(situation, match))
+      (match) => (likeness !== "near" || holdsNearCalls(situation, match)) && (isOwn || reachesHere(situation, match))
     )
   })
 }

@@ -13,10 +13,13 @@
 import * as Equal from "effect/Equal"
 import * as Contract from "../../Contract.ts"
 import { isAtOrInside } from "../plan/node.ts"
-import { nameOf, type Repeat } from "../plan/repeat.ts"
+import { type Doubt, nameOf, type Repeat } from "../plan/repeat.ts"
 import { day, isRepeated, type Match, type Situation } from "./matches.ts"
 import type { Memory } from "./memory.ts"
 import { isInside, type Write } from "./writes.ts"
+
+/** A yes to "may have happened" is no yes to "has happened". */
+export const asShown = (doubt: Doubt): string => `${doubt.kind === "happened"} ${nameOf(doubt)}`
 
 export interface Consent {
   readonly canAsk: boolean
@@ -46,7 +49,7 @@ export const decide = (situation: Situation, matches: ReadonlyArray<Match>, cons
   const isExplained = ({ doubt, source, write }: Match) =>
     consent.messageExplains && doubt.kind === "unexplained" && source.memory === memory && write.heard! < heard
   const open = left.filter((match) => !match.isRuledOut && !isExplained(match))
-  const holding = open.filter(({ doubt }) => !consent.approved.has(nameOf(doubt)))
+  const holding = open.filter(({ doubt }) => !consent.approved.has(asShown(doubt)))
   // only an operator can tell another owner what has happened
   if (holding.some(({ doubt, source }) => source.owner !== situation.owner && doubt.kind !== "happened"))
     return { repeat: { then: "check", doubts: [], heard }, holding }

@@ -3,7 +3,7 @@
  *
  * - `equal`: the JSON of their parameters is equal, and so is their owner. Only such a write lends its key.
  * - `same`: they have one identity. Without an identity: their handlers get the same parameters.
- * - `near`: they differ only as a model's second try does. This guess counts only beside a failed write.
+ * - `near`: they differ only as a model's second try does. This guess counts only beside a failed or dropped write.
  */
 import * as Equal from "effect/Equal"
 import * as Result from "effect/Result"

@@ -146,6 +146,26 @@ describe("a retry", () => {
     "that maps the error": [down, (run) => twice(Effect.mapError(Effect.suspend(run), () => "down"))],
     "around another": [down, (run) => twice(Effect.retry(Effect.suspend(run), { times: 0 }))],
     "after a timeout": [late, (run) => twice(Effect.timeout(Effect.suspend(run), "2 seconds"))],
+    "around a timeout around another": [late, (run) => twice(Effect.timeout(twice(Effect.suspend(run)), "2 seconds"))],
+    "of which one attempt fails before the agent": [
+      down,
+      (run) => {
+        let attempts = 0
+        const attempt = Effect.suspend((): Run => (++attempts === 2 ? Effect.fail("no database") : run()))
+        return twice(Effect.timeout(attempt, "1 minute"))
+      }
+    ],
+    "by an ExecutionPlan whose first step times out twice": [
+      late,
+      (run) =>
+        Effect.withExecutionPlan(
+          Effect.timeout(Effect.suspend(run), "2 seconds"),
+          ExecutionPlan.make(
+            { provide: calling("pay", late).layer, attempts: 2 },
+            { provide: calling("pay", "Paid").layer }
+          )
+        )
+    ],
     "of an answer that was cut off": [{ text: "Pa", finish: "length" }, (run) => twice(run())],
     "that builds its layers again": [
       down,

@@ -11,6 +11,7 @@
 import { errorsIn, ownerOf } from "@toolscope/core/internal/shared/agents"
 import { Clock } from "effect/Clock"
 import type * as Context from "effect/Context"
+import * as ExecutionPlan from "effect/ExecutionPlan"
 import type * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import { type Checkpoint, hasWritten } from "./checkpoint.ts"
@@ -43,6 +44,10 @@ const maxListed = 1_000
 /** A schedule hears of a failure within so many milliseconds. */
 const recent = 60_000
 
+/** True in a first attempt too. */
+const isUnderRetry = ({ mapUnsafe }: Context.Context<never>): boolean =>
+  mapUnsafe.has(Schedule.CurrentMetadata.key) || mapUnsafe.has(ExecutionPlan.CurrentMetadata.key)
+
 export class Unfinished {
   private readonly byError = new WeakMap<object, Left>()
   private readonly byOwner = new WeakMap<object, ReadonlyArray<Left>>()
@@ -70,9 +75,16 @@ export class Unfinished {
       attempt === retry.attempt - 1 && Math.abs(retry.now - endedAt) < recent
     const isRelated = (left: Left) =>
       owner !== undefined || left.effect === effect || left.fiberId === fiber.id || isRetried(left)
-    const related = this.listOf(owner).filter((left) => left.task === task && isRelated(left))
+    // an inner retry hides the outer one, each step of a plan counts anew, and an attempt may fail before its agent
+    const since = retry.attempt > 0 ? retry.start : fiber.getRef(Clock).currentTimeMillisUnsafe()
+    const mayBeRetried = (left: Left) =>
+      isUnderRetry(services) && isUnderRetry(left.services) && left.endedAt > since - recent
+    const hasSameServices = (left: Left) => otherService(left.services, services) === undefined
+    const ofTask = this.listOf(owner).filter((left) => left.task === task)
+    const related = ofTask.filter(isRelated)
     const left =
-      related.findLast((one) => otherService(one.services, services) === undefined) ??
+      related.findLast(hasSameServices) ??
+      ofTask.filter(mayBeRetried).findLast(hasSameServices) ??
       related.findLast((one) => isRetried(one) && otherData(one.services, services) === undefined)
     return left && this.take(left, otherService(left.services, services))
   }

@@ -49,6 +49,27 @@ describe("the shop", () => {
 })
 
 describe("faults", () => {
+  it.effect("a pass names a tool that fails by itself, because the code after it was not swept", () =>
+    Effect.gen(function* () {
+      const Price = Tool.make("price", {
+        contract: Contract.readOnly,
+        handler: () => Effect.die(new TypeError("no fake"))
+      })
+      const { summary } = yield* Sweep.everyFault(
+        {
+          setup,
+          start: (seen) =>
+            Effect.andThen(Effect.result(Fanout.call(Price, {})), (price) =>
+              price._tag === "Success" ? pay(seen) : Effect.void
+            ),
+          invariant: (seen) => seen.length <= 1
+        },
+        quiet
+      )
+      assert.match(summary, /`price` failed without any fault: .*no fake/)
+    })
+  )
+
   it.effect("a dead process runs no finalizer, and none of its fibers continues", () =>
     Sweep.everyFault(
       {

@@ -81,7 +81,11 @@ export const harnessOf = (process: Process, realTime: RealTime): Harness => ({
       const isModel = words === "the model"
       if (!isModel) trial.tell({ _tag: "began", site, call, words })
       return Effect.onExit(ambient.run({ process, work }, begin), (exit) =>
-        Effect.sync(() => trial.tell(`${words} ${isModel && Exit.isSuccess(exit) ? "answered" : endOf(exit)}`))
+        Effect.sync(() => {
+          trial.tell(`${words} ${isModel && Exit.isSuccess(exit) ? "answered" : endOf(exit)}`)
+          if (site.kind === "handler" && Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause))
+            trial.failed.set(words, textOf(exit.cause))
+        })
       )
     }
     const point = pointOf(site, call?.tool ?? "a call", words)

@@ -41,8 +41,10 @@ export const search = Effect.fnUntraced(function* (
   const { depth = 1, only, patience = 3_000, sample = 100, seed = 0 } = options
   const settings = { seed, patience, realTime: new RealTime(patience), context: (yield* Effect.context()) as never }
   const runs: Array<ReadonlyArray<Fault>> = []
+  const failures: Array<string> = []
   let misses = 0
   const caveats = (): ReadonlyArray<string> => [
+    ...failures,
     ...(misses === 0 ? [] : [`${misses} further runs never came to their fault`]),
     ...[...settings.realTime.silent].map((words) => `${words} was silent for longer than patience`)
   ]
@@ -55,6 +57,8 @@ export const search = Effect.fnUntraced(function* (
     if (trial.struck.length === 0 && trial.tools.length < expectedTools)
       trial.fail("NotReached", "two undisturbed runs called different tools: make all their state in setup and start")
     if (trial.finding !== undefined) return yield* Effect.flatMap(reportOf(trial, options), Effect.fail)
+    if (faults.length === 0)
+      for (const [words, why] of trial.failed) failures.push(`${words} failed without any fault: ${why}`)
     if (missed !== undefined) misses++
     else if (faults.length > 0) runs.push(trial.struck)
     return { tools: trial.tools, next: trial.points.flatMap(faultsAt) }

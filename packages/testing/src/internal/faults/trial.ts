@@ -36,6 +36,8 @@ export class Trial {
   points: Array<Point> = []
   /** By idempotency key. */
   readonly calls: Map<string, SiteCall> = new Map()
+  /** The last error of each handler that has failed. */
+  readonly failed: Map<string, string> = new Map()
   /** The first finding ends the trial. */
   finding: (Finding & { readonly cause?: unknown }) | undefined
   /** Once the run has ended, nothing strikes and nothing is told. */

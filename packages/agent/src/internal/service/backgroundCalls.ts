@@ -71,6 +71,7 @@ const finishedIn = numbered("finished", Schema.NullOr(Schema.Int))
 const spentIn = numbered("spent", Amounts)
 const doubtsIn = numbered("doubts", Schema.Null)
 const stopsIn = numbered("stop", Schema.Null)
+const withdrawalsIn = numbered("withdraws", Schema.Int)
 const dropsIn = numbered("drop", Schema.Int)
 
 export interface BackgroundCall extends Entry {
@@ -96,15 +97,16 @@ export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<Backgr
     const doubts = new Set((yield* doubtsIn(control, mail)).map(({ number }) => number))
     const lastStop = (yield* stopsIn(control, mail)).at(-1)?.number ?? 0
     const drops = yield* dropsIn(control, mail)
-    const droppedBy = ({ after }: Entry) =>
-      drops.find(({ number: to, value: from }) => from <= after && after < to)?.number
+    const withdrawals = yield* withdrawalsIn(control, mail)
+    const droppedBy = ({ after }: Entry, among = drops) =>
+      among.find(({ number: to, value: from }) => from <= after && after < to)?.number
     return (yield* callsIn(control, mail)).map(({ number, value }) => ({
       ...value,
       number,
       session: backgroundSessionOf(chat, number),
       isFinished: finished.has(number),
       hasDoubts: doubts.has(number),
-      isStopped: value.after < lastStop || droppedBy(value) !== undefined,
+      isStopped: value.after < lastStop || droppedBy(value, value.isReviewed ? withdrawals : drops) !== undefined,
       droppedBy: droppedBy(value),
       reportedAs: finished.get(number) ?? undefined
     }))
@@ -137,9 +139,9 @@ export const budgetAfter = (
 export const markStop = (log: Store, chat: string, message: number): Stored<unknown> =>
   log.post(controlOf(chat), record(`stop ${message}`))
 
-/** Records that message `to` has dropped the answers since message `from`. */
+/** Records that message `to` has dropped the answers since message `from`. A drop of release 0.3 withdrew no reviewer's approval. */
 export const markDrop = (log: Store, chat: string, from: number, to: number): Stored<unknown> =>
-  log.post(controlOf(chat), record(`drop ${to}`, from))
+  Effect.forEach(["withdraws", "drop"], (name) => log.post(controlOf(chat), record(`${name} ${to}`, from)))
 
 /** The chat in which a handler runs. */
 export class Owner extends Context.Service<

@@ -80,8 +80,9 @@ export const dropCalls = Effect.fnUntraced(function* (
   [from, to]: readonly [number, number]
 ): Effect.fn.Return<void, Log.LogError> {
   const calls = (yield* listCalls(log, chat)).filter(({ after }) => from <= after && after < to)
-  if (calls.some(({ droppedBy }) => droppedBy === undefined)) yield* markDrop(log, chat, from, to)
-  const running = calls.filter(({ isFinished }) => !isFinished)
+  const isNew = calls.some(({ droppedBy }) => droppedBy === undefined)
+  if (isNew) yield* markDrop(log, chat, from, to)
+  const running = calls.filter(({ isFinished, isStopped }) => !isFinished && (isNew || isStopped))
   for (const { session } of running) yield* Session.send(log, session, halt)
   for (const { session } of running) yield* requests.run(session)
   for (const call of calls) yield* includeCall(guard, log, { ...call, droppedBy: to })

@@ -57,7 +57,10 @@ const judge = (
   const nameOf = ({ order, tool }: Sent) => `${tool} of order ${order}`
   const [byOrder, approved] = [Map.groupBy(remaining, nameOf), Map.groupBy(yeses.values(), nameOf)]
   // a keyed repeat may make the change that a probe has truly found missing
-  const isRepeated = (key: string | undefined) => reported.filter((effect) => effect.key === key).length > 1
+  const isRepeated = (key: string | undefined) => requests.filter((sent) => sent.key === key).length > 1
+  const isOwnedByRepeat = (key: string) =>
+    isRepeated(key) &&
+    (isStated(key, "committed") || entries.some((entry) => entry.key === key && entry.kind === "doubt"))
   const isFalse = ({ closed, key }: Format.InboxEntry) => {
     // a booking that has happened may have been undone since
     if (closed?.as === "happened") return !ledger.some((change) => change.key === key)
@@ -65,20 +68,26 @@ const judge = (
   }
   // the runtime leaves an undo to a person if it could remove a later booking of the same room
   const isOvertaken = (key: string | undefined) => {
-    const undo = entries.find((entry) => entry.key === key && entry.owner === "person" && entry.why?.includes("another write"))
+    const undo = entries.find(
+      (entry) => entry.key === key && entry.owner === "person" && entry.why?.includes("another write")
+    )
     if (undo === undefined) return false
     const room: unknown = Object(undo.params).order
     const later = requests.slice(requests.findIndex((request) => request.key === key) + 1)
     // a kill may come between the start of that booking and its request
     const unsent = entries.filter((entry) => entry.key !== key && !requests.some((sent) => sent.key === entry.key))
-    return [...later.filter((sent) => sent.key !== key), ...unsent.map(({ params }) => Object(params) as Sent)].some(({ order }) => order === room)
+    return [...later.filter((sent) => sent.key !== key), ...unsent.map(({ params }) => Object(params) as Sent)].some(
+      ({ order }) => order === room
+    )
   }
   return [
     ...[...byOrder].flatMap(([what, { length }]) => {
       const allowed = approved.get(what)?.length ?? 0
       return length > 1 + allowed ? [`${what} was made ${length} times, with ${allowed} approvals`] : []
     }),
-    ...entries.flatMap(({ key, kind }) => (kind === "error" && remains(key) ? [`${key} has happened, and pages nobody`] : [])),
+    ...entries.flatMap(({ key, kind }) =>
+      kind === "error" && remains(key) && !isOwnedByRepeat(key!) ? [`${key} has happened, and pages nobody`] : []
+    ),
     ...remaining.flatMap(({ key }) => (isStated(key, "committed") || isListed(key) ? [] : [`nobody knows of ${key}`])),
     ...reported.flatMap(({ key, state }) => {
       if (state === "compensated") return remains(key) ? [`${key} is reported as undone`] : []
@@ -86,8 +95,10 @@ const judge = (
       return isListed(key) || isStated(key, "committed", "compensated") ? [] : [`${key} is ${state}, and has no entry`]
     }),
     ...entries.filter(isFalse).map(({ closed, key }) => `${key} was closed as ${closed!.as}`),
-    ...entries.flatMap(({ closed, key, tool, why }) =>
-      closed === undefined && tool !== "mail" && !isOvertaken(key) ? [`${tool} ${key} is still open: ${why}`] : []
+    ...entries.flatMap(({ closed, key, kind, tool, why }) =>
+      closed === undefined && kind !== "error" && tool !== "mail" && !isOvertaken(key)
+        ? [`${tool} ${key} is still open: ${why}`]
+        : []
     ),
     ...remaining.flatMap(({ key, tool }) =>
       tool === "book" && !isOvertaken(key) ? [`the booking ${key} remains`] : []

@@ -20,7 +20,7 @@ const chatWith = (contract: Contract.Contract) =>
       return !last.includes("Background call") || last.includes("Unknown") ? [{ call: "pay" }] : "Finished."
     })
     const background = [Tool.make("pay", { contract, handler })]
-    const chat = yield* Effect.provide(Chat.make({ host, tools: [], background }), model)
+    const chat = yield* Effect.provide(Chat.make({ host, tools: [], background, holdRepeats: "message" }), model)
     let after = 0
     const say = Effect.fn(function* (text: string) {
       yield* chat.send("c", text)
@@ -37,7 +37,7 @@ const chatWith = (contract: Contract.Contract) =>
     return { keys, say }
   })
 
-it.live("the result of a background call allows no repeat, but the next message of the user does", () =>
+it.live('with "message", the result of a background call allows no repeat, but the next message of the user does', () =>
   Effect.gen(function* () {
     const { keys, say } = yield* chatWith(Contract.irreversible)
     assert.include(yield* say("Pay"), "may already have happened")

@@ -158,7 +158,7 @@ for (const [name, path] of Object.entries(paths))
           })
           const [options, answer] = path(Pay)
           const { ask, lastPrompt } = yield* restarting(
-            options,
+            { ...options, holdRepeats: "message" },
             ["A", "B", "C", "D"].flatMap(answer),
             repeat === "keyed"
           )
@@ -166,7 +166,10 @@ for (const [name, path] of Object.entries(paths))
           for (const text of ["B", "C"]) {
             yield* ask((chat) => chat.regenerate("c"), text)
             assert.strictEqual(keys.size, 1)
-            assert.include(lastPrompt()[0], "their changes remain")
+            assert.include(
+              lastPrompt()[0],
+              name === "background" ? "Background call 1 (pay) has ended" : "their changes remain"
+            )
             assert.notInclude(lastPrompt(), "A")
           }
           yield* ask((chat) => chat.send("c", "Yes, a second time"), "D")

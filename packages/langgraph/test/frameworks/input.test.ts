@@ -6,12 +6,19 @@ import { AIMessage, createAgent, createMiddleware, fakeModel } from "langchain"
 import * as z from "zod"
 import { asking, make, said } from "./support.ts"
 
-const inAgent = async (tools: Array<any>, message: AIMessage, more: Array<any> = [toolscopeMiddleware()]) => {
+const asWrites = (tools: Array<any>) => ({
+  contracts: Object.fromEntries(tools.map(({ name }) => [name, "irreversible" as const]))
+})
+const inAgent = async (
+  tools: Array<any>,
+  message: AIMessage,
+  more: Array<any> = [toolscopeMiddleware(asWrites(tools))]
+) => {
   const model = fakeModel().respond(message).respond(new AIMessage("done"))
   return said(await createAgent({ model, tools, middleware: more }).invoke({ messages: "go" }))
 }
 const inNode = async (tools: Array<any>, message: AIMessage) =>
-  said(await new ToolNode(tools).invoke({ messages: [message] }))
+  said(await new ToolNode(tools, asWrites(tools)).invoke({ messages: [message] }))
 
 describe.each([
   ["ToolNode", inNode],

@@ -108,7 +108,7 @@ it.each([
       throw new Error("database down")
     }
   })
-  const [agent, config] = [agentOf([acts("pay")], {}, [audit]), thread()]
+  const [agent, config] = [agentOf([acts("pay")], { contracts: { pay: "irreversible" } }, [audit]), thread()]
   assert.strictEqual((await rejection(agent.invoke(go, config))).message, "database down")
   isDown = false
   assert.match(said(await agent.invoke(null, config))[0]!, expected)

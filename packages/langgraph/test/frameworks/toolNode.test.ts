@@ -263,9 +263,9 @@ it("keeps a budget over the steps of a thread, until the thread is ended", async
 it("advises a fix only if the call has changed nothing", async () => {
   const fails = (name: string) => make(name, () => Promise.reject(new Error("no")))
   const [read, write] = said(
-    await new ToolNode([fails("read"), fails("write")], { contracts: { read: "readOnly" } }).invoke(
-      input("read", "write")
-    )
+    await new ToolNode([fails("read"), fails("write")], {
+      contracts: { read: "readOnly", write: "irreversible" }
+    }).invoke(input("read", "write"))
   )
   assert.strictEqual(read, "Error: no\n Please fix your mistakes.")
   assert.match(write!, /^Error: no; it may still have acted; check before you repeat it[^\n]*$/)

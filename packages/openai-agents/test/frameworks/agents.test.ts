@@ -71,7 +71,7 @@ it("runs the calls of a turn under one plan, with the types of the SDK", async (
 
 describe("the model", () => {
   it("is never told to try again after a call that may have acted, and reads no error of a tool", async () => {
-    const { adopt, tool } = toolscope()
+    const { adopt, tool } = toolscope({ contracts: { throws: "irreversible", foreign: "irreversible" } })
     const tools = [
       tool(of("throws", fails)),
       tool(of("late", slow(), { timeoutMs: 20 })),

@@ -84,6 +84,9 @@ it.live("a chat of 0.3 keeps its owner, its context, its reviewer's approval and
     const { id } = (yield* Inbox.list(log)).items[0]!.question!
     assert.strictEqual((yield* Effect.flip(chat.answer("c", id, true, { owner }))).reason._tag, "ForReviewer")
     yield* chat.answer("c", id, true)
+    const isRepeat = (event: any) => event._tag === "Asked" && event.warning !== undefined
+    const repeat: any = (yield* Stream.runCollect(Stream.takeUntil(chat.events("c"), isRepeat))).at(-1)
+    yield* chat.deny("c", repeat.question, { owner })
     yield* untilText("C")
     assert.deepStrictEqual(ledger, [["refund", "gold"]])
     assert.deepStrictEqual(said(model.prompts()[0]!).slice(1, 4), ["Help", "(results)", "B"])

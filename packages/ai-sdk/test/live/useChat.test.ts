@@ -504,7 +504,7 @@ describe("a call that waits in the background", () => {
     )
   })
 
-  it("still counts after a regeneration, and its end does not hold up another approval", async () => {
+  it("is withdrawn by a regeneration, and its end does not hold up another approval", async () => {
     const options = reviewed([])
     const app = await open([[pay], ["Waiting."], [{ call: "tip", input: { euros: 1 } }]], {
       ...options,
@@ -514,9 +514,7 @@ describe("a call that waits in the background", () => {
     await chat.sendMessage({ text: "Pay" })
     await resumeUntil(chat, () => partsIn(chat, "pay")[0].toolMetadata.waitsFor === "reviewer")
     await chat.regenerate()
-    assert.strictEqual(running(chat), 1)
-    await app.chats.deny(...(await asked(options.log)))
-    await until(async () => (await (await app.get("/7/stream")).text()).includes('"finish"'))
+    assert.deepStrictEqual([running(chat), partsIn(chat, "tip")[0].state], [0, "approval-requested"])
   })
 
   it("keeps its question when a later answer, which showed it, is regenerated", async () => {

@@ -285,7 +285,7 @@ describe("toolscope mcp", () => {
     assert.isTrue(hints.s__image!.destructiveHint)
     const failed = await host.call("s__fails")
     assert.isTrue(failed.isError)
-    assert.match(textOf(failed), /^it is\nfull\ns__fails: failed: "it is\\nfull"; it may have acted anyway/)
+    assert.match(textOf(failed), /^it is\nfull\ns__fails: failed: "it is\\nfull"$/)
   })
 
   it("asks questions through its host, and says so if the host cannot ask", async () => {

@@ -34,7 +34,7 @@ const lossNames = new Set<unknown>([
 ])
 
 const lossInWords =
-  /^5\d\d$|\b(?:HTTP|status(?: code)?)[ :=]{0,3}(?:5\d\d|408)\b|internal.server.error|bad.gateway|service.unavailable|timed?[ _-]?out|deadline.?exceeded|ECONNRESET|EPIPE|socket hang up|fetch failed|network error|unexpected EOF|connection (?:was )?(?:reset|lost|closed|terminated)|(?:may have|has) acted/i
+  /^5\d\d$|\b(?:HTTP|status(?: code)?)[ :=]{0,3}(?:5\d\d|408)\b|internal.server.error|bad.gateway|service.unavailable|timed?[ _-]?out|deadline.?exceeded|ECONNRESET|EPIPE|socket hang up|fetch failed|network error|unexpected EOF|no (?:answer|response)|connection (?:was )?(?:reset|lost|closed|terminated)|(?:may have|has) acted/i
 
 const numbersIn = (fields: Fields, names: ReadonlyArray<string>): ReadonlyArray<number> =>
   names.flatMap((name) => (isObject(fields[name]) ? [] : [Number(fields[name])]))

@@ -232,6 +232,45 @@ describe("a retry", () => {
     })
   )
 
+  for (const how of ["retry", "timeout", "restart", "nested"])
+    it.effect(`holds the payment of a sub-agent that had no answer (${how})`, () =>
+      Effect.gen(function* () {
+        const { did, Pay } = makeOffice()
+        const failure =
+          how === "timeout" ? late : how === "restart" ? ({ text: "Pa", finish: "length" } as const) : down
+        const model = calling("pay", failure, "Paid")
+        const Clerk = Agent.make("clerk", { tools: [Pay], languageModel: model.layer })
+        const delegate = (id: string, call = "clerk") => [{ call, id, params: { task: "Pay" } }]
+        const languageModel = ScriptedModel.make([
+          delegate("a"),
+          ...(how === "nested" ? [] : [down]),
+          delegate("b"),
+          "Done"
+        ]).layer
+        const Boss = Agent.make("boss", { tools: [Clerk], languageModel })
+        const run = (how === "nested" ? Agent.make("chief", { tools: [Boss] }) : Boss).run("Go")
+        const attempt: Run =
+          how === "restart" ? Session.run(run, { id: "a", log: Log.memory() }) : Effect.timeout(run, "2 seconds")
+        yield* inTime(Effect.provide(twice(attempt), ScriptedModel.layer([delegate("c", "boss"), "Done"])))
+        assert.lengthOf(did, 1)
+        assert.include(JSON.stringify(model.prompts().at(-1)), "has already happened")
+      })
+    )
+
+  it.effect("lets a sub-agent pay again once the person has written", () =>
+    Effect.gen(function* () {
+      const { did, Pay } = makeOffice()
+      const tools = [Agent.make("clerk", { tools: [Pay], languageModel: calling("pay", down, "Paid").layer })]
+      const session = yield* Session.make()
+      for (const prompt of ["Pay", "Pay once more"])
+        yield* Effect.provide(
+          Agent.run({ prompt, session, tools }),
+          ScriptedModel.layer([[{ call: "clerk", params: { task: "Pay" } }], "Done"])
+        )
+      assert.lengthOf(did, 2)
+    })
+  )
+
   it.effect("never gives one user the conversation of another", () =>
     Effect.gen(function* () {
       const { did, Pay } = makeOffice()

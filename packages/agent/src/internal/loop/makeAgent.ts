@@ -19,6 +19,7 @@ import { checkpointOf } from "./checkpoint.ts"
 import { type Failure, failureOf } from "./failure.ts"
 import { commonOf, type Run, type State } from "./runState.ts"
 import { answerIn, answerTask, type Input, subAgent, Task } from "./subAgent.ts"
+import { madeKey } from "./unanswered.ts"
 import { type Try, Unfinished } from "./unfinished.ts"
 
 type Settings = AsToolOptions<any, any>
@@ -123,5 +124,5 @@ export const makeAgent = (name: string, options: MakeOptions<any, any, any, any>
     })
     return effect
   }
-  return Object.assign(tool, { run })
+  return Object.assign(tool, { run, [madeKey]: true })
 }

@@ -21,6 +21,7 @@ import type { Emit, Sink } from "./eventSinks.ts"
 import type { Link } from "./link.ts"
 import type { Refusals } from "./repeats.ts"
 import type { Said } from "./said.ts"
+import { holdUnanswered } from "./unanswered.ts"
 
 export interface Run {
   /** The tools of the current turn. */
@@ -32,6 +33,8 @@ export interface Run {
   readonly limits: Excerpt.Limits
   readonly session: Session.Session
   readonly guard: Guard
+  /** In a sub-agent: the guard of the outermost model, which has the memory. */
+  readonly outerGuard: Guard | undefined
   readonly refusals: Refusals
   readonly options: Omit<Options<any>, "prompt">
   readonly model: ModelOptions
@@ -102,6 +105,7 @@ export const countTokens = (state: State, report: Report.Report | undefined, usa
 export const keepReport = (run: Run, state: State, report: Report.Report): void => {
   countTokens(state, report)
   state.reports.push(report)
+  holdUnanswered(run.outerGuard ?? run.guard, report, run.tools.byName)
   for (const name of loadedBy(report, run.tools.byName)) run.loaded.add(name)
 }
 

@@ -2,6 +2,7 @@
  * Makes a run of the options, and keeps its tools current.
  */
 import { Attempt, Session, type Tool } from "@toolscope/core"
+import { guardAround } from "@toolscope/core/internal/shared/agents"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import { priceOf, statedPrice } from "../model/price.ts"
@@ -53,6 +54,7 @@ export const open = (
       hasStaleTools,
       session: own,
       guard: yield* guardOf(options, own),
+      outerGuard: yield* Effect.withFiber((fiber) => Effect.succeed(guardAround(fiber))),
       refusals: new Refusals((isSession(session) ? undefined : session.loop) ?? 3),
       options,
       model: {

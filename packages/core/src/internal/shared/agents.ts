@@ -5,6 +5,7 @@ import type * as Fiber from "effect/Fiber"
 import { atomicOf } from "../engine/atomic.ts"
 import { programOf } from "../engine/identity.ts"
 import { callerOf } from "../engine/liveRun.ts"
+import type { Guard } from "../repeats/guard.ts"
 
 export { errorsIn } from "../data/causes.ts"
 export { incidental } from "../program/lateWork.ts"
@@ -20,3 +21,7 @@ export const jsonOfParams = (fiber: Fiber.Fiber<unknown, unknown>, params: unkno
   const spec = callerOf(fiber)?.own.spec
   return spec?.params === params ? spec?.paramsJson : undefined
 }
+
+/** In a call that a model has made, at any depth: the guard that remembers its writes. */
+export const guardAround = (fiber: Fiber.Fiber<unknown, unknown>): Guard | undefined =>
+  callerOf(fiber)?.live.context.watch?.root

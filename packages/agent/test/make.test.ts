@@ -271,6 +271,28 @@ describe("a retry", () => {
     })
   )
 
+  for (const how of ["Fanout.call", "Session.run"])
+    it.effect(`around ${how} pays once without a log`, () =>
+      Effect.gen(function* () {
+        const { did, Pay } = makeOffice()
+        const Clerk = Agent.make("clerk", { tools: [Pay] })
+        const attempt: Run =
+          how === "Fanout.call" ? Fanout.call(Clerk, "Pay") : Session.run(Clerk.run("Pay"), { id: "a" })
+        const run = inTime(Effect.provide(twice(attempt), calling("pay", down, down, "Paid").layer))
+        for (const payments of [1, 2]) assert.deepStrictEqual([yield* run, did.length], ["Paid", payments])
+      })
+    )
+
+  for (const isUndone of [false, true])
+    it.effect(`around a call makes a change again only if it was undone (${isUndone})`, () =>
+      Effect.gen(function* () {
+        const { did, hold } = makeOffice()
+        const call = Fanout.call(Agent.make("clerk", { tools: [hold("room")] }), "Book")
+        yield* Effect.provide(twice(isUndone ? Fanout.atomic(call) : call), calling("room", down, "Booked").layer)
+        assert.deepStrictEqual(did, isUndone ? ["room", "undo room", "room"] : ["room"])
+      })
+    )
+
   it.effect("never gives one user the conversation of another", () =>
     Effect.gen(function* () {
       const { did, Pay } = makeOffice()

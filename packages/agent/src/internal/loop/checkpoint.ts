@@ -1,13 +1,16 @@
 /**
  * The point at which a run without an answer can continue: its conversation, in which every call has a result.
  */
+import type { LoneCall } from "@toolscope/core/internal/shared/agents"
 import type * as End from "../../End.ts"
 import * as Ai from "../provider/ai.ts"
 import { boundResults } from "../turn/resultLimits.ts"
 import { resultsOf } from "../turn/results.ts"
 import { commonOf, keepReport, type Run, type State } from "./runState.ts"
+import { holdChanges } from "./unanswered.ts"
 
 export interface Checkpoint extends End.Common {
+  readonly call?: LoneCall | undefined
   readonly guard: Run["guard"]
   readonly summary: Run["model"]["summaries"]["latest"]
 }
@@ -36,6 +39,20 @@ export const checkpointOf = (run: Run, state: State, end: End.End | undefined): 
     content.slice(0, content.findLastIndex(({ role }) => role !== "assistant") + 1)
   )
   return { ...commonOf(run, state), history, guard: run.guard, summary: run.model.summaries.latest }
+}
+
+/** A caller may have undone changes that the conversation calls done. Then the task begins again, and the others are held. */
+export const afterCall = (checkpoint: Checkpoint): Checkpoint => {
+  const { call, guard, history } = checkpoint
+  const undos = call?.undos() ?? []
+  if (undos.length === 0) return checkpoint
+  for (const undo of undos) guard.memory.noteUndo(undo)
+  holdChanges(
+    guard,
+    guard.memory.all.flatMap(({ changes }) => changes)
+  )
+  const task = history.content.slice(0, history.content.findIndex(({ role }) => role === "user") + 1)
+  return { ...checkpoint, history: Ai.Prompt.fromMessages(task), summary: undefined }
 }
 
 export const continueAt = ({ guard, reports, summary, tokens, turns }: Checkpoint, run: Run, state: State): void => {

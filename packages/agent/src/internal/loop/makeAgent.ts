@@ -2,7 +2,7 @@
  * An agent as a value: the tool of `subAgent.ts`, and a `run` that uses the same loop in place.
  */
 import { PlanError, Tool } from "@toolscope/core"
-import { runInPlace } from "@toolscope/core/internal/shared/agents"
+import { type LoneCall, loneCallOf, ownerOf, runInPlace } from "@toolscope/core/internal/shared/agents"
 import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import { isTransactionKey } from "@toolscope/core/internal/shared/transactions"
 import * as Effect from "effect/Effect"
@@ -15,10 +15,11 @@ import { badSetting } from "../options/checks.ts"
 import type { MakeOptions } from "../options/make.ts"
 import * as Ai from "../provider/ai.ts"
 import { listOfToolkit } from "../tools/toolkit.ts"
-import { checkpointOf } from "./checkpoint.ts"
+import { afterCall, checkpointOf } from "./checkpoint.ts"
 import { type Failure, failureOf } from "./failure.ts"
+import type { NoAnswer } from "./noAnswer.ts"
 import { commonOf, type Run, type State } from "./runState.ts"
-import { answerIn, answerTask, type Input, subAgent, Task } from "./subAgent.ts"
+import { answerCall, answerIn, answerTask, type Input, noAnswer, subAgent, Task } from "./subAgent.ts"
 import { madeKey } from "./unanswered.ts"
 import { type Try, Unfinished } from "./unfinished.ts"
 
@@ -64,26 +65,37 @@ const cannotRetry = (name: string, key: string): Error => {
   return new Error(`the agent "${name}" has made changes, so a retry must continue its run, but ${why}`)
 }
 
-const runOnce = (
+/** What differs between `agent.run` and a call of the agent. */
+interface Way<E> {
+  readonly call?: LoneCall
+  readonly invalid: (name: string, error: RunError, common?: End.Common) => E
+  readonly unanswered: (name: string, end: Exclude<End.End, End.Answered>) => E
+}
+
+const inPlace: Way<Failure> = { invalid, unanswered: failureOf }
+const asCall: Way<NoAnswer | RunError> = { invalid: (_, error) => error, unanswered: (_, end) => noAnswer(end) }
+
+const runOnce = <E extends object>(
+  way: Way<E>,
   name: string,
   settings: Settings,
   unfinished: Unfinished,
   own: Try
-): Effect.Effect<unknown, Failure, any> => {
+): Effect.Effect<unknown, E, any> => {
   const found = unfinished.find(own)
   if (found?.hindrance !== undefined) return Effect.die(cannotRetry(name, found.hindrance))
-  const from = found?.checkpoint
+  const from = found && afterCall(found.checkpoint)
   let opened: readonly [Run, State] | undefined
-  const leave = (end?: End.End, failure?: Failure): void => {
-    const checkpoint = opened === undefined ? from : checkpointOf(...opened, end)
+  const leave = (end?: End.End, failure?: E): void => {
+    const checkpoint = opened === undefined ? from : { ...checkpointOf(...opened, end), call: way.call }
     if (checkpoint !== undefined) unfinished.leave(own, checkpoint, failure)
   }
-  const fail = (failure: Failure, end?: End.End) => (leave(end, failure), Exit.fail(failure))
+  const fail = (failure: E, end?: End.End) => (leave(end, failure), Exit.fail(failure))
   return answerTask(name, settings, own.task, { from, onOpen: (...both) => (opened = both) }).pipe(
     Effect.onInterrupt(() => Effect.sync(() => leave())),
     Effect.matchEffect({
-      onFailure: (error) => fail(invalid(name, error, opened && commonOf(...opened))),
-      onSuccess: (end) => (end._tag === "Answered" ? Exit.succeed(answerIn(end)) : fail(failureOf(name, end), end))
+      onFailure: (error) => fail(way.invalid(name, error, opened && commonOf(...opened))),
+      onSuccess: (end) => (end._tag === "Answered" ? Exit.succeed(answerIn(end)) : fail(way.unanswered(name, end), end))
     })
   )
 }
@@ -108,8 +120,14 @@ export const makeAgent = (name: string, options: MakeOptions<any, any, any, any>
     tools: Ai.isToolkit(tools) && !Tool.isTool(tools) ? listOfToolkit(where, tools) : tools
   } as Settings
   const input = inputOf(schema)
-  const tool = subAgent(name, settings, { where, input })
-  const unfinished = new Unfinished()
+  const [unfinished, calls] = [new Unfinished(), new Unfinished()]
+  const answer = (task: string) =>
+    Effect.withFiber((fiber) => {
+      const call = loneCallOf(fiber)
+      if (call === undefined) return answerCall(name, settings, task, {})
+      return runOnce({ ...asCall, call }, name, settings, calls, { effect: call, fiber, owner: undefined, task })
+    })
+  const tool = subAgent(name, settings, { where, input, answer })
   if (limitOfCall(settings) === undefined) runInPlace.add(tool)
   // a guarded copy of the tool has this method too
   function run(this: Partial<Tool.Any> | undefined, given: unknown): Effect.Effect<unknown, Failure, any> {
@@ -120,7 +138,10 @@ export const makeAgent = (name: string, options: MakeOptions<any, any, any, any>
       )
     const effect: Effect.Effect<unknown, Failure, any> = Effect.matchEffect(input.taskOf(given), {
       onFailure: (error) => Effect.fail(invalid(name, error)),
-      onSuccess: (task) => Effect.withFiber((fiber) => runOnce(name, settings, unfinished, { effect, fiber, task }))
+      onSuccess: (task) =>
+        Effect.withFiber((fiber) =>
+          runOnce(inPlace, name, settings, unfinished, { effect, fiber, owner: ownerOf(fiber), task })
+        )
     })
     return effect
   }

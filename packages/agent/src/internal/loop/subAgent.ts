@@ -47,14 +47,28 @@ export const answerTask = (
 
 export const answerIn = (end: End.Answered): unknown => ("value" in end ? end.value : end.text)
 
-const noAnswer = (end: Exclude<End.End, End.Answered>): NoAnswer =>
+export const noAnswer = (end: Exclude<End.End, End.Answered>): NoAnswer =>
   new NoAnswer({ end: end._tag, message: `the agent ${whyOf(end)}`, ...asWritten(writtenIn(end.history)) })
+
+export const answerCall = (
+  name: string,
+  options: AsToolOptions<any, any>,
+  task: string,
+  continuing?: Continuing
+): Effect.Effect<unknown, NoAnswer | RunError, any> =>
+  Effect.flatMap(answerTask(name, options, task, continuing), (end) =>
+    end._tag === "Answered" ? Effect.succeed(answerIn(end)) : Effect.fail(noAnswer(end))
+  )
 
 /** `made` is present for `Agent.make`. */
 export const subAgent = (
   name: string,
   options: AsToolOptions<any, any>,
-  made?: { readonly where: string; readonly input: Input }
+  made?: {
+    readonly where: string
+    readonly input: Input
+    readonly answer: (task: string) => ReturnType<typeof answerCall>
+  }
 ): Tool.Any => {
   const { input = asTask, where = `Agent.asTool("${name}")` } = made ?? {}
   // a replay finds the schemas of the agent's own two tools in this list
@@ -70,9 +84,6 @@ export const subAgent = (
     success: (options.output ?? Schema.String) as Schema.Codec<unknown, unknown>,
     failure: NoAnswer,
     handler: (params) =>
-      input.taskOf(params).pipe(
-        Effect.flatMap((task) => answerTask(name, options, task, made && {})),
-        Effect.flatMap((end) => (end._tag === "Answered" ? Effect.succeed(answerIn(end)) : Effect.fail(noAnswer(end))))
-      )
+      Effect.flatMap(input.taskOf(params), made?.answer ?? ((task) => answerCall(name, options, task)))
   })
 }

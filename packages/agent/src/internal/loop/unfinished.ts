@@ -8,7 +8,7 @@
  * - **One owner.** A run continues only in the atomic scope, attempt or stored program in which it began. Outside of it,
  *   its writes may have been undone, or a replay brings them back.
  */
-import { errorsIn, ownerOf } from "@toolscope/core/internal/shared/agents"
+import { errorsIn } from "@toolscope/core/internal/shared/agents"
 import { Clock } from "effect/Clock"
 import type * as Context from "effect/Context"
 import * as ExecutionPlan from "effect/ExecutionPlan"
@@ -17,16 +17,16 @@ import * as Schedule from "effect/Schedule"
 import { type Checkpoint, hasWritten } from "./checkpoint.ts"
 import { otherData, otherService } from "./sameServices.ts"
 
-/** One execution of the Effect that `agent.run` has returned. */
+/** One execution of the Effect that `agent.run` has returned, or one call of the agent. */
 export interface Try {
   readonly effect: object
+  readonly owner: object | undefined
   readonly task: string
   readonly fiber: Fiber.Fiber<unknown, unknown>
 }
 
 interface Left extends Omit<Try, "fiber"> {
   readonly checkpoint: Checkpoint
-  readonly owner: object | undefined
   readonly services: Context.Context<never>
   readonly fiberId: number
   readonly attempt: number
@@ -52,8 +52,7 @@ export class Unfinished {
   private readonly byError = new WeakMap<object, Left>()
   private readonly byOwner = new WeakMap<object, ReadonlyArray<Left>>()
 
-  leave({ effect, fiber, task }: Try, checkpoint: Checkpoint, error: object | undefined): void {
-    const owner = ownerOf(fiber)
+  leave({ effect, fiber, owner, task }: Try, checkpoint: Checkpoint, error: object | undefined): void {
     const { attempt } = fiber.getRef(Schedule.CurrentMetadata)
     const endedAt = fiber.getRef(Clock).currentTimeMillisUnsafe()
     const origin = { effect, task, owner, attempt, endedAt, services: fiber.context, fiberId: fiber.id }
@@ -63,8 +62,8 @@ export class Unfinished {
   }
 
   /** Returns `undefined` if this run starts afresh. */
-  find({ effect, fiber, task }: Try): Found | undefined {
-    const [owner, services] = [ownerOf(fiber), fiber.context]
+  find({ effect, fiber, owner, task }: Try): Found | undefined {
+    const services = fiber.context
     const retry = fiber.getRef(Schedule.CurrentMetadata)
     const named = errorsIn(retry.input)
       .flatMap((error) => this.byError.get(error) ?? [])

@@ -65,7 +65,7 @@ const onlyReads = (part: Part, { run }: LiveRun): boolean => {
   )
 }
 
-const namesOutage = (cause: Cause.Cause<unknown>): boolean =>
+export const namesOutage = (cause: Cause.Cause<unknown>): boolean =>
   errorsIn(Cause.squash(cause)).some(({ _tag, end }) => _tag === "ModelFailed" || end === "ModelFailed")
 
 const moment = Duration.seconds(1)

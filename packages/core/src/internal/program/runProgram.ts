@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
-import { Current as CurrentLog, type Log, LogError, memory, type Opened, Unavailable } from "../../Log.ts"
+import { Current as CurrentLog, type Log, LogError, type Opened, Unavailable } from "../../Log.ts"
 import { atomicOf } from "../engine/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
 import { IsInRun } from "../engine/enclosing.ts"
@@ -16,7 +16,7 @@ import { callerOf } from "../engine/liveRun.ts"
 import { CurrentProgram } from "../engine/places.ts"
 import { tracerOf } from "../engine/prepare.ts"
 import { bounded } from "../engine/timers.ts"
-import { aroundProgram, transient } from "../engine/transactions.ts"
+import { aroundProgram } from "../engine/transactions.ts"
 import { rulesIn, type Status } from "../log/encode.ts"
 import { inTurn, type Running } from "../log/mailbox.ts"
 import { transactionsIn } from "../log/transactions.ts"
@@ -27,6 +27,7 @@ import { openAtBookmark, type Reading } from "./bookmarks.ts"
 import { Outdated } from "./outdated.ts"
 import { type End, Program } from "./program.ts"
 import { insideParent, isFinal, withPauses } from "./replayClock.ts"
+import { withTransientLog } from "./transientLog.ts"
 import type { ProgramOptions } from "./types.ts"
 
 /** Runs a program to its end, or until only unanswered questions remain. */
@@ -48,8 +49,8 @@ const insideAtomic =
   "Session.run: an atomic scope cannot undo a program that has a log of its own: put the atomic scope inside the program"
 
 const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> => {
-  const { drain: time = "2 seconds", id, ifRunning = "takeOver", log = memory(), onInterrupt = "stop" } = options
-  if (options.log === undefined) transient.add(log)
+  const { drain: time = "2 seconds", id, ifRunning = "takeOver", log, onInterrupt = "stop" } = options
+  if (log === undefined) return withTransientLog(id, (log) => runStored(program, { ...options, log }))
   const drain = toMillis(time)
   if (drain === undefined) return Effect.die(new Error(`Session.run: drain: ${notADuration(time)}`))
   if (typeof id !== "string") return Effect.die(new Error(`Session.run: ${mustBe("id", "a string", id)}`))

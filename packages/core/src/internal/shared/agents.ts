@@ -6,6 +6,7 @@ import { atomicOf } from "../engine/atomic.ts"
 import { programOf } from "../engine/identity.ts"
 import { callerOf } from "../engine/liveRun.ts"
 import type { Guard } from "../repeats/guard.ts"
+import { type Undo, undoOf } from "../repeats/writes.ts"
 
 export { errorsIn } from "../data/causes.ts"
 export { incidental } from "../program/lateWork.ts"
@@ -25,3 +26,19 @@ export const jsonOfParams = (fiber: Fiber.Fiber<unknown, unknown>, params: unkno
 /** In a call that a model has made, at any depth: the guard that remembers its writes. */
 export const guardAround = (fiber: Fiber.Fiber<unknown, unknown>): Guard | undefined =>
   callerOf(fiber)?.live.context.watch?.root
+
+/** A call that the application has made by itself, outside any larger plan, tool or stored program. */
+export interface LoneCall {
+  /** The undos of its changes so far. They may come after its end. */
+  readonly undos: () => ReadonlyArray<Undo>
+}
+
+export const loneCallOf = (fiber: Fiber.Fiber<unknown, unknown>): LoneCall | undefined => {
+  const caller = callerOf(fiber)
+  if (caller === undefined) return undefined
+  const { live, own } = caller
+  if (live.run.compiled.nodes.length > 1 || (live.caller ?? live.engine.storage ?? live.context.watch) !== undefined)
+    return undefined
+  const call = live.callOf(own)
+  return { undos: () => call.effects.flatMap((effect) => undoOf(effect) ?? []) }
+}

@@ -1,8 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
-import { Cause, Context, Effect, ExecutionPlan, Exit, Layer, Schedule, Schema } from "effect"
+import { Cause, Context, Effect, ExecutionPlan, Exit, Fiber, Layer, Schedule, Schema } from "effect"
 import type { LanguageModel } from "effect/ai"
+import { TestClock } from "effect/testing"
 import { calling, down, inTime, makeOffice } from "./office.ts"
 
 describe("an agent as an Effect", () => {
@@ -290,6 +291,36 @@ describe("a retry", () => {
         const call = Fanout.call(Agent.make("clerk", { tools: [hold("room")] }), "Book")
         yield* Effect.provide(twice(isUndone ? Fanout.atomic(call) : call), calling("room", down, "Booked").layer)
         assert.deepStrictEqual(did, isUndone ? ["room", "undo room", "room"] : ["room"])
+      })
+    )
+
+  const daily = { schedule: Schedule.spaced("1 day"), times: 1 }
+  const nextDay: Record<
+    string,
+    readonly [number, (run: Run) => Effect.Effect<unknown, unknown, LanguageModel.LanguageModel>]
+  > = {
+    "a loop starts afresh": [2, (run) => Effect.andThen(Effect.ignore(run), Effect.delay(run, "1 day"))],
+    "Effect.repeat starts afresh": [2, (run) => Effect.repeat(Effect.ignore(run), daily)],
+    "Effect.retry continues": [1, (run) => Effect.retry(run, daily)],
+    "Effect.retry of another error continues": [
+      1,
+      (run) =>
+        Effect.retry(
+          Effect.mapError(run, () => new Error("down")),
+          daily
+        )
+    ]
+  }
+  for (const [what, [payments, job]] of Object.entries(nextDay))
+    it.effect(`a day later, ${what}`, () =>
+      Effect.gen(function* () {
+        const { did, Pay } = makeOffice()
+        const run = job(Agent.make("clerk", { tools: [Pay] }).run("Pay"))
+        const fiber = yield* Effect.forkChild(Effect.provide(run, calling("pay", down, "Paid").layer))
+        yield* inTime(Effect.sleep("1 second"))
+        yield* TestClock.adjust("1 day")
+        yield* inTime(Fiber.join(fiber))
+        assert.lengthOf(did, payments)
       })
     )
 

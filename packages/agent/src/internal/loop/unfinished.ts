@@ -3,6 +3,7 @@
  *
  * - **A retry continues.** `Effect.retry` and `ExecutionPlan` tell an attempt the error before it, which leads to its run.
  *   A timeout or `mapError` loses that error, so we also list the runs that have written, and match them by their origin.
+ * - **A later job is no retry.** A listed run expires, unless it has an owner: a replay must decide as the first run did.
  * - **Never another's conversation.** The input and the services must be the same. If they differ in a retry of a run
  *   that has written, we can neither continue nor start again, and refuse.
  * - **One owner.** A run continues only in the atomic scope, attempt or stored program in which it began. Outside of it,
@@ -43,6 +44,7 @@ export interface Found {
 const maxListed = 1_000
 /** A schedule hears of a failure within so many milliseconds. */
 const recent = 60_000
+const expiry = 5 * 60_000
 
 /** True in a first attempt too. */
 const isUnderRetry = ({ mapUnsafe }: Context.Context<never>): boolean =>
@@ -74,12 +76,17 @@ export class Unfinished {
       attempt === retry.attempt - 1 && Math.abs(retry.now - endedAt) < recent
     const isRelated = (left: Left) =>
       owner !== undefined || left.effect === effect || left.fiberId === fiber.id || isRetried(left)
+    const now = fiber.getRef(Clock).currentTimeMillisUnsafe()
     // an inner retry hides the outer one, each step of a plan counts anew, and an attempt may fail before its agent
-    const since = retry.attempt > 0 ? retry.start : fiber.getRef(Clock).currentTimeMillisUnsafe()
+    const since = retry.attempt > 0 ? retry.start : now
     const mayBeRetried = (left: Left) =>
       isUnderRetry(services) && isUnderRetry(left.services) && left.endedAt > since - recent
     const hasSameServices = (left: Left) => otherService(left.services, services) === undefined
-    const ofTask = this.listOf(owner).filter((left) => left.task === task)
+    // `Effect.repeat` has a schedule too, but its input is no error
+    const oldest = (retry.input instanceof Error ? since : now) - expiry
+    const ofTask = this.listOf(owner).filter(
+      (left) => left.task === task && (owner !== undefined || left.endedAt > oldest)
+    )
     const related = ofTask.filter(isRelated)
     const left =
       related.findLast(hasSameServices) ??

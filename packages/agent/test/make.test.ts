@@ -324,6 +324,24 @@ describe("a retry", () => {
       })
     )
 
+  for (const isStored of [false, true])
+    it.effect(`spends one budget, ${isStored ? "with" : "without"} a log`, () =>
+      Effect.gen(function* () {
+        const { Pay } = makeOffice()
+        const model = ScriptedModel.make([[{ call: "pay" }]])
+        const Clerk = Agent.make("clerk", { tools: [Pay], session: { budget: { costs: { tokens: 30 } } } })
+        const program = Effect.flip(Effect.retry(Clerk.run("Pay"), { times: 2 }))
+        const stored = Session.run(program, { id: "a", log: Log.memory() })
+        for (const run of isStored ? [stored, stored] : [program]) {
+          const { reason } = yield* Effect.provide(run, model.layer)
+          assert.deepStrictEqual(
+            [reason._tag, reason.usage["tokens"]!.used, model.prompts().length],
+            ["BudgetExceeded", 30, 2]
+          )
+        }
+      })
+    )
+
   it.effect("never gives one user the conversation of another", () =>
     Effect.gen(function* () {
       const { did, Pay } = makeOffice()

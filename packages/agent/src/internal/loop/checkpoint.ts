@@ -1,7 +1,7 @@
 /**
  * The point at which a run without an answer can continue: its conversation, in which every call has a result.
  */
-import type { LoneCall } from "@toolscope/core/internal/shared/agents"
+import { carryUsage, type LoneCall } from "@toolscope/core/internal/shared/agents"
 import type * as End from "../../End.ts"
 import * as Ai from "../provider/ai.ts"
 import { boundResults } from "../turn/resultLimits.ts"
@@ -55,7 +55,12 @@ export const afterCall = (checkpoint: Checkpoint): Checkpoint => {
   return { ...checkpoint, history: Ai.Prompt.fromMessages(task), summary: undefined }
 }
 
-export const continueAt = ({ guard, reports, summary, tokens, turns }: Checkpoint, run: Run, state: State): void => {
+export const continueAt = (
+  { guard, reports, summary, tokens, turns, usage }: Checkpoint,
+  run: Run,
+  state: State
+): void => {
+  carryUsage(run.session, usage)
   Object.assign(run, { guard })
   Object.assign(state, { ...tokens, turns, reports: [...reports] })
   run.model.summaries.latest = summary

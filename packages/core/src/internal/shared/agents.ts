@@ -7,6 +7,8 @@ import { programOf } from "../engine/identity.ts"
 import { callerOf } from "../engine/liveRun.ts"
 import type { Guard } from "../repeats/guard.ts"
 import { type Undo, undoOf } from "../repeats/writes.ts"
+import { nextOf } from "../session/headStarts.ts"
+import type { Session } from "../session/types.ts"
 
 export { errorsIn } from "../data/causes.ts"
 export { incidental } from "../program/lateWork.ts"
@@ -41,4 +43,11 @@ export const loneCallOf = (fiber: Fiber.Fiber<unknown, unknown>): LoneCall | und
     return undefined
   const call = live.callOf(own)
   return { undos: () => call.effects.flatMap((effect) => undoOf(effect) ?? []) }
+}
+
+/** Charges a session that has a budget of its own with an earlier usage. The budgets around it have counted that already. */
+export const carryUsage = (session: Session, usage: ReturnType<Session["usage"]>): void => {
+  const account = nextOf.get(session)?.().shared.account
+  const amounts = Object.fromEntries(Object.entries(usage).map(([name, { used }]) => [name, used]))
+  account?.settle({}, amounts, account.chain[1])
 }

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import { Effect, ExecutionPlan, Exit, Layer, Schedule, Stream } from "effect"
 import { type AiError, LanguageModel } from "effect/ai"
 import { calling, down, inTime, makeOffice } from "./office.ts"
@@ -149,6 +149,21 @@ describe("a durable program whose model is down", () => {
       for (const turn of [down, "Hi"])
         assert.strictEqual((yield* Effect.provide(run, ScriptedModel.layer([turn])))._tag, "AgentFailure")
       assert.deepStrictEqual([did, yield* Session.status(log, "a")], [["failed"], "failed"])
+    })
+  )
+
+  it.effect("fails for good if it has caught the outage, and a call of its own then fails", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const Find = Tool.make("find", { contract: Contract.readOnly, handler: () => Effect.fail("no such order") })
+      yield* Effect.ignore(Agent.make("clerk").run("Go")).pipe(
+        Effect.andThen(Fanout.call(Find)),
+        Session.run({ id: "a", log }),
+        Effect.provide(ScriptedModel.layer([down])),
+        Effect.flip,
+        inTime
+      )
+      assert.strictEqual(yield* Session.status(log, "a"), "failed")
     })
   )
 

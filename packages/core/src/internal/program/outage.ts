@@ -54,6 +54,15 @@ const isOutage = (part: Part, { run }: LiveRun): boolean => {
   )
 }
 
+/** Whether an ordinary tool has ended by itself. A tool made of tools may only be passing the outage on. */
+const hasOwnEnd = (part: Part, { run }: LiveRun): boolean =>
+  !isPause({ place: part.run }) &&
+  eventsOf(part).some(({ node, type }) => {
+    const call = type === "ended" ? run.calls.get(node) : undefined
+    if (call === undefined || call.stop !== undefined) return false
+    return call.spec.contract.composite !== true && roleOf(call.spec.tool) === undefined
+  })
+
 const onlyReads = (part: Part, { run }: LiveRun): boolean => {
   const reads = (node: number): boolean => {
     const contract = run.compiled.callAt(node)?.contract
@@ -74,6 +83,8 @@ interface Waiting {
   /** The session whose model has failed. */
   readonly session: string
   readonly stores: Array<() => void>
+  /** Whether a call has ended since the latest outage, which gives the program another reason to fail. */
+  hasMovedOn?: boolean
   /** Present once an answer waits. */
   timer?: Fiber.Fiber<void>
 }
@@ -107,6 +118,8 @@ export class Outage {
     const { waiting } = this
     if (waiting === undefined) return store()
     waiting.stores.push(store)
+    if (failed !== undefined) waiting.hasMovedOn = false
+    else waiting.hasMovedOn ||= parts.some((part) => this.holds(hasOwnEnd, part))
     const answers = parts.filter(hasAnswer)
     const isOvercome = answers.some(({ run }) => this.runs.get(run)?.context.id === waiting.session)
     const isOnlyTurn = rest?.turn !== undefined && rest.input === undefined
@@ -124,8 +137,9 @@ export class Outage {
   /** Drops the ticks that wait, if the outage has caused this failure of the program. Returns whether it has. */
   dropFor(cause: Cause.Cause<unknown>): boolean {
     const { runs, waiting } = this
-    // the program may have replaced the error, so we trust the order of events unless something has succeeded since
-    const isCause = waiting !== undefined && runs.size === 0 && (waiting.timer === undefined || namesOutage(cause))
+    // the program may have replaced the error, so we trust the order of events unless something has ended since
+    const isLast = waiting?.timer === undefined && waiting?.hasMovedOn !== true
+    const isCause = waiting !== undefined && runs.size === 0 && (isLast || namesOutage(cause))
     if (isCause) this.take()
     return isCause
   }

@@ -249,7 +249,7 @@ describe("a retry", () => {
           "Done"
         ]).layer
         const Boss = Agent.make("boss", { tools: [Clerk], languageModel })
-        const run = (how === "nested" ? Agent.make("chief", { tools: [Boss] }) : Boss).run("Go")
+        const run: Run = (how === "nested" ? Agent.make("chief", { tools: [Boss] }) : Boss).run("Go")
         const attempt: Run =
           how === "restart" ? Session.run(run, { id: "a", log: Log.memory() }) : Effect.timeout(run, "2 seconds")
         yield* inTime(Effect.provide(twice(attempt), ScriptedModel.layer([delegate("c", "boss"), "Done"])))

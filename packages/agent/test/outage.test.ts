@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
-import { Effect, ExecutionPlan, Exit, Layer, Schedule, Stream } from "effect"
+import { Effect, ExecutionPlan, Exit, Layer, Schedule, Schema, Stream } from "effect"
 import { type AiError, LanguageModel } from "effect/ai"
 import { calling, down, inTime, makeOffice } from "./office.ts"
 
@@ -155,7 +155,11 @@ describe("a durable program whose model is down", () => {
   it.effect("fails for good if it has caught the outage, and a call of its own then fails", () =>
     Effect.gen(function* () {
       const log = Log.memory()
-      const Find = Tool.make("find", { contract: Contract.readOnly, handler: () => Effect.fail("no such order") })
+      const Find = Tool.make("find", {
+        contract: Contract.readOnly,
+        failure: Schema.String,
+        handler: () => Effect.fail("no such order")
+      })
       yield* Effect.ignore(Agent.make("clerk").run("Go")).pipe(
         Effect.andThen(Fanout.call(Find)),
         Session.run({ id: "a", log }),

@@ -112,7 +112,7 @@ describe("toolscope mcp", () => {
 
   it("drains at SIGTERM: it tells the host what happened, and then exits", async () => {
     using files = folder()
-    await using host = await hostOf(withLedger(files, ["--mcp", mcpConfig(files, { s: {} })]))
+    await using host = await hostOf(withLedger(files, ["--mcp", mcpConfig(files, { s: {} }), "--allow-repeats"]))
     const [answer, plan] = [
       host.call("write"),
       host.fanout({

@@ -59,6 +59,7 @@ const programOf = (world: World) => {
   const marked = Contract.make({ effect: "mutating", commit: "marked", compensate: undo })
   const probed = Contract.make({
     effect: "mutating",
+    landsWithin: 10,
     probe: ({ key }) => Effect.sync(() => world.count("act", key) > 0)
   })
   const settled = (of: Plan.Plan<unknown, unknown>) => Plan.settled(of)

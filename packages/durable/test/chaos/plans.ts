@@ -66,13 +66,13 @@ export const programOf = (request: Request, seed: number, slow = 1): Effect.Effe
     ...[
       acting("once", Contract.irreversible),
       acting("keyed", Contract.make({ effect: "additive", repeat: "keyed" })),
-      acting("probed", Contract.make({ effect: "mutating", probe })),
+      acting("probed", Contract.make({ effect: "mutating", probe, landsWithin: 100 })),
       Undoable,
       Gate,
       Tool.make("gateOnce", { parameters, contract: Contract.make(marked), handler: ({ millis }) => atGate(millis) }),
       Tool.make("gateProbed", {
         parameters,
-        contract: Contract.make({ ...marked, probe }),
+        contract: Contract.make({ ...marked, probe, landsWithin: 100 }),
         handler: ({ millis }) => atGate(millis)
       }),
       Tool.make("asks", {

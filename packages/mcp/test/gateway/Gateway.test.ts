@@ -337,7 +337,7 @@ describe("a host that", () => {
       const { log, tool } = slow(100)
       yield* Effect.scoped(
         Effect.gen(function* () {
-          const { gateway, host } = yield* connect([tool])
+          const { gateway, host } = yield* connect([tool], { holdRepeats: false })
           void host.callTool({ name: "slow" }).catch(() => {})
           void host.callTool({ name: "slow" }).catch(() => {})
           yield* until(() => log.length === 2)

@@ -142,7 +142,7 @@ it.effect("a run's report may count a left-behind attempt before the journal rec
         { when: { millis: 40 }, does: "fanout", plan },
         { when: { outcomes: 3 }, does: "close" }
       ],
-      schedule: { order: "any", seed: 482637, yields: 5, changes: 4 }
+      schedule: { order: "any", seed: 50, yields: 5, changes: 4 }
     })
     const close = events.findIndex(
       (event) => event.type === "fanout.closed" && event.report.budget.attempts?.used === 2

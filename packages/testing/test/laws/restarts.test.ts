@@ -11,7 +11,7 @@ import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { alter, check, drop, duplicate, fromFile, indexOf, type Material, move, renumber } from "./material.ts"
 
-const acts = { effect: "additive" } as const
+const acts = { landsWithin: 0, effect: "additive" } as const
 const call = (name: string, contract: Contract.Contract, effect: Effect.Effect<void> = Effect.sleep(100)) =>
   Plan.settled(Plan.call(Tool.make(name, { contract, cost: { dollars: 1 }, handler: () => effect }), {}))
 

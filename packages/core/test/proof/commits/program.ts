@@ -56,7 +56,7 @@ export const load = (scenario: Scenario, world: World, isAlive: () => boolean) =
           repeat: call.isKeyed ? "keyed" : "never",
           interruption: call.isDeaf ? "never" : "beforeCommit",
           ...(call.undo && { compensate: call.undo.givenTo === "commit" ? "atCommit" : compensateOf(call, place) }),
-          ...(call.probe && { probe: probeOf(call) })
+          ...(call.probe && { probe: probeOf(call), landsWithin: 10 })
         })
 
   /** The value of a commit is its path, so the handler can tell whether it has received the right value. */

@@ -99,7 +99,7 @@ export const toolsOf = (world: World, isAlive: () => boolean) => {
     gate: tool("gate", marked, bookAtGate),
     slowGate: tool("slowGate", marked, bookSlowly),
     atStart: tool("atStart", Contract.make(atStart), bookAtStart),
-    probed: tool("probed", Contract.make({ ...atStart, probe }), bookAtStart),
+    probed: tool("probed", Contract.make({ ...atStart, probe, landsWithin: 10 }), bookAtStart),
     keyed: tool("keyed", Contract.make({ ...atStart, repeat: "keyed" }), bookAtStart),
     deaf: tool("deaf", Contract.make({ ...atStart, interruption: "never" }), bookLate),
     asks: tool("asks", marked, bookAndAsk),

@@ -9,7 +9,11 @@ type Asked = Extract<Chat.Event, { readonly _tag: "Asked" }>
 const habits = ["says no", "opens a second chat", "says yes"] as const
 
 /** `onYes` runs before each approval. */
-export const playUser = Effect.fnUntraced(function* (chats: Chat.Service, order: number, onYes: (asked: Asked) => Effect.Effect<unknown>) {
+export const playUser = Effect.fnUntraced(function* (
+  chats: Chat.Service,
+  order: number,
+  onYes: (asked: Asked) => Effect.Effect<unknown>
+) {
   const [habit, owner] = [habits[order % habits.length]!, `user-${order}`]
 
   const reply = (id: string, asked: Asked) =>
@@ -39,7 +43,9 @@ export const playUser = Effect.fnUntraced(function* (chats: Chat.Service, order:
 
   const writes = [order % 2 === 0 ? "pay" : "clerk", "refund", "wire", "mail"]
   const events = yield* say(`chat-${order}`, "Please do this.", [...writes, "trip"])
-  const failed = writes.filter((tool) => !events.some((event) => event._tag === "Result" && event.tool === tool && !event.isFailure))
+  const failed = writes.filter(
+    (tool) => !events.some((event) => event._tag === "Result" && event.tool === tool && !event.isFailure)
+  )
   if (failed.length === 0) return
   // the model tries those again, whatever the words say
   if (habit === "says no") yield* say(`chat-${order}`, "No, do not try again.", failed)

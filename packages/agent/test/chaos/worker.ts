@@ -44,7 +44,12 @@ const Pay = toolOf("pay", { ...byTag, probe })
 const Refund = toolOf("refund", { ...byTag, repeat: "keyed", probe })
 const Wire = toolOf("wire", { ...byTag, identity: ["order"], probe })
 const Mail = toolOf("mail", { isAnswer: (error) => error instanceof Declined })
-const Book = toolOf("book", { ...byTag, resource: ({ order }) => order, compensate: ({ key }) => ask("undo", { key }), probe })
+const Book = toolOf("book", {
+  ...byTag,
+  resource: ({ order }) => order,
+  compensate: ({ key }) => ask("undo", { key }),
+  probe
+})
 /** Its second step always fails, so every booking should be undone. */
 const Trip = Tool.composite("trip", {
   tools: [Book],
@@ -59,13 +64,19 @@ const paramsOf = (name: string, order: string, tries: number) => {
   // only an identity recognises a repeat whose short values differ
   if (name === "wire") return { order, reason: `try-${tries}` }
   const reason = "the customer has asked for it"
-  const wordings = [{ reason }, { reason: "once more, because the last try failed" }, { reason, idempotency_key: `retry-${order}` }]
+  const wordings = [
+    { reason },
+    { reason: "once more, because the last try failed" },
+    { reason, idempotency_key: `retry-${order}` }
+  ]
   return { order, ...wordings[name === "refund" && tries === 1 ? 0 : tries] }
 }
 
 /** Makes the calls that the last task names in brackets, and each of them up to three times while it fails. */
 const stubborn = ScriptedModel.layer(({ content }) => {
-  const tasks = content.map((message) => (message.role === "user" ? /\[(\d+ [a-z ]+)\]/.exec(JSON.stringify(message.content))?.[1] : undefined))
+  const tasks = content.map((message) =>
+    message.role === "user" ? /\[(\d+ [a-z ]+)\]/.exec(JSON.stringify(message.content))?.[1] : undefined
+  )
   const start = tasks.findLastIndex((task) => task !== undefined)
   const [order = "", ...names] = tasks[start]!.split(" ")
   const results = content.slice(start).flatMap((message) => (message.role === "tool" ? message.content : []))
@@ -83,7 +94,9 @@ await Effect.gen(function* () {
   const chats = yield* Chat.make({ host: Chat.local(logAt(place)), tools })
   console.log("ready")
   const answer = (user: number) =>
-    playUser(chats, user, ({ params, question, tool }) => Effect.orDie(ask("yes", { tool, order: Object(params).order, key: question })))
+    playUser(chats, user, ({ params, question, tool }) =>
+      Effect.orDie(ask("yes", { tool, order: Object(params).order, key: question }))
+    )
   yield* Effect.forEach(Array(Number(count)).keys(), answer, { concurrency: 3 })
   console.log("answered")
   return yield* Effect.never

@@ -93,7 +93,8 @@ export const toolscope: {
   const bridged = new Map<string, Tool>()
   for (const [name, definition] of Object.entries(tools)) {
     const stated = contractOf(options.contracts?.[name], callerOf(definition) !== undefined)
-    const contract = isExecutable(definition) && Boolean(definition.needsApproval) ? asWrite(stated) : stated
+    const contract =
+      isExecutable(definition) && Boolean(Reflect.get(definition, "needsApproval")) ? asWrite(stated) : stated
     const schema = "identity" in contract ? await jsonSchemaOf(definition.inputSchema) : undefined
     checkIdentity("toolscope()", name, contract, () => schema)
     if (!("tools" in contract)) contracts.set(name, contract)

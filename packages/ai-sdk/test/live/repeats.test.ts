@@ -89,7 +89,7 @@ it.each([
   [{}, "It may have happened"],
   [{ pay: "readOnly" }, "Nothing was changed"]
 ] as const)("a call that the browser never answers, with the contracts %o", async (contracts, told) => {
-  const app = await open([pay], { tools: { pay: tool({ inputSchema }) as never }, contracts })
+  const app = await open([pay], { tools: { pay: tool({ inputSchema }) }, contracts })
   const chat = app.useChat()
   for (const text of ["Pay", "Was it sent?"]) await chat.sendMessage({ text })
   assert.include(app.read(), told)

@@ -48,7 +48,10 @@ export const takeTurn = (live: LiveRun, call: CallFacts, { identity, spec }: Sub
   const name = JSON.stringify([conversation, spec.tool.name, same])
   const first = table.get(name)
   if (first !== undefined && !isReplaced(first, live)) return isAround(first, live.caller) ? undefined : first
-  const turn: Turn = { live, call, remove: () => void (table.get(name) === turn && table.delete(name)) }
+  const remove = (): void => {
+    if (table.get(name) === turn) table.delete(name)
+  }
+  const turn: Turn = { live, call, remove }
   tables.set(home, table.set(name, turn))
   turns.set(call, turn)
   return undefined

@@ -2,6 +2,7 @@
  * The `identity` of a contract: its check, and its value for a call.
  */
 import * as Result from "effect/Result"
+import type { Json } from "effect/Schema"
 import type { Contract } from "../../Contract.ts"
 import * as codec from "../data/codec.ts"
 import { canonical, isRecord, sanitizeWhole, show } from "../data/json.ts"
@@ -51,7 +52,7 @@ export const identityOf = (
     const identity = tool.contract.effect === "none" ? undefined : tool.contract.identity
     if (identity === undefined) return undefined
     if (typeof identity !== "function") {
-      const normal = Object(normalOf(tool, params, paramsJson)) as Readonly<Record<string, never>>
+      const normal = Object(normalOf(tool, params, paramsJson)) as Readonly<Record<string, Json>>
       return JSON.stringify(canonical(identity.toSorted().map((name) => normal[name] ?? null)))
     }
     const name: unknown = identity(params, owner)

@@ -31,15 +31,25 @@ const sessionsIn = (log: Log.Log, query: Inbox.Query = {}) =>
 /** Turns a log into one of the releases without an inbox. */
 const removeInbox = Effect.gen(function* () {
   const sql = yield* SqlClient.SqlClient
-  for (const name of ["tick", "reply", "record", "refusal", "deletion"])
+  for (const name of [
+    "inbox_tick",
+    "inbox_reply",
+    "inbox_record",
+    "inbox_refusal",
+    "inbox_deletion",
+    "writes_tick",
+    "writes_deletion"
+  ])
     yield* sql.unsafe(
       sql.onDialectOrElse({
-        pg: () => `DROP FUNCTION toolscope_inbox_${name} CASCADE`,
-        orElse: () => `DROP TRIGGER toolscope_inbox_${name}`
+        pg: () => `DROP FUNCTION toolscope_${name} CASCADE`,
+        orElse: () => `DROP TRIGGER toolscope_${name}`
       })
     )
   for (const name of ["", "_sessions", "_fill", "_migrations"]) yield* sql.unsafe(`DROP TABLE toolscope_inbox${name}`)
   yield* sql`ALTER TABLE toolscope_ticks DROP COLUMN quiet`
+  for (const name of ["writes", "writes_migrations", "secrets"]) yield* sql.unsafe(`DROP TABLE toolscope_${name}`)
+  yield* sql`ALTER TABLE toolscope_ticks DROP COLUMN marks`
 })
 
 const rowsOf = (table: string) => SqlClient.SqlClient.use((sql) => sql`SELECT * FROM ${sql(table)}`)

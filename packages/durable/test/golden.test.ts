@@ -115,6 +115,7 @@ const quote = (value: unknown) => (typeof value === "string" ? `'${value.replace
 
 /** Of the process that writes a log, and of today. */
 const anonymous: Readonly<Record<string, unknown>> = {
+  alive: 0,
   owner: 1,
   host: "host",
   pid: 1,

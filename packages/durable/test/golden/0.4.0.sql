@@ -38,11 +38,11 @@ INSERT INTO toolscope_ticks VALUES ('trip', 22, 30000, '{"seq":22,"time":30000,"
 INSERT INTO toolscope_ticks VALUES ('trip', 23, 30000, '{"seq":23,"time":30000,"age":30000,"parts":[{"run":"trip.2","events":[{"type":"ended","node":3,"attempt":2,"end":{"end":"success","json":204},"acted":"undoable","result":"success"}],"starts":[]}],"marks":[{"op":"done","call":"fec853ceac9a3425"}]}', 1, null, '[{"op":"done","call":"fec853ceac9a3425"}]');
 INSERT INTO toolscope_ticks VALUES ('trip', 24, 30000, '{"seq":24,"time":30000,"age":30000,"parts":[],"end":"succeeded"}', 1, 1, null);
 CREATE TABLE toolscope_writes (session text NOT NULL, id text NOT NULL, hash text NOT NULL, change text, state text NOT NULL, seq integer NOT NULL, time bigint NOT NULL, alive bigint NOT NULL, PRIMARY KEY (session, id, hash));
-INSERT INTO toolscope_writes VALUES ('trip', '200d22d1ececc719', 'be6ec5d85f513af5fa70e3e58fb72f65', '3487d43612182f2b', 'troubled', 9, 0, 1798623422);
-INSERT INTO toolscope_writes VALUES ('trip', '26ab5a7b88928e88', '3a880a37b65f8eae422dacec1272075b', '5a76355f2b0b0772', 'done', 7, 0, 1798623422);
-INSERT INTO toolscope_writes VALUES ('trip', 'b94a7e1df8363b1b', '', null, 'done', 15, 0, 1798623422);
-INSERT INTO toolscope_writes VALUES ('trip', 'dcd20b6e30236bc8', 'daba79d4b33cc2ee9bb44f720d9ab730', '01ff1401a4d08d62', 'done', 7, 0, 1798623422);
-INSERT INTO toolscope_writes VALUES ('trip', 'fec853ceac9a3425', '', null, 'done', 23, 30000, 1798623422);
+INSERT INTO toolscope_writes VALUES ('trip', '200d22d1ececc719', 'be6ec5d85f513af5fa70e3e58fb72f65', '3487d43612182f2b', 'troubled', 9, 0, 0);
+INSERT INTO toolscope_writes VALUES ('trip', '26ab5a7b88928e88', '3a880a37b65f8eae422dacec1272075b', '5a76355f2b0b0772', 'done', 7, 0, 0);
+INSERT INTO toolscope_writes VALUES ('trip', 'b94a7e1df8363b1b', '', null, 'done', 15, 0, 0);
+INSERT INTO toolscope_writes VALUES ('trip', 'dcd20b6e30236bc8', 'daba79d4b33cc2ee9bb44f720d9ab730', '01ff1401a4d08d62', 'done', 7, 0, 0);
+INSERT INTO toolscope_writes VALUES ('trip', 'fec853ceac9a3425', '', null, 'done', 23, 30000, 0);
 CREATE TABLE "toolscope_writes_migrations" ( migration_id integer PRIMARY KEY NOT NULL, created_at datetime NOT NULL DEFAULT current_timestamp, name VARCHAR(255) NOT NULL );
 INSERT INTO toolscope_writes_migrations VALUES (1, '2026-01-01 00:00:00', 'writes');
 CREATE INDEX toolscope_inbox_by_id ON toolscope_inbox (id);

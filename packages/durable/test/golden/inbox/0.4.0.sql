@@ -34,9 +34,9 @@ INSERT INTO toolscope_ticks VALUES ('shop', 3, 0, '{"seq":3,"time":0,"age":0,"pa
 INSERT INTO toolscope_ticks VALUES ('shop', 4, 0, '{"seq":4,"time":0,"age":0,"parts":[{"run":"shop.1","events":[{"type":"undone","node":2,"result":"failure"}],"starts":[]}]}', 1, null, null);
 INSERT INTO toolscope_ticks VALUES ('shop', 5, 0, '{"seq":5,"time":0,"age":0,"parts":[],"end":"succeeded"}', 1, 1, null);
 CREATE TABLE toolscope_writes (session text NOT NULL, id text NOT NULL, hash text NOT NULL, change text, state text NOT NULL, seq integer NOT NULL, time bigint NOT NULL, alive bigint NOT NULL, PRIMARY KEY (session, id, hash));
-INSERT INTO toolscope_writes VALUES ('shop', '71afef8d17892f51', '', null, 'troubled', 1, 0, 1798623422);
-INSERT INTO toolscope_writes VALUES ('shop', '8b29991564d43115', 'c8e206c325ba631df40b265e0b4f4d4c', '08ab7f09aa0fe807', 'troubled', 2, 0, 1798623422);
-INSERT INTO toolscope_writes VALUES ('shop', 'a953c29e5d10d186', '', null, 'troubled', 1, 0, 1798623422);
+INSERT INTO toolscope_writes VALUES ('shop', '71afef8d17892f51', '', null, 'troubled', 1, 0, 0);
+INSERT INTO toolscope_writes VALUES ('shop', '8b29991564d43115', 'c8e206c325ba631df40b265e0b4f4d4c', '08ab7f09aa0fe807', 'troubled', 2, 0, 0);
+INSERT INTO toolscope_writes VALUES ('shop', 'a953c29e5d10d186', '', null, 'troubled', 1, 0, 0);
 CREATE TABLE "toolscope_writes_migrations" ( migration_id integer PRIMARY KEY NOT NULL, created_at datetime NOT NULL DEFAULT current_timestamp, name VARCHAR(255) NOT NULL );
 INSERT INTO toolscope_writes_migrations VALUES (1, '2026-01-01 00:00:00', 'writes');
 CREATE INDEX toolscope_inbox_by_id ON toolscope_inbox (id);

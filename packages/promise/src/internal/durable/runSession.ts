@@ -100,7 +100,11 @@ export const runSession = async <A>(
   }
 }
 
-/** The program as an Effect. Once it has ended, its requests settle as `over` does. */
+/**
+ * The program as an Effect. Once it has ended, its requests settle as `over` does.
+ *
+ * @internal
+ */
 export const bodyOf = <A>(
   program: (session: SessionContext) => A | PromiseLike<A>,
   id: string,

@@ -1,5 +1,5 @@
 /**
- * What the published clients show of a change in doubt, and which other chats it holds back.
+ * The published clients show a change in doubt, and that doubt holds calls in other chats.
  */
 import { tool } from "ai"
 import { assert, it } from "vitest"

@@ -49,7 +49,7 @@ const entryAt = (session: string, id: string): string => JSON.stringify(["inbox"
 
 const whole = (millis: number): number => Math.min(Math.ceil(millis), never)
 
-const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
+export const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
   Effect.mapError(Effect.withTracerEnabled(persist(effect), false), toLogError)
 
 const isUnreadable = ({ reason }: LogError): boolean => reason._tag === "Unreadable"

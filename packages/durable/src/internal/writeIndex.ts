@@ -12,14 +12,12 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import type { Fragment } from "effect/sql/Statement"
 import { createHmac, randomBytes } from "node:crypto"
 import type { RowCodec } from "../Encryption.ts"
-import { persist, toLogError } from "./failure.ts"
+import { toLogError } from "./failure.ts"
+import { use } from "./inboxIndex.ts"
 import { nowIn } from "./writeSchema.ts"
 
 /** Seconds between two signs of life, and until a write without one counts as cut off. */
 const life = { pause: 5, silence: 20 }
-
-const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
-  Effect.mapError(Effect.withTracerEnabled(persist(effect), false), toLogError)
 
 /** Returns the secrets that we can read, and makes one if there is none. An empty log accepts any key, so it may have several. */
 const secretsOf = Effect.fnUntraced(function* (sql: SqlClient, encryption: RowCodec) {

@@ -65,7 +65,7 @@ const cannotRetry = (name: string, key: string): Error => {
   return new Error(`the agent "${name}" has made changes, so a retry must continue its run, but ${why}`)
 }
 
-/** What differs between `agent.run` and a call of the agent. */
+/** The differences between `agent.run` and a call of the agent. */
 interface Way<E> {
   readonly call?: LoneCall
   readonly invalid: (name: string, error: RunError, common?: End.Common) => E

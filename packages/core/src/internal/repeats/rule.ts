@@ -25,7 +25,7 @@ export interface Consent {
   readonly canAsk: boolean
   /** The names of the doubts that a person has seen in the approval of this call, or of one around it. */
   readonly approved: ReadonlySet<string>
-  /** What a person's message releases: an unexplained change, and a repeat that was refused before the message. */
+  /** Whether a person's message releases an unexplained change, and a repeat that was refused before the message. */
   readonly messageExplains: boolean
   readonly messageAllows: boolean
 }

@@ -14,7 +14,7 @@ export const hasIdentity = (contract: Contract): boolean =>
   contract.effect !== "none" && contract.identity !== undefined
 
 /** The names of the parameters in a JSON Schema. Returns `undefined` if the schema does not list them. */
-export const namesIn = (schema: unknown, root: unknown = schema): ReadonlyArray<string> | undefined => {
+const namesIn = (schema: unknown, root: unknown = schema): ReadonlyArray<string> | undefined => {
   if (!isRecord(schema)) return undefined
   const { $ref, allOf, anyOf = allOf, oneOf = anyOf, properties } = schema
   if (typeof $ref === "string") return namesIn(Object(Object(root).$defs)[$ref.replace("#/$defs/", "")], null)

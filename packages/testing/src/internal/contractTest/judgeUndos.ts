@@ -87,7 +87,7 @@ export const undoFirst = ({ cameLate }: Evidence): Judgement =>
       : undefined
   )
 
-/** What a second undo did. One that only fails is no fault: it passes to a person. */
+/** The result of a second undo. One that only fails is no fault: it passes to a person. */
 export const noteOf = ({ undoneTwice }: Evidence): ReadonlyArray<string> => {
   if (undoneTwice === undefined) return []
   const wrong = wrongCall("if it is undone twice", undoneTwice)

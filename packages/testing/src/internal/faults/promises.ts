@@ -1,5 +1,5 @@
 /**
- * What the two entries for promises share.
+ * The parts that the two entries for promises share.
  */
 import * as Effect from "effect/Effect"
 import { connectionReset } from "./harness.ts"

@@ -24,7 +24,7 @@ export interface FaultOptions {
 }
 
 /**
- * What people do during each run.
+ * The actions of people during each run.
  *
  * @since 0.4.0
  */
@@ -41,7 +41,7 @@ export interface People {
 }
 
 /**
- * What an invariant can know beside the world and the result.
+ * The facts that an invariant gets beside the world and the result.
  *
  * @since 0.4.0
  */

@@ -18,11 +18,11 @@ import type { Current, Options, Settings, WithServices } from "./internal/option
 import type { Host, Store } from "./internal/options/host.ts"
 import { checkService } from "./internal/service/checks.ts"
 import * as User from "./internal/service/current.ts"
-import { localHost } from "./internal/service/localHost.ts"
+import { localHost } from "./internal/service/host/localHost.ts"
 import type { Service } from "./internal/service/methods.ts"
 import { makeService } from "./internal/service/service.ts"
 
-export { ChatEvent as Event } from "./internal/service/chatEvent.ts"
+export { ChatEvent as Event } from "./internal/service/events/chatEvent.ts"
 export type { Current, Options, WithServices } from "./internal/options/chat.ts"
 export type { Host, Requests, Store } from "./internal/options/host.ts"
 export type { Listed, Service } from "./internal/service/methods.ts"

@@ -9,7 +9,7 @@
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import { backgroundKey } from "../loop/signals.ts"
-import type { ChatEvent } from "../service/chatEvent.ts"
+import type { ChatEvent } from "../service/events/chatEvent.ts"
 import { browserParams } from "./browser.ts"
 
 export type EventOf<Tag extends ChatEvent["_tag"]> = Extract<ChatEvent, { readonly _tag: Tag }>

@@ -14,7 +14,7 @@ import { backgroundKey, BeforeFinished, Waiting, withdraw } from "../loop/signal
 import type { Options } from "../options/agent.ts"
 import type { Place, Store } from "../options/host.ts"
 import { numbered, type Stored } from "./records.ts"
-import { mayPass, type Writer } from "./writer.ts"
+import { mayPass, type Writer } from "./events/writer.ts"
 
 const messagesIn = numbered("message", Schema.Unknown)
 const isWaiting = Schema.is(Waiting)

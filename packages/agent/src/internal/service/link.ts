@@ -14,7 +14,7 @@ import type { Settings } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
 import { current, servicesOf } from "./current.ts"
 import { dropCalls } from "./rewinds.ts"
-import { patiently, type Writer } from "./writer.ts"
+import { patiently, type Writer } from "./events/writer.ts"
 
 interface Around {
   readonly log: Store

@@ -11,7 +11,7 @@ import { halt } from "../loop/signals.ts"
 import type { Settings } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
 import { unreadIn } from "./answerChat.ts"
-import { chatOf, listCalls, markStop } from "./backgroundCalls.ts"
+import { chatOf, listCalls, markStop } from "./background/backgroundCalls.ts"
 import {
   checkAnswer,
   checkId,
@@ -24,7 +24,7 @@ import {
   lengthOf,
   refuse
 } from "./checks.ts"
-import type { Feed } from "./feed.ts"
+import type { Feed } from "./events/feed.ts"
 import type { AsOwner, Service } from "./methods.ts"
 import { checkOwner, exists, type Lists, ownerOf } from "./owners.ts"
 import { controlOf, deleted, drained, isDeleted, type Stored } from "./records.ts"

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
 import type { SendOptions } from "../options/agent.ts"
-import type { ChatEvent } from "./chatEvent.ts"
+import type { ChatEvent } from "./events/chatEvent.ts"
 
 /**
  * Makes a method act for one user.

@@ -8,7 +8,7 @@ import { include } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import type { Store } from "../options/host.ts"
-import { type BackgroundCall, chatOf, listCalls, starting } from "./backgroundCalls.ts"
+import { type BackgroundCall, chatOf, listCalls, starting } from "./background/backgroundCalls.ts"
 import type { Stored } from "./records.ts"
 
 interface Settings {

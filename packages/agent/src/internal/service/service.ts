@@ -28,17 +28,17 @@ import {
   Owner,
   starterOf,
   wakeOverdue
-} from "./backgroundCalls.ts"
-import { Feed } from "./feed.ts"
+} from "./background/backgroundCalls.ts"
+import { Feed } from "./events/feed.ts"
 import { linkOf } from "./link.ts"
-import { claimsOf } from "./localHost.ts"
+import { claimsOf } from "./host/localHost.ts"
 import { keeperOf, workOnLooseEnds } from "./looseEnds.ts"
 import { makeMethods } from "./makeMethods.ts"
 import { Lists, ownerIn } from "./owners.ts"
 import { controlOf, drained } from "./records.ts"
 import { guardOfChat } from "./repeats.ts"
-import { runBackgroundCall } from "./runBackgroundCall.ts"
-import { openWriter, patiently } from "./writer.ts"
+import { runBackgroundCall } from "./background/runBackgroundCall.ts"
+import { openWriter, patiently } from "./events/writer.ts"
 
 /** The options of the agent, with a tool that starts each background tool. Fails the start of the service on faults. */
 const agentOf = Effect.fnUntraced(function* (settings: Settings, limits: Limits) {

@@ -11,7 +11,7 @@ import { hasActed } from "../run/effects.ts"
 import type { EffectFact, Note } from "../run/event.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/runState.ts"
-import type { EarlierContracts } from "./earlierContracts.ts"
+import type { EarlierContracts } from "./replay/earlierContracts.ts"
 import type { LiveRun } from "./liveRun.ts"
 
 export const earlierContracts = (compiled: Compiled, past: ReadonlyArray<PastPart>): EarlierContracts => {

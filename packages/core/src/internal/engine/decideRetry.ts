@@ -15,7 +15,7 @@ import type { AttemptEnd } from "../run/outcomeRules.ts"
 import * as Retry from "../run/retrySchedule.ts"
 import type { LiveRun } from "./liveRun.ts"
 import { bounded } from "./timers.ts"
-import { hasLateUndo } from "./undo.ts"
+import { hasLateUndo } from "./undo/undo.ts"
 
 type Choice =
   | { readonly delay: number }

@@ -20,8 +20,8 @@ import type { CallReport, StopReason } from "../../Report.ts"
 import { type Answer, type Attempt, suspension } from "./attempt.ts"
 import type { Adoptable, Ahead, Timeout } from "./headStartHooks.ts"
 import type { Caller, LiveRun, SessionContext } from "./liveRun.ts"
-import { timeBefore } from "./overtime.ts"
-import { restartTimeouts } from "./waiting.ts"
+import { timeBefore } from "./undo/overtime.ts"
+import { restartTimeouts } from "./questions/waiting.ts"
 
 export interface Observer {
   /** Called just before the handler begins. */

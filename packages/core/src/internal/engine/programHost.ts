@@ -18,7 +18,7 @@ import type { Instant } from "../run/event.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { Change } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
-import type { ReplayOrder } from "./replayOrder.ts"
+import type { ReplayOrder } from "./replay/replayOrder.ts"
 
 /** The runs that earlier processes have stored. */
 export interface Past {

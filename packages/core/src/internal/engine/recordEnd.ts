@@ -26,8 +26,8 @@ import type { Answer, Attempt } from "./attempt.ts"
 import { chooseRetry, isOpen } from "./decideRetry.ts"
 import type { LiveRun } from "./liveRun.ts"
 import { countInRuns } from "./tally.ts"
-import { preventRetries } from "./undo.ts"
-import type { BoundUndo } from "./undoing.ts"
+import { preventRetries } from "./undo/undo.ts"
+import type { BoundUndo } from "./undo/undoing.ts"
 import { warnOfUnexplained } from "./warnings.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }

@@ -32,9 +32,9 @@ import { asks, commit, notRepeated } from "./gate.ts"
 import { isPausing, isRestingPause } from "./idle.ts"
 import { closeByLateEnd, whenMayStart } from "./lateWork.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
-import { afterOvertime, timeBefore, timeToUndo } from "./overtime.ts"
+import { afterOvertime, timeBefore, timeToUndo } from "./undo/overtime.ts"
 import { isPause } from "./places.ts"
-import { ask } from "./questions.ts"
+import { ask } from "./questions/questions.ts"
 import {
   charge,
   endsOf,
@@ -45,9 +45,17 @@ import {
   withdrawAll,
   withdrawOpen
 } from "./recordEnd.ts"
-import { newTimeSlice } from "./replayOrder.ts"
+import { newTimeSlice } from "./replay/replayOrder.ts"
 import { blockedWrite, blockWrites } from "./strays.ts"
-import { isWaiting, quiet, reasonForChildren, release, showLife, startTimeouts, stopChildren } from "./waiting.ts"
+import {
+  isWaiting,
+  quiet,
+  reasonForChildren,
+  release,
+  showLife,
+  startTimeouts,
+  stopChildren
+} from "./questions/waiting.ts"
 import { warnOfDefect, warnOfSchema } from "./warnings.ts"
 import { withoutIdentity } from "./watching.ts"
 

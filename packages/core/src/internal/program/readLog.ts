@@ -14,13 +14,13 @@ import * as Report from "../../Report.ts"
 import * as Tool from "../../Tool.ts"
 import { Account } from "../admission/account.ts"
 import { defined } from "../data/json.ts"
-import { Board } from "../engine/board.ts"
+import { Board } from "../engine/questions/board.ts"
 import { contractsIn } from "../engine/contracts.ts"
 import { isPause } from "../engine/places.ts"
 import type { CutOff, Past } from "../engine/programHost.ts"
-import { replayPart } from "../engine/recovery.ts"
-import { undoFromJson } from "../engine/restoreChildRuns.ts"
-import { forCaller, isUndoing, keysInFlight } from "../engine/undo.ts"
+import { replayPart } from "../engine/replay/recovery.ts"
+import { undoFromJson } from "../engine/replay/restoreChildRuns.ts"
+import { forCaller, isUndoing, keysInFlight } from "../engine/undo/undo.ts"
 import {
   costsIn,
   decodeOpening,

@@ -27,7 +27,7 @@ import { warnOfThrow } from "../data/mistakes.ts"
 import { type Caller, type LiveRun, placeOfAttempt } from "../engine/liveRun.ts"
 import { startsNothingIn } from "../engine/prepare.ts"
 import type { ProgramHost } from "../engine/programHost.ts"
-import { chargeAgain } from "../engine/recovery.ts"
+import { chargeAgain } from "../engine/replay/recovery.ts"
 import { warnOfValue } from "../log/lostTypes.ts"
 import type { Mailbox, Message } from "../log/mailbox.ts"
 

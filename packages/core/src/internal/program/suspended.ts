@@ -3,7 +3,7 @@
  */
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
-import type { Board } from "../engine/board.ts"
+import type { Board } from "../engine/questions/board.ts"
 import { isPause } from "../engine/places.ts"
 import { callerIn, type CallSpec, placeInside } from "../plan/node.ts"
 import type { Run } from "../run/runState.ts"

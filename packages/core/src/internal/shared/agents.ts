@@ -2,7 +2,7 @@
  * Lets `@toolscope/agent` make agents that are both Effects and tools, and run the handlers of toolkits.
  */
 import type * as Fiber from "effect/Fiber"
-import { atomicOf } from "../engine/atomic.ts"
+import { atomicOf } from "../engine/undo/atomic.ts"
 import { programOf } from "../engine/identity.ts"
 import { callerOf } from "../engine/liveRun.ts"
 import type { Guard } from "../repeats/guard.ts"

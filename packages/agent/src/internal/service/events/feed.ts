@@ -14,9 +14,9 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { Store } from "../options/host.ts"
+import type { Store } from "../../options/host.ts"
 import type { ChatEvent } from "./chatEvent.ts"
-import { controlOf, deleted, isDeleted, numbered, record, type Stored } from "./records.ts"
+import { controlOf, deleted, isDeleted, numbered, record, type Stored } from "../records.ts"
 
 /** An event that has no cursor yet. */
 export type Draft = ChatEvent extends infer E ? (E extends ChatEvent ? Omit<E, "cursor"> : never) : never

@@ -5,7 +5,7 @@
  * @since 0.2.0
  */
 import * as Schema from "effect/Schema"
-import { Change } from "../turn/fate.ts"
+import { Change } from "../../turn/fate.ts"
 
 const event = <const Tag extends string, const Fields extends Schema.Struct.Fields>(tag: Tag, fields: Fields) =>
   Schema.Struct({ _tag: Schema.Literal(tag), cursor: Schema.Int, ...fields })

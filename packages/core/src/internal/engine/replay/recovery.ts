@@ -10,32 +10,40 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { CallError, ProcessEnded } from "../../CallError.ts"
-import * as Contract from "../../Contract.ts"
-import * as Decision from "../../Decision.ts"
-import type { Account } from "../admission/account.ts"
-import type { Pace } from "../admission/admission.ts"
-import { defined } from "../data/json.ts"
-import { costsIn, decodeEvent, decodeOpening, isSamePlan, type Part, type PastPart, rejectedIn } from "../log/encode.ts"
-import { unreadable } from "../plan/edit.ts"
-import { keyOf } from "../plan/node.ts"
-import { landsWithin } from "../repeats/writes.ts"
-import { approvalOf } from "../run/approvalRule.ts"
-import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../run/event.ts"
-import { actedOf, type CallFacts } from "../run/facts.ts"
-import type { Run } from "../run/runState.ts"
-import { approve, checkRepeats, decideApproval, keepToShown, release, restoreApproval } from "./approvals.ts"
-import { isInScope } from "./atomic.ts"
-import { earlierContracts, judgedBy, noteContracts, unsafeEffect, wasWithheld } from "./contracts.ts"
-import { askAgain } from "./decideRetry.ts"
-import { asks } from "./gate.ts"
-import type { LiveRun } from "./liveRun.ts"
-import { asleep, restoreQuestion } from "./questions.ts"
-import { compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "./recordEnd.ts"
+import { CallError, ProcessEnded } from "../../../CallError.ts"
+import * as Contract from "../../../Contract.ts"
+import * as Decision from "../../../Decision.ts"
+import type { Account } from "../../admission/account.ts"
+import type { Pace } from "../../admission/admission.ts"
+import { defined } from "../../data/json.ts"
+import {
+  costsIn,
+  decodeEvent,
+  decodeOpening,
+  isSamePlan,
+  type Part,
+  type PastPart,
+  rejectedIn
+} from "../../log/encode.ts"
+import { unreadable } from "../../plan/edit.ts"
+import { keyOf } from "../../plan/node.ts"
+import { landsWithin } from "../../repeats/writes.ts"
+import { approvalOf } from "../../run/approvalRule.ts"
+import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../../run/event.ts"
+import { actedOf, type CallFacts } from "../../run/facts.ts"
+import type { Run } from "../../run/runState.ts"
+import { approve, checkRepeats, decideApproval, keepToShown, release, restoreApproval } from "../questions/approvals.ts"
+import { isInScope } from "../undo/atomic.ts"
+import { earlierContracts, judgedBy, noteContracts, unsafeEffect, wasWithheld } from "../contracts.ts"
+import { askAgain } from "../decideRetry.ts"
+import { asks } from "../gate.ts"
+import type { LiveRun } from "../liveRun.ts"
+import { asleep, restoreQuestion } from "../questions/questions.ts"
+import { compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "../recordEnd.ts"
 import { adoptInside, restoreUndos, unfinishedInside } from "./restoreChildRuns.ts"
-import { undoLeftovers, undoOrphan, undoScope } from "./undo.ts"
-import { arm, recall, requestPermits, watchBudget } from "./waiting.ts"
-import { mayBeHeld, resumeScreen } from "./watching.ts"
+import { undoLeftovers, undoOrphan, undoScope } from "../undo/undo.ts"
+import { arm, recall, requestPermits, watchBudget } from "../questions/waiting.ts"
+import { mayBeHeld, resumeScreen } from "../watching.ts"
 
 export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { engine, run } = live

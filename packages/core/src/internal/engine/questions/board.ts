@@ -16,8 +16,8 @@ import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { Mail } from "../../Log.ts"
-import type { Question } from "../../Question.ts"
+import type { Mail } from "../../../Log.ts"
+import type { Question } from "../../../Question.ts"
 import {
   AlreadyAnswered,
   MalformedAnswer,
@@ -25,13 +25,13 @@ import {
   type Reason,
   UnknownQuestion,
   Withdrawn
-} from "../../QuestionError.ts"
-import type { Answers } from "../../Questions.ts"
-import type { Checked } from "../data/codec.ts"
-import { defined } from "../data/json.ts"
-import { ByCaller, type CallSpec, type Identity, isAtOrInside, placeInside } from "../plan/node.ts"
-import type { Reply } from "../run/event.ts"
-import { whyClosed, withdrawn } from "../run/questions.ts"
+} from "../../../QuestionError.ts"
+import type { Answers } from "../../../Questions.ts"
+import type { Checked } from "../../data/codec.ts"
+import { defined } from "../../data/json.ts"
+import { ByCaller, type CallSpec, type Identity, isAtOrInside, placeInside } from "../../plan/node.ts"
+import type { Reply } from "../../run/event.ts"
+import { whyClosed, withdrawn } from "../../run/questions.ts"
 
 /** The run that asked a question. */
 export interface Source {

@@ -20,7 +20,7 @@
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import type { PastTurn, Turn } from "../log/encode.ts"
+import type { PastTurn, Turn } from "../../log/encode.ts"
 
 /** The services that `ReplayOrder` needs from its program. */
 export interface ReplayHost {

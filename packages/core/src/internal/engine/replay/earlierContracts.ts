@@ -1,4 +1,4 @@
-import type { ContractData } from "../../Format.ts"
+import type { ContractData } from "../../../Format.ts"
 
 /** The stored contracts that differ from the current ones. */
 export interface EarlierContracts {

@@ -10,16 +10,16 @@
  *   leftovers. If the handler never continues, the call undoes them before it settles.
  */
 import type * as Fiber from "effect/Fiber"
-import * as Contract from "../../Contract.ts"
-import { encodePart } from "../log/encode.ts"
-import type { Faults } from "../plan/faults.ts"
-import type { Compiled } from "../plan/node.ts"
-import { hasActed } from "../run/effects.ts"
-import type { EffectFact, Note } from "../run/event.ts"
-import { isOwnCode } from "./composite.ts"
-import { CurrentAtomic } from "./enclosing.ts"
-import { type Caller, callerOf, type LiveRun } from "./liveRun.ts"
-import { isPause } from "./places.ts"
+import * as Contract from "../../../Contract.ts"
+import { encodePart } from "../../log/encode.ts"
+import type { Faults } from "../../plan/faults.ts"
+import type { Compiled } from "../../plan/node.ts"
+import { hasActed } from "../../run/effects.ts"
+import type { EffectFact, Note } from "../../run/event.ts"
+import { isOwnCode } from "../composite.ts"
+import { CurrentAtomic } from "../enclosing.ts"
+import { type Caller, callerOf, type LiveRun } from "../liveRun.ts"
+import { isPause } from "../places.ts"
 import { forCaller, preventRetries } from "./undo.ts"
 
 export class AtomicScope {

@@ -1,13 +1,13 @@
 /** The questions that the owner of a run or a session can see and answer. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { Current } from "../../Attempt.ts"
-import type { QuestionError } from "../../QuestionError.ts"
-import type * as Questions from "../../Questions.ts"
+import { Current } from "../../../Attempt.ts"
+import type { QuestionError } from "../../../QuestionError.ts"
+import type * as Questions from "../../../Questions.ts"
 import { refuse, unknownAmong } from "./board.ts"
-import { IsInRun } from "./enclosing.ts"
-import type { RunContext } from "./liveRun.ts"
-import { CurrentProgram } from "./places.ts"
+import { IsInRun } from "../enclosing.ts"
+import type { RunContext } from "../liveRun.ts"
+import { CurrentProgram } from "../places.ts"
 
 /** The part of a board that the handle of a fan-out, or a session, may see and answer. Other runs may share the board. */
 export interface View {

@@ -8,10 +8,10 @@ import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
-import type { Host, Place, Requests } from "../options/host.ts"
-import { starting } from "./backgroundCalls.ts"
+import type { Host, Place, Requests } from "../../options/host.ts"
+import { starting } from "../background/backgroundCalls.ts"
 import { type Claims, makeClaims, reallySleep } from "./claims.ts"
-import { record } from "./records.ts"
+import { record } from "../records.ts"
 
 interface Request {
   readonly name: string

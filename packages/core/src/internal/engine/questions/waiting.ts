@@ -10,14 +10,14 @@
  * - **Waiting costs no permit.** An attempt receives each answer once it has permits again.
  */
 import * as Effect from "effect/Effect"
-import * as Decision from "../../Decision.ts"
-import type { StopReason } from "../../Report.ts"
-import { type Account, describeShortage } from "../admission/account.ts"
-import { defined } from "../data/json.ts"
-import type { CallFacts, Due } from "../run/facts.ts"
-import { type Attempt, Timeouts } from "./attempt.ts"
-import type { Caller, LiveRun } from "./liveRun.ts"
-import { isPause } from "./places.ts"
+import * as Decision from "../../../Decision.ts"
+import type { StopReason } from "../../../Report.ts"
+import { type Account, describeShortage } from "../../admission/account.ts"
+import { defined } from "../../data/json.ts"
+import type { CallFacts, Due } from "../../run/facts.ts"
+import { type Attempt, Timeouts } from "../attempt.ts"
+import type { Caller, LiveRun } from "../liveRun.ts"
+import { isPause } from "../places.ts"
 
 /** Adds an open question, which may make the call wait. */
 export const opened = (live: LiveRun, node: number, id: string): void => {

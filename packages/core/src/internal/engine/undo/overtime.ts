@@ -6,9 +6,9 @@
  * - **One `undo` per scope.** Overtime counts against the undo of a scope around the call, so a fan-out still returns
  *   within `drain` plus `undo`.
  */
-import * as Decision from "../../Decision.ts"
-import type { Attempt } from "./attempt.ts"
-import type { LiveRun } from "./liveRun.ts"
+import * as Decision from "../../../Decision.ts"
+import type { Attempt } from "../attempt.ts"
+import type { LiveRun } from "../liveRun.ts"
 
 /** The time limits of the atomic scopes that each handler has begun to undo. */
 const discards = new WeakMap<Attempt, Array<{ readonly isOver: boolean }>>()

@@ -14,9 +14,9 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import type { Store } from "../options/host.ts"
+import type { Store } from "../../options/host.ts"
 import { enter, fateOf, Holder } from "./processes.ts"
-import { record, type Stored } from "./records.ts"
+import { record, type Stored } from "../records.ts"
 
 /** Milliseconds. */
 const [lease, beatEvery, poll] = [15_000, 3_000, 250]

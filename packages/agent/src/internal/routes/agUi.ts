@@ -14,7 +14,8 @@ import { AgUi } from "./agUiSchema.ts"
 import { AgUiStream } from "./agUiStream.ts"
 import { browserTool } from "./browser.ts"
 import { callsOf, type Exchanges, hasFailed } from "./exchanges.ts"
-import { bodyOf, ChatId, eventStream, exchangesOf, type Protocol, type Refusal, refuse } from "./http.ts"
+import { bodyOf, ChatId, eventStream, type Protocol, type Refusal, refuse } from "./http.ts"
+import { exchangesOf } from "./readExchanges.ts"
 import { fileAt, follow, reply, type Reply, type SaidPart, say, type Target, type Turn } from "./turns.ts"
 
 const Body = Schema.Struct({ ...AgUi.RunAgentInput.fields, threadId: ChatId })

@@ -12,7 +12,8 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Service } from "../service/methods.ts"
-import { Exchanges } from "./exchanges.ts"
+import type { Exchanges } from "./exchanges.ts"
+import { exchangesOf } from "./readExchanges.ts"
 
 /**
  * The user of a request.
@@ -100,9 +101,6 @@ export const bodyOf = <A>({ maxBodyBytes, request }: Visit, schema: Schema.Codec
       refuse(400, `the request is malformed: ${message.slice(0, 1000)}`)
     )
   })
-
-export const exchangesOf = ({ chat, owner }: Visit, id: string): Effect.Effect<Exchanges, Log.LogError> =>
-  Effect.map(chat.history(id, { owner }), (events) => new Exchanges().add(events))
 
 const unshared = { "cache-control": "no-store" }
 

@@ -4,14 +4,15 @@
  * @since 0.1.0
  */
 import type { LogError } from "@toolscope/core/Log"
-import { type Encryption, PostgresLog, SqliteLog, type SqlLog } from "@toolscope/durable"
+import { type Encryption, SqliteLog, type SqlLog } from "@toolscope/durable"
+import { openPostgres, reach } from "@toolscope/durable/internal/shared/postgres"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Inspectable from "effect/Inspectable"
 import * as Layer from "effect/Layer"
-import * as Redacted from "effect/Redacted"
+import type * as Redacted from "effect/Redacted"
 import type * as Scope from "effect/Scope"
 import { isSqlError } from "effect/sql/SqlError"
 import { type Address, type Cluster, several, single } from "./internal/sharding.ts"
@@ -125,6 +126,11 @@ export const postgres = (
 ): Layer.Layer<Runner, RunnerError> => {
   const { address, drain = fifteenSeconds, lease = twentySeconds, listen } = options
   const timing = { drain: Duration.fromInputUnsafe(drain), lease: Duration.fromInputUnsafe(lease) }
-  const secret = typeof url === "string" ? Redacted.make(url) : url
-  return make(PostgresLog.make(secret, options), several(secret, address, listen, timing), timing, options)
+  return Layer.unwrap(
+    Effect.mapBoth(reach(url), {
+      onFailure: (cause) => new RunnerError({ cause }),
+      onSuccess: (server) =>
+        make(openPostgres(server, options), several(server, address, listen, timing), timing, options)
+    })
+  )
 }

@@ -3,17 +3,15 @@
  *
  * @since 0.1.0
  */
-import { Current, LogError, Unavailable } from "@toolscope/core/Log"
+import { Current, type LogError } from "@toolscope/core/Log"
 import type * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Redacted from "effect/Redacted"
+import type * as Redacted from "effect/Redacted"
 import type * as Scope from "effect/Scope"
-import { toLogError } from "./internal/failure.ts"
-import * as SqlLog from "./SqlLog.ts"
-
-/** PostgreSQL stores up to 1 GiB in a row, and by default the client reads 16 MiB. */
-const maxMessageSize = 2 ** 30
+import { reach } from "./internal/connect.ts"
+import { openPostgres } from "./internal/openPostgres.ts"
+import type * as SqlLog from "./SqlLog.ts"
 
 /**
  * Opens the log in the database at `url` (`postgres://user:password@host/database`), and creates its tables (`toolscope_…`) if they are missing. The
@@ -24,6 +22,9 @@ const maxMessageSize = 2 ** 30
  *
  * The server's settings do not weaken the log: its writes wait for the disk even with `synchronous_commit = off`, and
  * are retried after a serialization failure. A session id may have up to 2,000 bytes.
+ *
+ * The URL may lead to a pooler in transaction mode, and may name a schema: `?options=-c%20search_path%3Dchats`. TLS
+ * follows `ssl`, `sslmode`, `sslrootcert`, `sslcert` and `sslkey`, or else `PGSSLMODE` and its siblings.
  *
  * For other settings than those in the URL, pass a `PgClient` of your own to `SqlLog.make`.
  *
@@ -36,16 +37,7 @@ export const make = (
   url: string | Redacted.Redacted,
   options: SqlLog.Options = {}
 ): Effect.Effect<SqlLog.PagedLog, LogError, Scope.Scope> =>
-  Effect.gen(function* () {
-    // with a `catch`, a bundler accepts that the package is missing
-    const PgClient = yield* Effect.promise(() =>
-      import("@effect/sql-pg/PgClient").catch((cause: unknown) => new LogError({ reason: new Unavailable({ cause }) }))
-    )
-    if (PgClient instanceof LogError) return yield* PgClient
-    const client = PgClient.layer({ url: typeof url === "string" ? Redacted.make(url) : url, maxMessageSize })
-    const context = yield* Effect.mapError(Layer.build(client), toLogError)
-    return yield* Effect.provideContext(SqlLog.make(options), context)
-  })
+  Effect.flatMap(reach(url), (server) => openPostgres(server, options))
 
 /**
  * Provides the log as `Log.Current`. It connects by itself, so no transaction of your `SqlClient` includes its writes.

@@ -11,9 +11,10 @@
  *
  * @since 0.1.0
  */
-import { PeekKey } from "@toolscope/core/internal/shared/chats"
+import { type MailName, PeekKey } from "@toolscope/core/internal/shared/chats"
+import { HoldsKey } from "@toolscope/core/internal/shared/holds"
 import { IndexKey, watchTicks, WritesKey } from "@toolscope/core/internal/shared/inbox"
-import { type Gap, type Log, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
+import { type Gap, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
 import { BlocksKey } from "@toolscope/core/internal/shared/transactions"
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
@@ -23,23 +24,26 @@ import { flow } from "effect/Function"
 import type { Option } from "effect/Option"
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
-import * as Semaphore from "effect/Semaphore"
 import * as SqlClient from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
+import type { Fragment } from "effect/sql/Statement"
 import { randomInt } from "node:crypto"
 import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
 import { makeBlocks } from "./internal/blocks.ts"
 import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { afterOthers, makeGathering, type Writer } from "./internal/gathering.ts"
-import { mailKey, withCheckedIds } from "./internal/ids.ts"
+import { advances, heldError, isHeld, makeHolds, refuseIfHeld } from "./internal/holds.ts"
+import { isPostgres, mailKey, withCheckedIds } from "./internal/ids.ts"
 import { makeIndex, mayHaveEntries, readOnlyIndex, sessionIds, withLooseEndsNamed } from "./internal/inboxIndex.ts"
 import { inboxTables } from "./internal/inboxSchema.ts"
 import { durably, inTransaction } from "./internal/postgres.ts"
-import { listSessions, type Page, type StoredSession } from "./internal/listing.ts"
-import { makePeek } from "./internal/peek.ts"
+import { listSessions, type Page } from "./internal/listing.ts"
+import { makePeek, selectNamed } from "./internal/peek.ts"
 import { migrate } from "./internal/schema.ts"
 import { prepare } from "./internal/sideTables.ts"
+import { makeTurns } from "./internal/turns.ts"
+import type { PagedLog, Process, SqlLog } from "./internal/types.ts"
 import { makeWriteIndex } from "./internal/writeIndex.ts"
 import { writeTables } from "./internal/writeSchema.ts"
 
@@ -52,102 +56,7 @@ export interface Options {
 }
 
 export type { Page, StoredSession } from "./internal/listing.ts"
-
-/**
- * A process that runs sessions.
- *
- * @since 0.1.0
- */
-export type Process = Pick<StoredSession, "host" | "pid">
-
-/**
- * A log that can list and delete its sessions.
- *
- * A session id must not have a NUL character or half of a surrogate pair, nor more than 2,000 bytes in PostgreSQL. The
- * `LogError` (`InvalidId`) comes before the program starts. A session that is already stored under such an id still
- * opens.
- *
- * @since 0.1.0
- */
-export interface SqlLog extends Log {
-  /** All sessions in which something has happened, the one that changed last first. */
-  readonly sessions: Effect.Effect<ReadonlyArray<StoredSession>, LogError>
-  /** The replies that wait for the owner of a session. */
-  readonly mail: (session: string) => Effect.Effect<ReadonlyArray<Mail>, LogError>
-  /** Removes one item from a session's mailbox without taking the session over. */
-  readonly drop: (session: string, mail: Mail) => Effect.Effect<void, LogError>
-  /**
-   * Records this process as running the session, if the session is new or still belongs to `from`, which defaults to
-   * this process. Returns the process on record afterwards. Unlike `open`, this does not stop the current owner from
-   * writing. Fails with a `LogError` if the database cannot be used.
-   */
-  readonly claim: (session: string, from?: Process) => Effect.Effect<Process, LogError>
-  /** Records that this process no longer runs a session. Does nothing if another process owns it. */
-  readonly release: (session: string) => Effect.Effect<void, LogError>
-  /** Deletes a session, and logs a warning for each of its open loose ends. A process that still runs it can store nothing more. */
-  readonly remove: (session: string) => Effect.Effect<void, LogError>
-  /**
-   * Returns the session's _incarnation_: a number that distinguishes it from a later session that reuses its id after
-   * a deletion. The session need not have started. Store the number with a queued request, and pass it to `unlessDeleted`.
-   * Fails with a `LogError` if the database cannot be used, or has no space for a new incarnation.
-   */
-  readonly incarnation: (session: string) => Effect.Effect<number, LogError>
-  /**
-   * Runs an effect that opens the session, such as `Session.run`. Returns `None` if the given incarnation is already
-   * deleted, or if a deletion makes the effect fail with a `LogError`. Without this check, the program would run again
-   * from the top. Fails with the effect's own errors, or with a `LogError` if the database cannot be used.
-   *
-   * @example
-   * ```ts
-   * import { Session } from "@toolscope/core"
-   * import { SqliteLog } from "@toolscope/durable"
-   * import * as Effect from "effect/Effect"
-   *
-   * const lateRequest = Effect.gen(function* () {
-   *   const log = yield* SqliteLog.make(":memory:")
-   *   const incarnation = yield* log.incarnation("trip")
-   *   yield* log.remove("trip")
-   *   return yield* log.unlessDeleted("trip", incarnation, Session.run(Effect.succeed("paid"), { id: "trip", log }))
-   * })
-   * console.log((await Effect.runPromise(Effect.scoped(lateRequest)))._tag) // => None
-   * ```
-   */
-  readonly unlessDeleted: <A, E, R>(
-    session: string,
-    incarnation: number,
-    effect: Effect.Effect<A, E, R>
-  ) => Effect.Effect<Option<A>, E | LogError, R>
-  /** Gives the space of deleted sessions back to the disk. PostgreSQL does that by itself. */
-  readonly compact: Effect.Effect<void, LogError>
-}
-
-/**
- * A log that can list its sessions page by page. Every log that this package makes is one.
- *
- * @since 0.2.0
- */
-export interface PagedLog extends SqlLog {
-  /**
-   * Returns a part of {@link SqlLog.sessions}, in the same order. The database selects it. A session that changes
-   * between two pages moves to the front, so no later page has it. Dies if `limit` is not a whole number of at least 1.
-   *
-   * @example
-   * ```ts
-   * import { Session } from "@toolscope/core"
-   * import { SqliteLog } from "@toolscope/durable"
-   * import * as Effect from "effect/Effect"
-   *
-   * const secondPage = Effect.gen(function* () {
-   *   const log = yield* SqliteLog.make(":memory:")
-   *   for (const id of ["a", "b", "c"]) yield* Session.run(Effect.sleep(1), { id, log })
-   *   const first = yield* log.page({ limit: 2 })
-   *   return yield* log.page({ limit: 2, after: first.at(-1) })
-   * })
-   * console.log((await Effect.runPromise(Effect.scoped(secondPage))).length) // => 1
-   * ```
-   */
-  readonly page: (page: Page) => Effect.Effect<ReadonlyArray<StoredSession>, LogError>
-}
+export type { PagedLog, Process, SqlLog } from "./internal/types.ts"
 
 const thisProcess = (): Process => ({ host: hostname(), pid: process.pid })
 
@@ -156,6 +65,9 @@ interface Owner extends Writer {
   readonly session: string
   readonly token: number
   isReplaced: boolean
+  /** The number of ticks that it has appended, and of those that the database has answered for. */
+  appended: number
+  stored: number
   /** When we sent the last statement that checked the token, by `performance.now`. */
   checkedAt: number
   /** Set if the database had no space for one of its ticks. Its later ticks are dropped, because they would leave a gap. */
@@ -189,6 +101,21 @@ interface Row {
 
 /** Rows in one `INSERT`: SQLite takes at most 32,766 values in a statement. */
 const rowsPerInsert = 4_000
+
+/** The first owner is a random number: the owner of a deleted session must not pass for that of a new one with its id. */
+const newToken = (): number => randomInt(2 ** 30)
+
+/** The number of rows that a statement has stored, from the raw result of either driver. */
+const countOf = (result: unknown): number => {
+  const { changes, rowCount = changes } = result as { readonly changes?: number; readonly rowCount?: number }
+  return Number(rowCount)
+}
+
+interface MailRow {
+  readonly question: string
+  readonly asked: number | string
+  readonly body: string
+}
 
 const noGap: Gap = { from: 0, to: 0 }
 
@@ -244,19 +171,19 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const { encryption = plain } = options
     const isReadOnly = "readOnly" in options && options.readOnly === true
     const sql = yield* SqlClient.SqlClient
-    yield* whenFree(migrate(isReadOnly))
+    yield* whenFree(migrate)
     yield* refuseToMix(encryption)
     const hasIndex = yield* prepare(inboxTables, isReadOnly)
     const hasWrites = hasIndex && !isReadOnly && (yield* prepare(writeTables, false))
     const writes = hasWrites ? yield* makeWriteIndex(sql, options.encryption) : undefined
-    const turn = Semaphore.makeUnsafe(1)
+    const inTurn = makeTurns()
+    const isRemote = isPostgres(sql)
     let waiting: Array<Row> = []
     const gathering = makeGathering()
     // SQLite has one writer at a time. PostgreSQL has to lock the rows that the statement relies on.
     const lock = sql.onDialectOrElse({ pg: () => sql`FOR SHARE OF toolscope_sessions`, orElse: () => sql`` })
 
-    // the first owner is a random number: the owner of a deleted session must not pass for that of a new one with its id
-    const newSession = (id: string) => sql.insert({ id, owner: randomInt(2 ** 30), ...thisProcess() })
+    const newSession = (id: string, owner = newToken()) => sql.insert({ id, owner, ...thisProcess() })
     const isOwnedBy = ({ host, pid }: Process) =>
       sql`toolscope_sessions.host = ${host} AND toolscope_sessions.pid = ${pid}`
 
@@ -270,38 +197,57 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       })
 
     /** One statement checks who owns the sessions, and stores the ticks of these owners, in order for the sake of their marks. */
-    const insertion = (rows: number): string => {
-      const values = Array.from({ length: rows }, () => sql`(${0}, ${0}, ${0}, ${0}, ${0}, ${0}, ${0})`)
+    const insertion = (ticks: Fragment): string => {
       const [quiet, isQuiet] = hasIndex ? [sql`, quiet`, sql`, NULLIF(CAST(column6 AS integer), 0)`] : [sql``, sql``]
       const [marks, ownMarks] = hasWrites ? [sql`, marks`, sql`, NULLIF(column7, '')`] : [sql``, sql``]
       return sql`
         INSERT INTO toolscope_ticks (session, seq, time, body, owner ${quiet} ${marks})
         SELECT id, CAST(column2 AS integer), CAST(column3 AS bigint), column4, toolscope_sessions.owner ${isQuiet} ${ownMarks}
-        FROM toolscope_sessions JOIN (VALUES ${sql.csv(values)}) AS ticks
+        FROM toolscope_sessions JOIN ${ticks}
         ON id = column1 AND toolscope_sessions.owner = CAST(column5 AS integer)
         WHERE ${durably(sql)} ORDER BY 1, 2 ${lock}
         ON CONFLICT (session, seq) DO UPDATE SET owner = excluded.owner`.compile()[0]
     }
-    const insertOne = insertion(1)
+    const columns = Arr.makeBy(7, (i) => sql.literal(`column${i + 1}`))
+    const byRows = (rows: number): string =>
+      insertion(sql`(VALUES ${sql.csv(Arr.replicate(sql`(${sql.csv(columns.map(() => sql`${0}`))})`, rows))}) AS ticks`)
+    const insertOne = byRows(1)
+    // one array for each column, so that PostgreSQL plans one statement for groups of every size
+    const byColumns = insertion(
+      sql`unnest(${sql.csv(columns.map(() => sql`CAST(${0} AS text[])`))}) AS ticks (${sql.csv(columns.map((name) => sql`${name}`))})`
+    )
+    const statementOf = (
+      rows: ReadonlyArray<ReadonlyArray<string | number>>
+    ): readonly [string, ReadonlyArray<unknown>] => {
+      if (rows.length === 1) return [insertOne, rows[0]!]
+      if (!isRemote) return [byRows(rows.length), rows.flat()]
+      return [byColumns, columns.map((_, i) => rows.map((row) => String(row[i])))]
+    }
 
     // every call waits for this, so we do without the spans and templates of the client
     const store = (rows: ReadonlyArray<Row>): Effect.Effect<void, SqlError | LogError> => {
       if (rows.length > rowsPerInsert)
         return Effect.forEach(Arr.chunksOf(rows, rowsPerInsert), store, { discard: true })
       const sentAt = performance.now()
-      const insert = rows.length === 1 ? insertOne : insertion(rows.length)
       const encoded = Result.try(() =>
-        rows.flatMap(({ isQuiet, marks, owner: { session, token }, seq, text, time }) => {
-          return [session, seq, time, encryption.encode(text, tickAt(session, seq)), token, Number(isQuiet), marks]
+        rows.map(({ isQuiet, marks, owner: { session, token }, seq, text, time }) => {
+          return [
+            session,
+            seq,
+            Math.trunc(time),
+            encryption.encode(text, tickAt(session, seq)),
+            token,
+            Number(isQuiet),
+            marks
+          ]
         })
       )
       if (Result.isFailure(encoded)) return Effect.fail(toLogError(encoded.failure))
-      const values = encoded.success
+      const [insert, values] = statementOf(encoded.success)
       return Effect.scoped(
         Effect.flatMap(sql.reserve, (connection) =>
           Effect.flatMap(connection.executeRaw(insert, values), (result) => {
-            const { changes, rowCount = changes } = result as { readonly changes?: number; readonly rowCount?: number }
-            if (rowCount === rows.length) {
+            if (countOf(result) === rows.length) {
               for (const { owner } of rows) owner.checkedAt = sentAt
               return Effect.void
             }
@@ -327,25 +273,28 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
         const rows = only === undefined ? waiting : waiting.filter(({ owner }) => owner === only)
         if (rows.length === 0) return Effect.void
         waiting = only === undefined ? [] : waiting.filter(({ owner }) => owner !== only)
-        return Effect.onError(Effect.uninterruptible(storeInTime(rows)), () =>
-          Effect.sync(() => {
-            waiting = [...rows, ...waiting]
-          })
+        const settle = (isStored: boolean): void => {
+          if (isStored) for (const { owner } of rows) owner.stored++
+          else waiting = [...rows, ...waiting]
+        }
+        return Effect.uninterruptible(
+          Effect.onExit(storeInTime(rows), ({ _tag }) => Effect.sync(() => settle(_tag === "Success")))
         )
       })
 
-    const flushAll = turn.withPermits(1)(storeWaiting())
+    const flushAll = inTurn(storeWaiting())
 
     const flushTogether = (owner: Owner) =>
       Effect.suspend(() => {
-        if (waiting.length === 0 || !gathering.pays(owner)) return flushAll
         // if another session has stored our ticks meanwhile, those that wait now belong to the next group
-        const rest = Effect.suspend(() => (waiting.some((row) => row.owner === owner) ? storeWaiting() : Effect.void))
-        return afterOthers(turn.withPermits(1)(rest))
+        const { appended } = owner
+        const own = inTurn(storeWaiting(), () => owner.stored < appended)
+        if (isRemote) return own
+        return waiting.length > 0 && gathering.pays(owner) ? afterOthers(own) : flushAll
       })
 
     const flushAlone = (owner: Owner) =>
-      Effect.tapError(persist(turn.withPermits(1)(storeWaiting(owner))), (error) =>
+      Effect.tapError(persist(inTurn(storeWaiting(owner))), (error) =>
         Effect.sync(() => {
           const refusal = toLogError(error)
           // after any other error, a later flush may still store these ticks
@@ -395,15 +344,40 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
             ([row]) => (row!.last ?? -1) + 1
           )
 
+    const decodeMail = (session: string, { asked, body, question }: MailRow) =>
+      decode<Mail>(session, `the answer to ${question}`, mailAt(session, question, Number(asked)), body)
+
     const mailOf = (session: string) =>
       Effect.flatMap(
-        persist(sql<{ readonly question: string; readonly asked: number | string; readonly body: string }>`
+        persist(sql<MailRow>`
           SELECT question, asked, body FROM toolscope_mail
           WHERE session = ${session} AND body IS NOT NULL ORDER BY question, asked`),
-        Effect.forEach(({ asked, body, question }) =>
-          decode<Mail>(session, `the answer to ${question}`, mailAt(session, question, Number(asked)), body)
-        )
+        Effect.forEach((row) => decodeMail(session, row))
       )
+
+    const named = (names: ReadonlyArray<MailName>) =>
+      Effect.flatMap(
+        selectNamed<MailRow & { readonly session: string }>(sql, "session, question, asked, body", names),
+        Effect.forEach((row) => decodeMail(row.session, row))
+      )
+
+    const posting = (condition: Fragment): string =>
+      sql`INSERT INTO toolscope_mail (session, question, asked, body) SELECT ${0}, ${0}, ${0}, ${0}
+        WHERE ${condition} ON CONFLICT (session, question, asked) DO NOTHING`.compile()[0]
+    const postAlways = posting(durably(sql))
+    const postUnlessHeld = posting(sql`${durably(sql)} AND NOT ${isHeld(sql, "")}`)
+
+    const post = Effect.fnUntraced(function* (session: string, mail: Mail) {
+      const asked = mail.askedAt
+      const question = mailKey(sql, session, mail.question)
+      const encode = () => encryption.encode(JSON.stringify(mail), mailAt(session, question, asked))
+      const row = [session, question, asked, yield* Effect.try({ try: encode, catch: toLogError })]
+      const insert = advances(mail) ? sql.unsafe(postUnlessHeld, [...row, session]) : sql.unsafe(postAlways, row)
+      // not after a lost connection: the reply may be stored, and would then pass for an earlier one
+      const isFirst = countOf(yield* whenFree(insert.raw)) > 0
+      if (!isFirst && advances(mail)) yield* refuseIfHeld(sql, session)
+      return isFirst
+    })
 
     const drop = (session: string, { askedAt, question }: Mail, isUsed = false) => {
       // earlier versions stored every reply under the id of its question
@@ -434,13 +408,18 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const open = (session: string, gap = noGap): Effect.Effect<Opened, SqlError | LogError> =>
       Effect.gen(function* () {
         const clock = yield* Clock.Clock
-        const [taken] = yield* persist(sql<{ readonly owner: number }>`
-          INSERT INTO toolscope_sessions ${newSession(session)}
+        const first = newToken()
+        const [taken] = yield* persist(sql<Readonly<Record<"begun" | "held" | "owner", number>>>`
+          INSERT INTO toolscope_sessions ${newSession(session, first)}
           ON CONFLICT (id) DO UPDATE SET owner = toolscope_sessions.owner + 1, host = excluded.host, pid = excluded.pid
-          RETURNING owner, ${durably(sql)}`)
-        const owner: Owner = { session, clock, token: taken!.owner, isReplaced: false, checkedAt: -Infinity }
+          RETURNING owner, ${durably(sql)}, CAST(${isHeld(sql, session)} AS integer) AS held,
+          CAST(EXISTS (SELECT 1 FROM toolscope_ticks WHERE session = ${session} AND seq = 0) AS integer) AS begun`)
+        const { begun, held, owner: token } = taken!
+        if (held === 1) return yield* heldError(session)
+        const owner: Owner = { session, clock, token, isReplaced: false, checkedAt: -Infinity, appended: 0, stored: 0 }
         yield* (yield* AfterOpen)(session)
-        const ticks = yield* read(session, gap)
+        // only a session that we have just created can have no ticks that our statement has missed
+        const ticks = token === first && begun === 0 ? [] : yield* read(session, gap)
         let seq = yield* lengthOf(session, ticks.length, gap)
         const concernsInbox = watchTicks(ticks)
         return {
@@ -456,6 +435,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
               isQuiet: !concernsInbox(tick),
               marks: writes?.marksOf(tick) ?? ""
             })
+            owner.appended++
             storeSoon()
           },
           flush: use(
@@ -548,25 +528,19 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       compact: use(sql.onDialectOrElse({ pg: () => Effect.void, orElse: () => whenFree(Effect.asVoid(sql`VACUUM`)) })),
       open: Object.assign((session: string) => use(open(session)), { without: flow(open, use) }),
       read: Object.assign((session: string) => use(read(session)), { without: flow(read, use) }),
-      post: (session, mail) => {
-        const asked = mail.askedAt
-        const question = mailKey(sql, session, mail.question)
-        const encode = () => encryption.encode(JSON.stringify(mail), mailAt(session, question, asked))
-        const posted = Effect.flatMap(Effect.try({ try: encode, catch: toLogError }), (body) =>
-          // not after a lost connection: the reply may be stored, and would then pass for an earlier one
-          whenFree(sql`INSERT INTO toolscope_mail ${sql.insert({ session, question, asked, body })}
-            ON CONFLICT (session, question, asked) DO NOTHING RETURNING ${durably(sql)}`)
-        )
-        return use(Effect.map(posted, (rows) => rows.length > 0))
-      }
+      post: flow(post, use)
     }
-    const index = hasIndex ? (isReadOnly ? readOnlyIndex : makeIndex)(sql, log, encryption) : sessionIds(sql)
-    return {
-      ...withCheckedIds(sql, log),
+    const checked = withCheckedIds(sql, log)
+    const whole = {
+      ...checked,
+      mail: Object.assign(checked.mail, { named: flow(named, use) }),
       page,
-      [IndexKey]: index,
       [WritesKey]: writes,
       [PeekKey]: makePeek(sql),
+      [HoldsKey]: makeHolds(sql),
       [BlocksKey]: yield* makeBlocks(sql)
     }
+    // the index reads through the object that programs use, to share their bookmarks
+    const index = hasIndex ? (isReadOnly ? readOnlyIndex : makeIndex)(sql, whole, encryption) : sessionIds(sql)
+    return Object.assign(whole, { [IndexKey]: index })
   }).pipe(Effect.mapError(toLogError))

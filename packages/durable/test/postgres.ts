@@ -1,47 +1,28 @@
 /**
- * A real PostgreSQL server for one test file: in a temporary folder, on a Unix socket, without access from outside. Where the machine has no
- * PostgreSQL, root installs Debian's package.
+ * A real PostgreSQL server for one test file: in a temporary folder, on a Unix socket, without access from outside.
  */
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { chownSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
+import { pgBouncer, postgresFolder } from "./install.ts"
 
 export interface Postgres {
   /** Creates an empty database with these default settings. Returns its URL, for `PostgresLog.make` and any other client. */
   readonly newDatabase: (settings?: Readonly<Record<string, string>>) => string
+  /** The folder of its socket. With `ssl=on`, `data/server.crt` in it is a self-signed certificate for `localhost`. */
+  readonly folder: string
+  /** Starts PgBouncer in transaction mode, with further settings. Returns a function that leads the URL of a database through it. */
+  readonly startPooler: (...settings: ReadonlyArray<string>) => Promise<(url: string) => string>
+  /** Runs SQL with `psql`, and returns its rows as lines. */
+  readonly query: (url: string, sql: string) => string
+  /** Starts a `pg_dump` that has its locks, and lasts until it is disposed of, because nobody reads its output. */
+  readonly startBackup: (url: string) => Promise<Disposable>
   /** Ends the server at once, as a crash of its machine would. */
   readonly kill: () => Promise<void>
   readonly start: () => Promise<void>
   /** Ends the server and removes its folder. */
   readonly [Symbol.asyncDispose]: () => Promise<void>
-}
-
-const oldest = 15
-const packages = "/usr/lib/postgresql"
-
-/** The folder with `initdb` and `postgres`. */
-const binaries = (): string | undefined => {
-  const versions = existsSync(packages) ? readdirSync(packages).map(Number) : []
-  const folders = versions.sort((a, b) => b - a).map((version) => ({ version, bin: `${packages}/${version}/bin` }))
-  // a package that was removed leaves its folder behind
-  return folders.find(({ bin, version }) => version >= oldest && existsSync(`${bin}/initdb`))?.bin
-}
-
-const install = (): string => {
-  const apt = (...args: ReadonlyArray<string>) =>
-    execFileSync("apt-get", ["-q", "-o", "DPkg::Lock::Timeout=300", ...args], {
-      // the package would start a server of its own
-      env: { ...process.env, DEBIAN_FRONTEND: "noninteractive", RUNLEVEL: "1" },
-      stdio: ["ignore", "ignore", "inherit"]
-    })
-  if (process.getuid?.() === 0) {
-    apt("update")
-    apt("install", "-y", "--no-install-recommends", "postgresql")
-  }
-  const found = binaries()
-  if (found === undefined) throw new Error(`install PostgreSQL ${oldest} or later: apt-get install postgresql`)
-  return found
 }
 
 /** PostgreSQL refuses to run as root. */
@@ -55,20 +36,28 @@ export const startPostgres = (): Promise<Postgres> => startPostgresWith([])
 
 /** `more` holds further settings of the server, each as `name=value`. */
 export const startPostgresWith = async (more: ReadonlyArray<string>): Promise<Postgres> => {
-  const bin = binaries() ?? install()
+  const bin = postgresFolder()
   const as = user()
   // not in the temporary folder of the tests: the path of a socket has at most 107 characters, and the user of the server must reach it
   const folder = mkdtempSync("/tmp/toolscope-pg-")
   if (as.uid !== undefined) chownSync(folder, as.uid, as.gid!)
   const data = `${folder}/data`
+  const ownPort = Number(more.find((setting) => setting.startsWith("port="))?.slice(5) ?? 5432)
   const options = { ...as, cwd: folder, env: { PATH: process.env.PATH, LC_ALL: "C" } }
   const init = ["-D", data, "-U", "toolscope", "-A", "trust", "-E", "UTF8", "--no-sync"]
   execFileSync(`${bin}/initdb`, init, { ...options, stdio: "ignore" })
+  if (more.includes("ssl=on")) {
+    const request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -keyout data/server.key -out data/server.crt"
+    execFileSync("openssl", request.split(" "), { ...options, stdio: "ignore" })
+  }
 
   let server: ReturnType<typeof spawn> | undefined
-  const isReady = (): boolean => {
+  const isReady = (port = ownPort): boolean => {
     try {
-      execFileSync(`${bin}/pg_isready`, ["-q", "-h", folder], { ...options, stdio: "ignore" })
+      execFileSync(`${bin}/pg_isready`, ["-q", "-h", folder, "-p", String(port), "-d", "postgres"], {
+        ...options,
+        stdio: "ignore"
+      })
       return true
     } catch {
       return false
@@ -98,7 +87,43 @@ export const startPostgresWith = async (more: ReadonlyArray<string>): Promise<Po
   }
   await start()
   let databases = 0
+  const poolers: Array<ReturnType<typeof spawn>> = []
+  const query = (url: string, sql: string): string =>
+    execFileSync(`${bin}/psql`, ["-qAt", "-c", sql, url], { ...options, encoding: "utf8" }).trim()
   return {
+    folder,
+    query,
+    startPooler: async (...settings) => {
+      // the number only names a socket in our folder
+      const port = 6432 + poolers.length
+      const lines = [
+        ...["[databases]", `* = host=${folder} user=toolscope`, "[pgbouncer]", "auth_type = any"],
+        ...[
+          `unix_socket_dir = ${folder}`,
+          `listen_port = ${port}`,
+          "pool_mode = transaction",
+          "server_login_retry = 1"
+        ],
+        // each statement meets another connection
+        ...["default_pool_size = 4", "server_round_robin = 1", "server_idle_timeout = 2", ...settings]
+      ]
+      writeFileSync(`${folder}/${port}.ini`, `${lines.join("\n")}\n`)
+      const pooler = spawn(pgBouncer(), [`${port}.ini`], { ...options, stdio: "ignore" })
+      poolers.push(pooler)
+      while (!isReady(port)) {
+        if (pooler.exitCode !== null) throw new Error(`PgBouncer ended with ${pooler.exitCode}`)
+        await setTimeout(20)
+      }
+      return (url) => `${url}&port=${port}`
+    },
+    startBackup: async (url) => {
+      query(url, "CREATE TABLE ballast AS SELECT repeat('x', 1000) FROM generate_series(1, 5000)")
+      const dump = spawn(`${bin}/pg_dump`, [url], { ...options, stdio: ["ignore", "pipe", "ignore"] })
+      const copying =
+        "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'COPY %ballast%'"
+      while (query(url, copying) === "") await setTimeout(20)
+      return { [Symbol.dispose]: () => void dump.kill("SIGKILL") }
+    },
     newDatabase: (settings = {}) => {
       const name = `log_${++databases}`
       execFileSync(`${bin}/createdb`, ["-h", folder, "-U", "toolscope", name], options)
@@ -111,6 +136,7 @@ export const startPostgresWith = async (more: ReadonlyArray<string>): Promise<Po
     kill,
     start,
     [Symbol.asyncDispose]: async () => {
+      for (const pooler of poolers) pooler.kill("SIGKILL")
       await kill()
       rmSync(folder, { recursive: true, force: true })
     }

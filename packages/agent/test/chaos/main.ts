@@ -1,5 +1,6 @@
 /**
- * `npm run proof chaos:chats -- [--chats N] [--kills N] [--seed N]` runs on SQLite and on PostgreSQL, and exits with 1 after a violation.
+ * `npm run proof chaos:chats -- [--chats N] [--kills N] [--seed N] [--only NAME]` runs on SQLite, on PostgreSQL, and with two instances
+ * behind PgBouncer and a restart of the database. It exits with 1 after a violation.
  */
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -9,13 +10,23 @@ import { startPostgres } from "../../../durable/test/postgres.ts"
 import { chaos } from "./run.ts"
 
 const number = (usual: number) => ({ type: "string", default: String(usual) }) as const
-const { values } = parseArgs({ options: { chats: number(40), kills: number(15), seed: number(1) } })
+const { values } = parseArgs({
+  options: { chats: number(40), kills: number(15), seed: number(1), only: { type: "string" } }
+})
 const options = { chats: Number(values.chats), kills: Number(values.kills), seed: Number(values.seed) }
 
 await using postgres = await startPostgres()
 const folder = mkdtempSync(join(tmpdir(), "toolscope-chaos-"))
-for (const [name, log] of Object.entries({ SQLite: join(folder, "chats.db"), PostgreSQL: postgres.newDatabase() })) {
-  const found = await chaos({ ...options, log })
+const pooled = await postgres.startPooler()
+const setups = {
+  SQLite: { log: join(folder, "chats.db") },
+  PostgreSQL: { log: postgres.newDatabase() },
+  PgBouncer: { log: pooled(postgres.newDatabase()), instances: 2, restart: () => postgres.kill().then(postgres.start) }
+}
+const chosen = Object.entries(setups).filter(([name]) => name === (values.only ?? name))
+if (chosen.length === 0) throw new Error(`--only must be one of ${Object.keys(setups).join(", ")}`)
+for (const [name, setup] of chosen) {
+  const found = await chaos({ ...options, ...setup })
   console.log(name, JSON.stringify(found, null, 2))
   if (found.violations.length > 0) process.exitCode = 1
 }

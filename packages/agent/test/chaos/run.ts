@@ -16,6 +16,10 @@ export interface Options {
   readonly chats: number
   readonly kills: number
   readonly seed: number
+  /** The number of workers that serve the chats at once. Each kill hits the oldest. Default 1. */
+  readonly instances?: number
+  /** Restarts the database. Runs once, halfway through the kills. */
+  readonly restart?: () => Promise<void>
 }
 
 const startWorker = (args: ReadonlyArray<string>) => {
@@ -107,21 +111,40 @@ const judge = (
 }
 
 /** No change may be made twice without a yes. Only mails, which have no probe, and overtaken undos may stay open. */
-export const chaos = async ({ chats, kills, log: place, seed }: Options) => {
+export const chaos = async ({ chats, instances = 1, kills, log: place, restart, seed }: Options) => {
   const random = () => (seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32
   using service = await startService(random)
   const args = [place, service.url, String(chats)]
-  for (let i = 0; i < kills; i++) {
-    await using worker = startWorker(args)
-    await worker.printed("ready")
-    // a kill while nothing happens would prove nothing
-    const busy = service.ledger.length + Math.ceil(6 * random())
+  const workers: Array<ReturnType<typeof startWorker>> = []
+  const kill = async (count: number) => {
+    for (const worker of workers.splice(0, count)) await worker[Symbol.asyncDispose]()
+  }
+  await using _ = { [Symbol.asyncDispose]: () => kill(instances) }
+  const fill = async () => {
+    // a start takes seconds, in which the other workers would finish all chats
+    service.isOpen = false
+    const started = Array.from({ length: instances - workers.length }, () => startWorker(args))
+    workers.push(...started)
+    for (const worker of started) await worker.printed("ready")
+    service.isOpen = true
+  }
+  /** A fault while nothing happens would prove nothing, so we count those. */
+  let idleFaults = 0
+  const untilBusy = async () => {
+    const before = service.ledger.length
+    const busy = before + Math.ceil(6 * random())
     for (let waited = 0; service.ledger.length < busy && waited < 1_000; waited++) await sleep(5)
+    if (service.ledger.length === before) idleFaults++
     await sleep(30 * random())
   }
-  await using worker = startWorker(args)
-  await worker.printed("ready")
-  await worker.printed("answered")
+  for (let i = 0; i < kills; i++) {
+    await fill()
+    if (restart !== undefined && i === kills >> 1) await untilBusy().then(restart)
+    await untilBusy()
+    await kill(1)
+  }
+  await fill()
+  for (const worker of workers) await worker.printed("answered")
   service.isHealthy = true
   return await Effect.gen(function* () {
     const log = yield* logAt(place)
@@ -136,6 +159,7 @@ export const chaos = async ({ chats, kills, log: place, seed }: Options) => {
       changes: service.ledger.length,
       approvals: service.yeses.size,
       faults: service.faults,
+      idleFaults,
       entries: Object.fromEntries([...ends].map(([how, { length }]) => [how, length]))
     }
   }).pipe(Effect.scoped, Effect.runPromise)

@@ -19,7 +19,7 @@ export const startService = async (random: () => number) => {
   const faults = { declined: 0, lostRequests: 0, lostAnswers: 0, failedUndos: 0, failedProbes: 0 }
   /** Every request for a change, and every approval of a user by the id of its question. */
   const [requests, yeses] = [new Array<Sent>(), new Map<string, Sent>()]
-  const service = { ledger, requests, yeses, faults, isHealthy: false }
+  const service = { ledger, requests, yeses, faults, isHealthy: false, isOpen: true }
   const strikes = (fault: keyof typeof faults, share: number) =>
     !service.isHealthy && random() < share && ++faults[fault] > 0
   const server = createServer((request, response) => {
@@ -27,6 +27,7 @@ export const startService = async (random: () => number) => {
     const { key, order, tool } = Object.fromEntries(searchParams) as Record<keyof Sent, string>
     const made = ledger.filter((change) => change.key === key)
     const answer = (status: number, body: unknown = null) => void response.writeHead(status).end(JSON.stringify(body))
+    if (pathname === "/open") return answer(200, service.isOpen)
     if (pathname === "/probe")
       return strikes("failedProbes", 0.6)
         ? answer(503)

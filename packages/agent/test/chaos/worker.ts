@@ -7,6 +7,7 @@ import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { Attempt, Contract, Fanout, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { logAt } from "./log.ts"
 import { playUser } from "./users.ts"
@@ -90,12 +91,22 @@ const stubborn = ScriptedModel.layer(({ content }) => {
 
 const tools = [Pay, Refund, Wire, Mail, Trip, Agent.asTool("clerk", { tools: [Pay] })]
 
+/** New users arrive only while all workers run. */
+const untilOpen = Effect.repeat(
+  Effect.orElseSucceed(ask("open", {}), () => false),
+  { until: (isOpen) => isOpen, schedule: Schedule.spaced("50 millis") }
+)
+
 await Effect.gen(function* () {
   const chats = yield* Chat.make({ host: Chat.local(logAt(place)), tools })
   console.log("ready")
   const answer = (user: number) =>
     playUser(chats, user, ({ params, question, tool }) =>
       Effect.orDie(ask("yes", { tool, order: Object(params).order, key: question }))
+    ).pipe(
+      // the database may be restarting
+      Effect.retry({ times: 60, schedule: Schedule.spaced("500 millis") }),
+      (play) => Effect.andThen(untilOpen, play)
     )
   yield* Effect.forEach(Array(Number(count)).keys(), answer, { concurrency: 3 })
   console.log("answered")

@@ -5,7 +5,10 @@ import { type Log, type Question, Session } from "@toolscope/core"
 import {
   backgroundSessionsIn,
   chatOf,
+  controlOf,
   defaultService,
+  deleted as deletedMark,
+  drained,
   isChat,
   readControl,
   removeChat,
@@ -23,6 +26,7 @@ import { fault, Refusal } from "../internal/refusal.ts"
 import { approvalLines, questionLines } from "../internal/run/suspension.ts"
 import { readAnswers } from "../internal/sessions/answers.ts"
 import { forgetFirst } from "../internal/sessions/choice.ts"
+import { heldIn, holdUnfinished, release } from "../internal/sessions/holds.ts"
 import { dateOf, entryLine } from "../internal/sessions/inboxText.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../internal/sessions/logs.ts"
 import { copy, post } from "../internal/sessions/openSession.ts"
@@ -38,7 +42,7 @@ import { oneLine, paintFor, table } from "../internal/terminal/text.ts"
 
 export const sessions = (flags: SessionsFlags, output: Output): Promise<number> => print(run(flags), flags.json, output)
 
-const isWriting = ({ action }: SessionsFlags): boolean => action === "answer" || action === "delete"
+const isWriting = ({ action }: SessionsFlags): boolean => ["answer", "delete", "hold", "release"].includes(action)
 
 const run = (flags: SessionsFlags) =>
   Effect.gen(function* () {
@@ -49,7 +53,10 @@ const run = (flags: SessionsFlags) =>
       return yield* refuse(`there is no log ${nameOf(target)}`)
     }
     const log = yield* (isWriting(flags) ? openLog : readLog)(target)
-    if (flags.action === "list") return printList(flags, yield* findSessions(flags, target, log))
+    if (flags.action === "hold") return yield* orRefuse(target, holdUnfinished(log, shellLine(logFlag(flags))))
+    if (flags.action === "release") return yield* release(flags, target, log)
+    const held = orRefuse(target, heldIn(log))
+    if (flags.action === "list") return withHeld(printList(flags, yield* findSessions(flags, target, log)), yield* held)
     const all = yield* orRefuse(target, log.sessions)
     const find = (id: string) => {
       const session = all.find((one) => one.id === id)
@@ -61,7 +68,11 @@ const run = (flags: SessionsFlags) =>
       case "show": {
         const session = yield* find(flags.id)
         const told = yield* orRefuse(target, new Stories(log).tell(session))
-        return show(flags, session, told, yield* orRefuse(target, log.mail(flags.id)))
+        const shown = show(flags, session, told, yield* orRefuse(target, log.mail(flags.id)))
+        return withHeld(
+          shown,
+          (yield* held).filter((id) => id === flags.id)
+        )
       }
       case "answer":
         return yield* answer(flags, target, log, yield* find(flags.id))
@@ -76,6 +87,12 @@ const run = (flags: SessionsFlags) =>
         return yield* remove(flags, target, log, all, find)
     }
   })
+
+const withHeld = (printed: Printed, held: ReadonlyArray<string>): Printed => {
+  if (held.length === 0) return printed
+  const line = `held until \`toolscope sessions release\`: ${held.map((id) => oneLine(id)).join(", ")}\n`
+  return { json: { ...printed.json, held }, text: printed.text + line }
+}
 
 const callsOf = ({ runs }: Summary) => runs.flatMap(({ report }) => report.calls)
 
@@ -206,7 +223,16 @@ const remove = (
       Effect.flatMap(orRefuse(target, readControl(log, id)), (control) =>
         Effect.forEach([id, ...backgroundSessionsIn(id, control).filter((call) => stored.has(call))], find)
       )
-    const named = (yield* Effect.forEach(ids, familyOf)).flat()
+    const held = yield* orRefuse(target, heldIn(log))
+    // a chat has its first message before it has a tick
+    const unbegun = yield* Effect.filter(
+      ids.filter((id) => !stored.has(id)),
+      (id) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length > 0 || held.includes(id))
+    )
+    const named = (yield* Effect.forEach(
+      ids.filter((id) => !unbegun.includes(id)),
+      familyOf
+    )).flat()
     const running = named.filter(isTaken)
     if (running.length > 0 && !force)
       return yield* refuse(
@@ -221,16 +247,20 @@ const remove = (
     // a background call goes with its chat
     const old = all.filter((one) => isOld(one) && (chatOf(one.id) === one.id || !stored.has(chatOf(one.id))))
     const over = (yield* Effect.forEach(old, ({ id }) => familyOf(id))).filter((family) =>
-      family.every((one) => isOld(one) && isOver(one))
+      family.every((one) => isOld(one) && isOver(one) && !held.includes(one.id))
     )
     // a chat counts as ended after each answer, so keep it if it has an unread message
     const hasNoMail = ({ id }: Summary) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length === 0)
     const ended = yield* Effect.filter(over, ([head]) => hasNoMail(head!))
-    const deleted = [...new Set([...named, ...ended.flat()].map(({ id }) => id))]
+    const deleted = [...new Set([...named, ...ended.flat()].map(({ id }) => id)), ...unbegun]
     const looseEnds = (yield* orRefuse(
       target,
       Effect.forEach(deleted, (id) => openLooseEnds(log, id))
     )).flat()
+    // a service that still writes an answer removes the rest when it finds these marks
+    for (const { id, state } of named)
+      if (state === "running" && !held.includes(id) && (yield* orRefuse(target, isChat(log, id))))
+        for (const mark of [deletedMark, drained]) yield* orRefuse(target, log.post(controlOf(id), mark))
     // the log would name the loose ends a second time
     for (const id of deleted)
       yield* orRefuse(target, Effect.provideService(removeWhole(log, id), References.MinimumLogLevel, "Error"))

@@ -6,7 +6,6 @@ import * as Log from "@toolscope/core/Log"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { InvalidId, ProgramError } from "../ProgramError.ts"
-import type { Runner } from "../Runner.ts"
 
 /** How many characters the cluster's tables allow for the name of a program and the id of a session. */
 export const Widths = Context.Reference<{ readonly name: number; readonly id: number }>("@toolscope/cluster/Widths", {
@@ -14,7 +13,7 @@ export const Widths = Context.Reference<{ readonly name: number; readonly id: nu
 })
 
 export const checkIds = (
-  { cluster, log }: Runner["Service"],
+  { cluster, log }: { readonly cluster: Context.Context<never>; readonly log: Required<Pick<Log.Log, "mail">> },
   name: string,
   session: string
 ): Effect.Effect<void, ProgramError> => {

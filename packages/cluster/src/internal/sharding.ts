@@ -8,6 +8,7 @@
 import * as NodeClusterSocket from "@effect/platform-node/NodeClusterSocket"
 import * as NodeCrypto from "@effect/platform-node/NodeCrypto"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
+import { latestMigration, type Server } from "@toolscope/durable/internal/shared/postgres"
 import { MessageStorage } from "effect/cluster/MessageStorage"
 import * as RunnerAddress from "effect/cluster/RunnerAddress"
 import * as RunnerHealth from "effect/cluster/RunnerHealth"
@@ -23,7 +24,6 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import type * as Redacted from "effect/Redacted"
 import * as RpcSerialization from "effect/rpc/RpcSerialization"
 import * as SqlClient from "effect/sql/SqlClient"
 import { Widths } from "./ids.ts"
@@ -71,24 +71,18 @@ const lockFile = Effect.gen(function* () {
 
 /** One of several runners on a PostgreSQL database. The others reach it at `address`. */
 export const several = (
-  url: Redacted.Redacted,
+  { config: connection, driver, isPooled, mustQualify, schema }: Server,
   address: Address,
   listen: Address | undefined,
   { drain, lease }: Timing
 ): Layer.Layer<Cluster, unknown> =>
   Layer.unwrap(
     Effect.gen(function* () {
-      // the log is opened first, and says if the package is missing. With a `catch`, a bundler accepts that
-      const PgClient = yield* Effect.promise(() =>
-        import("@effect/sql-pg/PgClient").catch((error: unknown) => {
-          throw error
-        })
-      )
+      if (mustQualify) return yield* behindPooler
       const beat = Duration.divideUnsafe(lease, 3)
-      const isAsynchronous = yield* Effect.provide(commitsAsynchronously, PgClient.layer({ url }))
-      const client = PgClient.layer({
-        url,
-        maxMessageSize: maxBytes,
+      const isAsynchronous = yield* Effect.provide(commitsAsynchronously, driver.layer(connection))
+      const client = driver.layer({
+        ...connection,
         startupParameters: {
           // a runner that was cut off in the middle of a transaction must not keep its locks: the next owner could not read the requests of its sessions
           idle_in_transaction_session_timeout: String(Math.ceil(Duration.toMillis(beat))),
@@ -98,7 +92,11 @@ export const several = (
           ...(isAsynchronous ? { synchronous_commit: "on" } : {})
         }
       })
+      // PgBouncer refuses these parameters
+      if (isPooled) yield* Effect.catch(Effect.provide(commitsAsynchronously, client), () => behindPooler)
       const config = layerFromEnv({
+        // advisory locks belong to the whole database, so the clusters of two schemas would take each other's
+        ...(schema !== "public" && { shardLockDisableAdvisory: true }),
         ...common({ drain }),
         shardsPerGroup,
         runnerAddress: Option.some(RunnerAddress.make(address.host, address.port)),
@@ -117,6 +115,21 @@ export const several = (
     })
   )
 
+const behindPooler = Effect.failSync(
+  () =>
+    new Error(
+      "a cluster needs the URL of PostgreSQL itself, and this one leads to a pooler. Chats work there without a cluster"
+    )
+)
+
+/** A migration takes a lock even if it has nothing to do, and would wait for a backup. */
+const migrated = (table: string, storage: typeof SqlMessageStorage | typeof SqlRunnerStorage) =>
+  Layer.unwrap(
+    Effect.zipWith(latestMigration(table), storage.migrations({}), (found, all) =>
+      all.some(([id]) => id > found) ? storage.layerMigrations({}) : Layer.empty
+    )
+  )
+
 const commitsAsynchronously = Effect.gen(function* () {
   const sql = yield* SqlClient.SqlClient
   const rows = yield* sql`SELECT 1 WHERE current_setting('synchronous_commit') = 'off'`
@@ -127,8 +140,12 @@ const commitsAsynchronously = Effect.gen(function* () {
 const overSockets = SocketRunner.layer.pipe(
   Layer.provide(socketServer),
   Layer.provide(Layer.provide(RunnerHealth.layerPing, Runners.layerRpc)),
-  Layer.provideMerge(SqlMessageStorage.layer),
-  Layer.provide(SqlRunnerStorage.layer),
+  Layer.provideMerge(SqlMessageStorage.layerStorage({})),
+  Layer.provide(SqlRunnerStorage.layerStorage({})),
+  Layer.provide([
+    migrated("cluster_migrations", SqlMessageStorage),
+    migrated("cluster_runner_migrations", SqlRunnerStorage)
+  ]),
   Layer.provide([NodeClusterSocket.layerClientProtocol, NodeCrypto.layerDigest]),
   Layer.provide(RpcSerialization.layerSchemaBinary({ maxFrameSize: maxBytes }))
 )

@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import { type ChildProcess, fork } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
-import { startPostgres } from "../../../durable/test/postgres.ts"
+import { startPostgresWith } from "../../../durable/test/postgres.ts"
 import { Program, Runner } from "../../src/index.ts"
 import { freePort } from "./proxy.ts"
 
@@ -41,7 +41,7 @@ const beRunner = (database: string, port: number) =>
   )
 
 const measure = async (count: number): Promise<number> => {
-  await using server = await startPostgres()
+  await using server = await startPostgresWith(["fsync=on"])
   const database = server.newDatabase()
   const runners: Array<ChildProcess> = []
   for (let i = 0; i < count; i++) {

@@ -9,8 +9,8 @@ import { isSqlError } from "effect/sql/SqlError"
 /** SQLite: the disk or the file is full, or the row is too long. PostgreSQL: the disk is full, or a limit of the server is exceeded. */
 const fullCodes = new Set<unknown>([13, 18, 4874, "53100", "54000"])
 
-/** PostgreSQL shuts down, starts, or has no connection left. */
-const busyCodes = new Set<unknown>(["57P01", "57P02", "57P03", "53300"])
+/** PostgreSQL shuts down, starts, has no connection left, or has ended an idle transaction. */
+const busyCodes = new Set<unknown>(["57P01", "57P02", "57P03", "53300", "25P03"])
 
 /** Does the database give one of these codes as the cause? */
 const hasCode = (error: unknown, codes: ReadonlySet<unknown>): boolean => {
@@ -45,6 +45,9 @@ const conflicts = new Set(["LockTimeoutError", "SerializationError", "DeadlockEr
 /** Tries again while other processes use the database. A statement that was refused for that reason has changed nothing. */
 export const whenFree = retryWhile((error) => isSqlError(error) && conflicts.has(error.reason._tag))
 
+/** PostgreSQL: another transaction has kept a lock beyond our `lock_timeout`. */
+export const isLockedOut = (error: unknown): boolean => hasCode(error, new Set(["55P03"]))
+
 /** SQLite: the path names no file that can be opened. */
 export const cannotOpen = (error: unknown): boolean => hasCode(error, new Set([14]))
 
@@ -54,3 +57,7 @@ export const mayPass = (error: unknown): boolean =>
 
 /** Tries again while the database restarts or is busy. Only for what may happen twice. */
 export const persist = retryWhile(mayPass)
+
+/** Runs a statement that may happen twice, without a span. */
+export const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
+  Effect.mapError(Effect.withTracerEnabled(persist(effect), false), toLogError)

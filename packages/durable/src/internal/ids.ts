@@ -7,14 +7,14 @@ import { InvalidId, type Load, LogError } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import { createHash } from "node:crypto"
-import type { SqlLog } from "../SqlLog.ts"
 import { persist, toLogError } from "./failure.ts"
+import type { SqlLog } from "./types.ts"
 
 /** An entry of a PostgreSQL index holds 2,704 bytes, which a session id shares with a question id and a number. */
 const maxSessionBytes = 2_000
 const maxKeyBytes = 2_600
 
-const isPostgres = (sql: SqlClient): boolean => sql.onDialectOrElse({ pg: () => true, orElse: () => false })
+export const isPostgres = (sql: SqlClient): boolean => sql.onDialectOrElse({ pg: () => true, orElse: () => false })
 
 const faultOf = (sql: SqlClient, session: string): string | undefined => {
   if (session.includes("\0")) return `it has a NUL character at index ${session.indexOf("\0")}`

@@ -15,7 +15,7 @@ import {
   openLooseEnds,
   type Position,
   type Range,
-  readSession,
+  readEntries,
   type Row,
   scanning,
   watchTicks
@@ -25,7 +25,8 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { RowCodec } from "../Encryption.ts"
-import { persist, toLogError } from "./failure.ts"
+import { toLogError, use } from "./failure.ts"
+import { isHeld } from "./holds.ts"
 import { inTransaction } from "./postgres.ts"
 
 /** PostgreSQL returns a bigint. */
@@ -48,9 +49,6 @@ const batch = 200
 const entryAt = (session: string, id: string): string => JSON.stringify(["inbox", session, id])
 
 const whole = (millis: number): number => Math.min(Math.ceil(millis), never)
-
-export const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
-  Effect.mapError(Effect.withTracerEnabled(persist(effect), false), toLogError)
 
 const isUnreadable = ({ reason }: LogError): boolean => reason._tag === "Unreadable"
 
@@ -147,7 +145,7 @@ const queriesOf = (sql: SqlClient, encryption: RowCodec, onlyFresh: boolean): Om
       Effect.map(
         use(sql<{ readonly session: string }>`
           SELECT session FROM toolscope_inbox WHERE keeper = ${keeper} AND due <= ${time(now)} AND ${beginsWith(prefix)}
-          GROUP BY session ORDER BY MIN(due) LIMIT ${batch}`),
+          AND NOT ${isHeld(sql, sql`toolscope_inbox.session`)} GROUP BY session ORDER BY MIN(due) LIMIT ${batch}`),
         Arr.map(({ session }) => session)
       ),
     tally: (now) =>
@@ -185,7 +183,7 @@ export const makeIndex = (sql: SqlClient, log: Log, encryption: RowCodec): Index
 
   /** Replaces the rows of a session ("Newer rows win"). */
   const index = Effect.fnUntraced(function* (session: string, changed: Whole) {
-    const { items } = yield* readSession(log, session)
+    const { items } = yield* readEntries(log, session)
     const rows = yield* Effect.try({ try: () => items.map(stored), catch: toLogError })
     const count = sql`CAST(${Number(changed)} AS bigint)`
     const replace = Effect.gen(function* () {

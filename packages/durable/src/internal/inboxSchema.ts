@@ -9,7 +9,7 @@
 import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
-import { createTriggers, type SideTables, type Triggers } from "./sideTables.ts"
+import { createTriggers, lockTables, type SideTables, type Triggers } from "./sideTables.ts"
 
 const mark = (session: string): string => `
   INSERT INTO toolscope_inbox_sessions (session, changed, indexed) VALUES (${session}, 1, 0)
@@ -45,11 +45,7 @@ const triggers: Triggers = {
 const migrations = {
   "0001_inbox": Effect.gen(function* () {
     const sql = yield* SqlClient.SqlClient
-    // in the order in which a writer locks them, so that a running process cannot deadlock with us
-    yield* sql.onDialectOrElse({
-      pg: () => sql`LOCK TABLE toolscope_ticks, toolscope_sessions, toolscope_mail IN ACCESS EXCLUSIVE MODE`,
-      orElse: () => Effect.void
-    })
+    yield* lockTables("toolscope_ticks, toolscope_sessions, toolscope_mail")
     yield* sql`ALTER TABLE toolscope_ticks ADD COLUMN quiet integer`
     yield* sql`CREATE TABLE toolscope_inbox (session text NOT NULL, id text NOT NULL, kind text NOT NULL, state text NOT NULL, at bigint NOT NULL, person_at bigint NOT NULL, expires_at bigint NOT NULL, due bigint, keeper text NOT NULL, body text NOT NULL, PRIMARY KEY (session, id))`
     yield* sql`CREATE INDEX toolscope_inbox_by_time ON toolscope_inbox (state, at, id)`

@@ -1,27 +1,38 @@
 /**
  * Asks which of many mailbox entries exist, so that one query serves all clients that wait for a chat.
  */
-import type { Peek } from "@toolscope/core/internal/shared/chats"
+import type { MailName, Peek } from "@toolscope/core/internal/shared/chats"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { persist, toLogError } from "./failure.ts"
 
 /** Keeps a statement far below the limits of both databases. */
 const namesPerQuery = 5_000
 
-export const makePeek = (sql: SqlClient): Peek => {
-  // one parameter for all names, so that the database prepares one statement
-  const tableOf = sql.onDialectOrElse({
-    pg: () => (json: string) => sql`json_array_elements(CAST(CAST(${json} AS text) AS json))`,
-    orElse: () => (json: string) => sql`json_each(${json})`
+/** Selects the entries with these names. All names are one parameter, so that the database prepares one statement. */
+export const selectNamed = <A extends object>(
+  sql: SqlClient,
+  columns: string,
+  names: ReadonlyArray<MailName>
+): Effect.Effect<ReadonlyArray<A>, SqlError> => {
+  const json = JSON.stringify(names)
+  const matches = sql`session = names.value ->> 0 AND question = names.value ->> 1 AND body IS NOT NULL`
+  const rows = sql.onDialectOrElse({
+    // OFFSET keeps the planner to one lookup for each name, however small the table was when it made its plan
+    pg: () => sql`json_array_elements(CAST(CAST(${json} AS text) AS json)) AS names,
+      LATERAL (SELECT * FROM toolscope_mail WHERE ${matches} OFFSET 0) AS found`,
+    orElse: () => sql`json_each(${json}) AS names CROSS JOIN toolscope_mail WHERE ${matches}`
   })
-  const found = (json: string) =>
-    persist(sql<{ readonly session: string; readonly question: string }>`
-      SELECT session, question FROM ${tableOf(json)} AS names CROSS JOIN toolscope_mail
-      WHERE session = names.value ->> 0 AND question = names.value ->> 1`)
+  return persist(sql<A>`SELECT ${sql.literal(columns)} FROM ${rows}`)
+}
+
+export const makePeek = (sql: SqlClient): Peek => {
+  const found = (names: ReadonlyArray<MailName>) =>
+    selectNamed<{ readonly session: string; readonly question: string }>(sql, "session, question", names)
   return (names) =>
-    Effect.forEach(Arr.chunksOf(names, namesPerQuery), (some) => found(JSON.stringify(some))).pipe(
+    Effect.forEach(Arr.chunksOf(names, namesPerQuery), found).pipe(
       Effect.mapBoth({
         onFailure: toLogError,
         onSuccess: (rows) => rows.flat().map(({ question, session }) => [session, question] as const)

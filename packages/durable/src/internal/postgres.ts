@@ -24,7 +24,8 @@ export const inTransaction = <A, E>(sql: SqlClient, effect: Effect.Effect<A, E>)
     sql.onDialectOrElse({
       pg: () =>
         sql`SET TRANSACTION ISOLATION LEVEL READ COMMITTED`.pipe(
-          Effect.andThen(sql`SELECT ${durably(sql)}`),
+          // a frozen process must not keep its locks from the one that takes its sessions over
+          Effect.andThen(sql`SELECT ${durably(sql)}, set_config('idle_in_transaction_session_timeout', '10s', true)`),
           Effect.andThen(effect)
         ),
       orElse: (): Effect.Effect<A, E | SqlError> => effect

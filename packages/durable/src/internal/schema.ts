@@ -6,6 +6,7 @@ import { LogError, NewerSchema } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import * as Migrator from "effect/sql/Migrator"
 import * as SqlClient from "effect/sql/SqlClient"
+import { latestMigration } from "./sideTables.ts"
 
 const migrations = {
   "0001_log": Effect.gen(function* () {
@@ -18,20 +19,10 @@ const migrations = {
 
 const supported = Object.keys(migrations).length
 
-const latest = Effect.flatMap(SqlClient.SqlClient, (sql) =>
-  Effect.map(
-    sql<{ readonly id: number | null }>`SELECT MAX(migration_id) AS id FROM toolscope_migrations`,
-    ([row]) => row?.id ?? 0
-  )
-)
-
-/**
- * Brings the tables up to date. Processes that do so at the same time wait for each other. That takes a lock, so a reader
- * first looks whether anything is missing.
- */
-export const migrate = Effect.fnUntraced(function* (isReadOnly: boolean) {
-  if (!isReadOnly || (yield* Effect.orElseSucceed(latest, () => 0)) < supported)
-    yield* Migrator.make({})({ table: "toolscope_migrations", loader: Migrator.fromRecord(migrations) })
-  const found = yield* latest
+/** Brings the tables up to date. That takes a lock, which would wait for a backup, so we first look whether anything is missing. */
+export const migrate = Effect.gen(function* () {
+  const table = "toolscope_migrations"
+  const found = yield* latestMigration(table)
   if (found > supported) return yield* new LogError({ reason: new NewerSchema({ found, supported }) })
+  if (found < supported) yield* Migrator.make({})({ table, loader: Migrator.fromRecord(migrations) })
 })

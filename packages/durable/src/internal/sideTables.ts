@@ -3,9 +3,11 @@
  */
 import { LogError, NewerSchema } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Migrator from "effect/sql/Migrator"
 import * as SqlClient from "effect/sql/SqlClient"
-import { mayPass, persist, toLogError, whenFree } from "./failure.ts"
+import { isLockedOut, mayPass, persist, toLogError, whenFree } from "./failure.ts"
+import { isPostgres } from "./ids.ts"
 
 export type Triggers = Readonly<Record<string, readonly [event: string, condition: string, statements: string]>>
 
@@ -25,7 +27,7 @@ export const createTriggers = Effect.fnUntraced(function* (triggers: Triggers) {
 })
 
 /** Returns 0 if the table of migrations is missing. */
-const latestMigration = Effect.fnUntraced(function* (table: string) {
+export const latestMigration = Effect.fnUntraced(function* (table: string) {
   const sql = yield* SqlClient.SqlClient
   const tables = yield* sql.onDialectOrElse({
     pg: () => sql`SELECT 1 WHERE to_regclass(CAST(${table} AS text)) IS NOT NULL`,
@@ -35,6 +37,27 @@ const latestMigration = Effect.fnUntraced(function* (table: string) {
   const [latest] = yield* sql<{ readonly id: number | null }>`SELECT MAX(migration_id) AS id FROM ${sql(table)}`
   return latest?.id ?? 0
 })
+
+/**
+ * Locks tables for a migration. Name them in the order in which a writer locks them, so that it cannot deadlock with us.
+ * Every running process queues behind a waiting lock, so we give up soon.
+ */
+export const lockTables = Effect.fnUntraced(function* (tables: string) {
+  const sql = yield* SqlClient.SqlClient
+  if (!isPostgres(sql)) return
+  yield* sql`SET LOCAL lock_timeout = '500ms'`
+  yield* sql.unsafe(`LOCK TABLE ${tables} IN ACCESS EXCLUSIVE MODE`)
+})
+
+const afterBackup = <A, E, R>(migrate: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.catchIf(migrate, isLockedOut, () =>
+    Effect.andThen(
+      Effect.logWarning(
+        "toolscope: the log needs new tables, and waits until a backup or another long transaction has ended"
+      ),
+      Effect.retry(migrate, { while: isLockedOut, schedule: Schedule.spaced("3 seconds") })
+    )
+  )
 
 export interface SideTables {
   readonly table: string
@@ -55,7 +78,7 @@ export const prepare = Effect.fnUntraced(function* ({ migrations, table, without
   const migrate = Effect.mapError(Migrator.make({})({ table, loader: Migrator.fromRecord(migrations) }), (error) =>
     error._tag === "MigrationError" ? (error.cause ?? error) : error
   )
-  const migrated = yield* Effect.result(whenFree(migrate))
+  const migrated = yield* Effect.result(whenFree(afterBackup(migrate)))
   if (migrated._tag === "Success") return true
   const error = toLogError(migrated.failure)
   if (mayPass(migrated.failure)) return yield* error

@@ -12,8 +12,7 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import type { Fragment } from "effect/sql/Statement"
 import { createHmac, randomBytes } from "node:crypto"
 import type { RowCodec } from "../Encryption.ts"
-import { toLogError } from "./failure.ts"
-import { use } from "./inboxIndex.ts"
+import { toLogError, use } from "./failure.ts"
 import { nowIn } from "./writeSchema.ts"
 
 /** Seconds between two signs of life, and until a write without one counts as cut off. */

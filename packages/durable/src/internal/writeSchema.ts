@@ -5,7 +5,7 @@
 import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
-import { createTriggers, type SideTables } from "./sideTables.ts"
+import { createTriggers, lockTables, type SideTables } from "./sideTables.ts"
 
 /** `each` lists the marks of the new tick. Signs of life follow the clock of the database, on which all processes agree. */
 const applying = (each: string, now: string): string => {
@@ -34,11 +34,7 @@ export const nowIn = (sql: SqlClient.SqlClient): string =>
 const migrations = {
   "0001_writes": Effect.gen(function* () {
     const sql = yield* SqlClient.SqlClient
-    // in the order in which a writer locks them, so that a running process cannot deadlock with us
-    yield* sql.onDialectOrElse({
-      pg: () => sql`LOCK TABLE toolscope_ticks, toolscope_sessions IN ACCESS EXCLUSIVE MODE`,
-      orElse: () => Effect.void
-    })
+    yield* lockTables("toolscope_ticks, toolscope_sessions")
     yield* sql`ALTER TABLE toolscope_ticks ADD COLUMN marks text`
     yield* sql`CREATE TABLE toolscope_writes (session text NOT NULL, id text NOT NULL, hash text NOT NULL, change text, state text NOT NULL, seq integer NOT NULL, time bigint NOT NULL, alive bigint NOT NULL, PRIMARY KEY (session, id, hash))`
     yield* sql`CREATE INDEX toolscope_writes_by_state ON toolscope_writes (state, hash, time)`

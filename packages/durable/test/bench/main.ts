@@ -10,7 +10,7 @@ import { DatabaseSync } from "node:sqlite"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
-import { startPostgres } from "../postgres.ts"
+import { startPostgresWith } from "../postgres.ts"
 import { inboxPages } from "./inbox.ts"
 
 const { values: flags } = parseArgs({
@@ -67,7 +67,7 @@ const transactionsOf = async (program: Effect.Effect<unknown, unknown>) => {
 }
 
 const folder = mkdtempSync(join(tmpdir(), "toolscope-bench-"))
-await using postgres = await startPostgres()
+await using postgres = await startPostgresWith(["fsync=on"])
 try {
   const transactions = await transactionsOf(oneByOne)
   using bare = new DatabaseSync(join(folder, "bare.db"))

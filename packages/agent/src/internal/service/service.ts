@@ -3,7 +3,7 @@
  * one session.
  */
 import { type Log, PlanError, type Tool } from "@toolscope/core"
-import { defaultService, removeChat } from "@toolscope/core/internal/shared/chats"
+import { backgroundSessionsIn, defaultService, removeChat } from "@toolscope/core/internal/shared/chats"
 import { Keeper, limitsOf } from "@toolscope/core/internal/shared/inbox"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -77,18 +77,19 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
   const { serviceName = defaultService } = options
   const lists = new Lists(log, serviceName)
 
-  const remove = (chat: string) => Effect.map(removeChat(log, serviceName, chat), () => feed.forget(chat))
+  const remove = (chat: string) => Effect.andThen(removeChat(log, serviceName, chat), feed.forget(chat))
 
   const workOnChat = (chat: string, requests: Requests): Effect.Effect<void, Log.LogError, any> =>
     Effect.gen(function* () {
       const control = yield* log.mail(controlOf(chat))
       if (control.some(({ question }) => question === drained.question)) return yield* remove(chat)
-      if (control.length > 0) yield* wakeOverdue(log, chat, requests)
-      const writer = yield* openWriter(log, feed, chat, chat)
+      if (backgroundSessionsIn(chat, control).length > 0) yield* wakeOverdue(log, chat, requests)
+      const [writer, guard] = yield* Effect.all([openWriter(log, feed, chat, chat), guardOfChat(log, chat, options)], {
+        concurrency: 2
+      })
       const { session } = options
       const budget = session?.budget && (yield* budgetAfter(session.budget, chat, control))
       const current = budget === undefined ? agent : { ...agent, session: { ...session, budget } }
-      const guard = yield* guardOfChat(log, chat, options)
       const around = { log, chat, owner: ownerIn(control), requests, writer, guard, direct }
       const next = yield* linkOf(around, options).pipe(
         Effect.flatMap((link) => answerChat(place, chat, current, writer, link)),
@@ -112,7 +113,7 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
   }
 
   const requests = yield* host.serve(options.serviceName ?? "Chat", (session, requests) =>
-    patiently(workOn(session, requests)).pipe(
+    patiently(workOn(session, requests), (error) => feed.fail(chatOf(session), error)).pipe(
       Effect.catch((error) => Effect.logError(`the session ${session} cannot run`, error)),
       Effect.catchDefect((defect) => Effect.logError(`the session ${session} cannot run`, defect)),
       Effect.andThen(Effect.map(Deferred.await(hasRun), (name) => name(session))),

@@ -4,7 +4,7 @@
 import { Chat } from "@toolscope/agent"
 import type * as Cluster from "@toolscope/cluster"
 import type { Tool } from "@toolscope/core"
-import { SqliteLog } from "@toolscope/durable"
+import { PostgresLog, SqliteLog } from "@toolscope/durable"
 import type * as Mcp from "@toolscope/mcp"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -35,9 +35,10 @@ export const hostOf = Effect.fnUntraced(function* (
   const swept = yield* SweptLog
   if (swept !== undefined) return yield* Chat.local(Effect.succeed(swept), timing)
   if (!isPostgres(log)) return yield* Chat.local(SqliteLog.make(log, storage), timing)
+  if (cluster === undefined) return yield* Chat.local(PostgresLog.make(log, storage), timing)
   const { ChatHost, Runner } = yield* load<typeof Cluster>(
     "@toolscope/cluster",
-    "for PostgreSQL, install @toolscope/cluster and @effect/sql-pg"
+    "for the option cluster, install @toolscope/cluster and @effect/sql-pg"
   )
   const runner = yield* Layer.build(Runner.postgres(log, { ...storage, ...timing, ...cluster } as never))
   return yield* Effect.provideContext(ChatHost.make, runner)

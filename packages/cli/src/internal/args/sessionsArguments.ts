@@ -40,10 +40,18 @@ export interface DeleteFlags extends Where {
   readonly before: string | undefined
 }
 
+export interface ReleaseFlags extends Where {
+  readonly action: "release"
+  readonly ids: ReadonlyArray<string>
+  readonly all: boolean
+}
+
 export type SessionsFlags =
   | ListFlags
   | AnswerFlags
   | DeleteFlags
+  | ReleaseFlags
+  | (Where & { readonly action: "hold" })
   | (Where & { readonly action: "show"; readonly id: string })
   | (Where & { readonly action: "export"; readonly id: string; readonly file: string })
 
@@ -162,8 +170,24 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
     (flags) => find({ action: "delete", ...given(flags) })
   ).pipe(Command.withDescription("Delete sessions, and give their space back to the disk"))
 
+  const hold = Command.make("hold", where, (flags) => find({ action: "hold", ...given(flags) })).pipe(
+    Command.withDescription(
+      "After a restore from a backup: keep every unfinished session from acting until you release it"
+    )
+  )
+
+  const release = Command.make(
+    "release",
+    {
+      ids: Argument.String("id").pipe(Argument.withDescription("The sessions"), Argument.variadic()),
+      all: Flag.Boolean("all").pipe(Flag.withDescription("Release every held session"), Flag.withDefault(false)),
+      ...where
+    },
+    (flags) => find({ action: "release", ...given(flags) })
+  ).pipe(Command.withDescription("Let held sessions continue"))
+
   return Command.make("sessions").pipe(
     Command.withDescription("Look into stored sessions, answer their questions, and delete them"),
-    Command.withSubcommands([list, show, answer, exported, remove])
+    Command.withSubcommands([list, show, answer, exported, remove, hold, release])
   )
 }

@@ -28,7 +28,9 @@ export const isDatabase = (target: string): boolean => /^postgres(ql)?:\/\//.tes
 
 /** The log as messages show it, without its password. */
 export const nameOf = (target: string): string =>
-  isDatabase(target) ? target.replace(/([?&]password=)[^&]*/, "$1***").replace(/(:\/\/[^:/]*):.*@/, "$1:***@") : target
+  isDatabase(target)
+    ? target.replace(/([?&](?:ssl)?password=)[^&]*/g, "$1***").replace(/(:\/\/[^:/]*):.*@/, "$1:***@")
+    : target
 
 /** Creates the file of a log if it is missing. Only its owner may read it, because it contains parameters, values and answers. */
 export const createFile = (target: string): void => {

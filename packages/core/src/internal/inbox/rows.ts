@@ -14,6 +14,7 @@ import type { Tick } from "../log/encode.ts"
 import { never, type Row } from "../log/inboxIndex.ts"
 import { readRecords, type Records } from "../log/records.ts"
 import { eventsOf } from "../log/signs.ts"
+import { readAtBookmark } from "../program/bookmarks.ts"
 import { restore } from "../program/readLog.ts"
 import { questionsOf } from "../program/storedQuestions.ts"
 import { callId, digest, entryId } from "../run/looseEnds.ts"
@@ -71,8 +72,8 @@ const withCodes = (error: unknown): string => {
     const value: unknown = Object(error)[name]
     return typeof value === "number" || typeof value === "string" ? [`${name} ${value}`] : []
   })
-  const isBare = text(error, "message") === undefined && codes.length > 0
-  return describeError(error) + (isBare ? ` (${codes.join(", ")})` : "")
+  if (text(error, "message") !== undefined || codes.length === 0) return describeError(error)
+  return `${describeError(error)} (${codes.join(", ")})`
 }
 
 const errorOf = (looseEnd: LooseEnd): string => {
@@ -85,7 +86,8 @@ const errorOf = (looseEnd: LooseEnd): string => {
   // older logs have no limits of tools, so a replay would name the limit of the run
   if (stop?.timeout !== undefined && (call.stop === stop || error === undefined)) return "no answer before the timeout"
   if (error === undefined) return stop === undefined ? "its process ended" : `stopped: ${stop.reason.reason}`
-  return isCallError(error) ? error.message : typeof error === "string" ? error : withCodes(error)
+  if (isCallError(error)) return error.message
+  return typeof error === "string" ? error : withCodes(error)
 }
 
 /** Why the runtime can never work on this loose end, as far as the ticks show it. */
@@ -96,9 +98,9 @@ const obstacleOf = (looseEnd: LooseEnd): string | undefined => {
   if (!isUndo && probe === undefined) return "its contract has no probe"
   if (isUndo && compensate !== "custom") return "only its handler knew how to undo it"
   if (node.inline) return "it was an inline Effect, and not a tool"
-  const reaches = chainOf(looseEnd).flatMap(({ call, of }, depth) =>
-    depth === 0 || call.spec.contract.composite === true ? [of.run.opening.reach] : []
-  )
+  const reaches = chainOf(looseEnd)
+    .filter(({ call }, depth) => depth === 0 || call.spec.contract.composite === true)
+    .map(({ of }) => of.run.opening.reach)
   if (reaches[0] === undefined) return "it is older than Toolscope 0.3"
   if (reaches[0] === "otherServices") return "it ran with services that its program or a handler had provided"
   if (reaches.includes("otherTools")) return "a handler called it, and did not list its tool"
@@ -187,8 +189,9 @@ const closingOf = (question: Question, at: number | undefined, waiting: Mail | u
   const { answer, by, kind, reason, state } = question
   const byAnswer = (answer: Json | undefined) =>
     kind === "approval" && (answer === false || Object(answer).approved === false) ? "denied" : "answered"
-  if (state !== "open")
-    return { as: state === "answered" ? byAnswer(answer) : state, ...defined({ at, by, note: reason }) }
+  const signed = defined({ at, by, note: reason })
+  if (state === "answered") return { as: byAnswer(answer), ...signed }
+  if (state !== "open") return { as: state, ...signed }
   if (waiting === undefined) return undefined
   const { reply } = waiting
   if ("denied" in reply) return { as: "denied", ...defined({ by: reply.by, note: reply.denied || undefined }) }
@@ -244,12 +247,16 @@ const keeperIn = (ticks: ReadonlyArray<Tick>): string =>
 export const keeperOf = (log: Log, session: string): Effect.Effect<string, LogError> =>
   Effect.map(log.read(session), (ticks) => keeperIn(ticks as unknown as ReadonlyArray<Tick>))
 
-/** Reads a session. The ticks come last, so a reply that its session takes meanwhile is never missed. */
-export const readSession = (log: Log, session: string): Effect.Effect<Reading, LogError> =>
+/** The ticks come last, so a reply that its session takes meanwhile is never missed. */
+const read = (log: Log, session: string, how: "whole" | "excerpt"): Effect.Effect<Reading, LogError> =>
   Effect.gen(function* () {
     const records = yield* readRecords(log, session)
     const mail = yield* log.mail?.(session) ?? Effect.succeed([])
-    const ticks = (yield* log.read(session)) as unknown as ReadonlyArray<Tick>
+    // a call that was cut off has left no sign in the ticks
+    const ticks =
+      how === "whole" || records.has("cutOff")
+        ? ((yield* log.read(session)) as unknown as ReadonlyArray<Tick>)
+        : (yield* readAtBookmark(log, session)).excerpt
     const history = new History(ticks)
     const keeper = keeperIn(ticks)
     const items = [
@@ -261,12 +268,18 @@ export const readSession = (log: Log, session: string): Effect.Effect<Reading, L
     return { history, records, items }
   })
 
+export const readSession = (log: Log, session: string): Effect.Effect<Reading, LogError> => read(log, session, "whole")
+
+/** Gives the same entries, but reads only the ticks after a bookmark. The history may lack the runs without an entry. */
+export const readEntries = (log: Log, session: string): Effect.Effect<Reading, LogError> =>
+  read(log, session, "excerpt")
+
 /** The open changes in doubt and failed undos of a session. */
 export const openLooseEnds = (log: Log, session: string): Effect.Effect<ReadonlyArray<InboxEntry>, LogError> =>
   Effect.map(readSession(log, session), ({ items }) =>
-    items.flatMap(({ entry, looseEnd, state }) =>
-      looseEnd !== undefined && state === "open" ? [completed(entry)] : []
-    )
+    items
+      .filter(({ looseEnd, state }) => looseEnd !== undefined && state === "open")
+      .map(({ entry }) => completed(entry))
   )
 
 /** The index stores no `requestId`, so that the rows of every release get one. */

@@ -28,7 +28,7 @@ import { hashesOf } from "../program/marks.ts"
 import { digest } from "../run/looseEnds.ts"
 import { type LooseEnd, readHistory } from "./changes.ts"
 import { otherWrite, quietSince, remedyOf } from "./remedies.ts"
-import { firstPause, type Item, type Reading, readSession } from "./rows.ts"
+import { firstPause, type Item, readEntries, type Reading, readSession } from "./rows.ts"
 
 export interface Tending {
   readonly log: Log
@@ -189,7 +189,7 @@ const resolve = Effect.fnUntraced(function* (
 
 /** Works once on each due entry of a session. Returns whether any entry will be due later. */
 export const tend = Effect.fnUntraced(function* (tending: Tending, session: string) {
-  const reading = yield* readSession(tending.log, session)
+  const reading = yield* readEntries(tending.log, session)
   const { items, records } = reading
   const now = yield* Clock.currentTimeMillis
   const orderOf = ({ looseEnd }: Item) => looseEnd?.effect.order ?? Number.MAX_SAFE_INTEGER

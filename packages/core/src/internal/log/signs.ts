@@ -3,7 +3,7 @@
  * and so pay nothing for it.
  */
 import type { Event, Note } from "../run/event.ts"
-import type { Part, Tick } from "./encode.ts"
+import { type Part, type Tick, topIn } from "./encode.ts"
 
 export const eventsOf = ({ events }: Part): ReadonlyArray<Event | Note> =>
   events as unknown as ReadonlyArray<Event | Note>
@@ -46,6 +46,27 @@ export const watchTicks = (before: ReadonlyArray<unknown>): ((tick: unknown) => 
     hasSign ||= has(json as Tick, mayLeaveLooseEnd)
     return has(json as Tick, hasSign ? () => true : isAboutQuestion)
   }
+}
+
+/**
+ * Cuts ticks down to what the inbox derives its entries from: each tree of runs with a question or a sign, and each change of
+ * the keeper or the user since the excerpt `before`. `ticks` must hold the opening of each of their runs.
+ */
+export const excerptOf = (ticks: ReadonlyArray<Tick>, before: ReadonlyArray<Tick>): ReadonlyArray<Tick> => {
+  const [tops, wanted] = [new Map<string, string>(), new Set<string | undefined>()]
+  for (const part of ticks.flatMap(({ parts }) => parts)) {
+    if (part.opened !== undefined) tops.set(part.run, topIn(part.opened))
+    if (eventsOf(part).some((event) => isAboutQuestion(event) || mayLeaveLooseEnd(event)))
+      wanted.add(tops.get(part.run))
+  }
+  const isSigned = ({ keeper, user }: Tick): boolean => (keeper ?? user) !== undefined
+  let signed = before.findLast(isSigned)
+  return ticks.flatMap(({ input: _, ...tick }) => {
+    const parts = tick.parts.filter(({ run }) => wanted.has(tops.get(run)))
+    const isChange = isSigned(tick) && (tick.keeper !== signed?.keeper || tick.user !== signed?.user)
+    if (isChange) signed = tick
+    return isChange || parts.length > 0 ? [{ ...tick, parts }] : []
+  })
 }
 
 /** Follows the ticks of a session, and knows whether the runtime may ever undo one of its changes late. */

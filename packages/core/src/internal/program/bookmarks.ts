@@ -18,9 +18,10 @@ import type { Json } from "effect/Schema"
 import type { Amounts } from "../../Budget.ts"
 import type { Gap, Log, LogError, Opened } from "../../Log.ts"
 import type { Question } from "../../Question.ts"
+import { Shelf } from "../data/shelf.ts"
 import { costsIn, highestOrder, partsByRun, type Tick, topIn } from "../log/encode.ts"
 import { lastIn } from "../log/mailbox.ts"
-import { UndosLeft } from "../log/signs.ts"
+import { excerptOf, UndosLeft } from "../log/signs.ts"
 import type { Write } from "../repeats/writes.ts"
 import { maskApprovals } from "./maskApprovals.ts"
 import { type Asked, questionsOf } from "./storedQuestions.ts"
@@ -36,9 +37,11 @@ interface Totals {
   /** `top` is the place of the outermost run. */
   readonly questions: ReadonlyArray<Asked & { readonly top: string }>
   readonly writes: ReadonlyArray<Write>
+  /** The ticks as far as the inbox needs them: see `excerptOf`. */
+  readonly excerpt: ReadonlyArray<Tick>
   /** The spending of the session's own fan-outs. */
   readonly charged: Amounts
-  /** The length of the inputs, questions and writes as JSON, which stands for the memory that the bookmark needs. */
+  /** The length of the inputs, questions, writes and excerpt as JSON, which stands for the memory that the bookmark needs. */
   readonly size: number
 }
 
@@ -61,6 +64,7 @@ const none: Totals = {
   hasUndosLeft: false,
   questions: [],
   writes: [],
+  excerpt: [],
   charged: {},
   size: 1_000
 }
@@ -68,31 +72,9 @@ const none: Totals = {
 /** The sizes of a log's bookmarks add up to at most this. */
 const maxSize = 32_000_000
 
-/** The bookmarks of one log. The one that was set longest ago makes room. */
-class Shelf {
-  readonly marks = new Map<string, Mark>()
-  private size = 0
+const shelves = new WeakMap<Log, Shelf<Mark>>()
 
-  remove(id: string): void {
-    this.size -= this.marks.get(id)?.size ?? 0
-    this.marks.delete(id)
-  }
-
-  put(id: string, mark: Mark): void {
-    this.remove(id)
-    if (mark.size > maxSize) return
-    this.marks.set(id, mark)
-    this.size += mark.size
-    for (const oldest of this.marks.keys()) {
-      if (this.size <= maxSize) return
-      this.remove(oldest)
-    }
-  }
-}
-
-const shelves = new WeakMap<Log, Shelf>()
-
-const shelfOf = (log: Log): Shelf => shelves.get(log) ?? shelves.set(log, new Shelf()).get(log)!
+const shelfOf = (log: Log): Shelf<Mark> => shelves.get(log) ?? shelves.set(log, new Shelf(maxSize)).get(log)!
 
 /** Frees the memory of a session that was deleted. */
 export const forgetBookmark = (log: Log, id: string): void => shelves.get(log)?.remove(id)
@@ -136,13 +118,15 @@ const totalsOf = (before: Totals, ticks: ReadonlyArray<Tick>, own: string, id: s
   }
   const questions = questionsWithTops(ticks)
   const writes = writesIn(id, ticks)
-  const kept = [...questions, ...writes, ...ticks.flatMap(({ input }) => input ?? [])]
+  const excerpt = excerptOf(ticks, before.excerpt)
+  const kept = [...excerpt, ...questions, ...writes, ...ticks.flatMap(({ input }) => input ?? [])]
   return {
     order: Math.max(before.order, highestOrder(ticks)),
     lastMessage: Math.max(before.lastMessage, lastIn(ticks)),
     hasUndosLeft: before.hasUndosLeft || new UndosLeft(ticks).mayExist,
     questions: [...before.questions, ...questions],
     writes: [...before.writes, ...writes],
+    excerpt: [...before.excerpt, ...excerpt],
     charged: Object.fromEntries(charged),
     size: kept.reduce((size, one) => size + JSON.stringify(one).length, before.size)
   }
@@ -189,6 +173,10 @@ export class Reading {
     return [...(this.mark?.questions ?? []), ...questionsWithTops(this.ticks.slice(this.tail))]
   }
 
+  get excerpt(): Totals["excerpt"] {
+    return [...(this.mark?.excerpt ?? []), ...this.ticks.slice(this.tail)]
+  }
+
   get writes(): Totals["writes"] {
     return (this.known ??= [...(this.mark?.writes ?? []), ...writesIn(this.id, this.ticks.slice(this.tail))])
   }
@@ -205,7 +193,7 @@ export class Reading {
     if (anchor < from || !isAlone || ticks[anchor]!.turn === undefined) return this.forget()
     const totals = totalsOf(mark ?? none, ticks.slice(tail, anchor + 1), own, id)
     const gap = { from, to: anchor + skipped }
-    shelfOf(log).put(id, { ...made, ...totals, gap, proof: proofOf(ticks[0], ticks[anchor]) })
+    shelfOf(log).put(id, { ...made, ...totals, gap, proof: proofOf(ticks[0], ticks[anchor]) }, totals.size)
   }
 
   forget(): void {
@@ -222,7 +210,7 @@ const reading = <A>(
   ticksOf: (loaded: A) => ReadonlyArray<Json>
 ): Effect.Effect<readonly [A, Reading], LogError> =>
   Effect.suspend(() => {
-    const mark = shelves.get(log)?.marks.get(id)
+    const mark = shelves.get(log)?.get(id)
     const all = (loaded: A) => [loaded, new Reading(log, id, ticksOf(loaded))] as const
     if (mark === undefined) return Effect.map(whole(), all)
     return Effect.flatMap(around?.(id, mark.gap) ?? whole(), (loaded) => {
@@ -244,8 +232,8 @@ export const openAtBookmark = (log: Log, id: string): Effect.Effect<readonly [Op
     ({ ticks }) => ticks
   )
 
-/** Reads all questions of a session, in their latest state. */
-export const readQuestions = (log: Log, id: string): Effect.Effect<ReadonlyArray<Question>, LogError> =>
+/** Reads a session without taking it over. */
+export const readAtBookmark = (log: Log, id: string): Effect.Effect<Reading, LogError> =>
   Effect.map(
     reading(
       log,
@@ -254,5 +242,9 @@ export const readQuestions = (log: Log, id: string): Effect.Effect<ReadonlyArray
       log.read.without,
       (ticks) => ticks
     ),
-    ([, { questions }]) => questions.map(({ question }) => question)
+    ([, read]) => read
   )
+
+/** Reads all questions of a session, in their latest state. */
+export const readQuestions = (log: Log, id: string): Effect.Effect<ReadonlyArray<Question>, LogError> =>
+  Effect.map(readAtBookmark(log, id), ({ questions }) => questions.map(({ question }) => question))

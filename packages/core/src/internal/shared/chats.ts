@@ -10,6 +10,7 @@ import type { Log, LogError, Mail } from "../../Log.ts"
 import { forgetBookmark } from "../program/bookmarks.ts"
 import { digest } from "../run/looseEnds.ts"
 
+export { Shelf } from "../data/shelf.ts"
 export { takenBefore } from "../log/mailbox.ts"
 export { Remade } from "../program/lateWork.ts"
 
@@ -23,6 +24,12 @@ type Store = Log &
 export const controlOf = (chat: string): string => `${chat}#control`
 
 export const eventPageOf = (chat: string, page: number): string => `${chat}#events-${page}`
+
+/** The mailbox in which a process claims a session. */
+export const claimsOf = (session: string): string => `${session}#claims`
+
+/** The mailbox with the requests for work of a service without a cluster. */
+export const requestsOf = (service: string): string => `#requests-${service}`
 
 export const backgroundSessionOf = (chat: string, call: number): string => `${chat}#call-${call}`
 
@@ -70,6 +77,15 @@ export const backgroundSessionsIn = (chat: string, control: ReadonlyArray<Mail>)
     .flatMap(({ question }) => /^call (\d+)$/.exec(question)?.[1] ?? [])
     .map((number) => backgroundSessionOf(chat, Number(number)))
 
+/** The sessions of the background calls that have not reported to their chat. */
+export const unfinishedCallsIn = (chat: string, control: ReadonlyArray<Mail>): ReadonlyArray<string> => {
+  const names = new Set(control.map(({ question }) => question))
+  return backgroundSessionsIn(
+    chat,
+    control.filter(({ question }) => !names.has(question.replace("call", "finished")))
+  )
+}
+
 /** Whether a chat service has stored anything beside this session. */
 export const isChat = Effect.fnUntraced(function* (
   log: Pick<Store, "mail">,
@@ -98,6 +114,12 @@ export const removeChat = Effect.fnUntraced(function* (
   for (const mail of control)
     if (![deleted.question, drained.question].includes(mail.question)) yield* log.drop(controlOf(chat), mail)
   yield* log.remove(chat)
+  // a process that has died leaves its claims and requests behind
+  const sessions = [chat, ...backgroundSessionsIn(chat, control)]
+  for (const session of sessions) yield* log.remove(claimsOf(session))
+  for (const mail of yield* log.mail(requestsOf(service)))
+    if ("answer" in mail.reply && sessions.includes(mail.reply.answer as string))
+      yield* log.drop(requestsOf(service), mail)
   forgetBookmark(log, chat)
 })
 
@@ -108,3 +130,17 @@ export type MailName = readonly [session: string, question: string]
 export type Peek = (names: ReadonlyArray<MailName>) => Effect.Effect<ReadonlyArray<MailName>, LogError>
 
 export const PeekKey: unique symbol = Symbol.for("@toolscope/core/Log/peek")
+
+type Named = (names: ReadonlyArray<MailName>) => Effect.Effect<ReadonlyArray<Mail>, LogError>
+
+/** Reads the entries with these names. An SQL log reads no others; its `named` is a property of `mail`, so no wrapper is bypassed. */
+export const readNamed = (
+  log: { readonly mail: Store["mail"] & { readonly named?: Named } },
+  names: ReadonlyArray<MailName>
+): ReturnType<Named> =>
+  log.mail.named?.(names) ??
+  Effect.forEach(
+    Map.groupBy(names, ([session]) => session),
+    ([session, own]) =>
+      Effect.map(log.mail(session), (mail) => mail.filter(({ question }) => own.some(([, name]) => name === question)))
+  ).pipe(Effect.map((found) => found.flat()))

@@ -2,7 +2,7 @@
  * The parts of the inbox that a log needs to index it, and that a service needs to work on it.
  */
 export { unlistedCalls } from "../inbox/innerCalls.ts"
-export { keeperOf, openLooseEnds, readSession } from "../inbox/rows.ts"
+export { keeperOf, openLooseEnds, readEntries, readSession } from "../inbox/rows.ts"
 export { byPosition, scanning } from "../inbox/search.ts"
 export { limitsOf, start as startWorker } from "../inbox/worker.ts"
 export { type Index, IndexKey, never, type Position, type Range, type Row } from "../log/inboxIndex.ts"

@@ -1,129 +1,72 @@
 /**
- * The stored events of chats. Any process may append and follow.
+ * Lets any process follow the stored events of chats. `Feed` owns the followers of one service.
  *
- * - **One event per cursor.** A writer that loses the race for a cursor tries the next, so cursors have no gaps.
  * - **Stored first.** Followers see only stored events, so a cursor means the same after a crash.
+ * - **Handed over.** A follower gets the events of this process from their writer, and reads only after a gap.
  * - **One query for all who wait.** Other processes do not notify us, so we ask the log which chats have news.
  */
 import type { Log } from "@toolscope/core"
-import { eventPageOf, type MailName, type Peek, PeekKey } from "@toolscope/core/internal/shared/chats"
+import { type MailName, type Peek, PeekKey } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
-import * as Predicate from "effect/Predicate"
-import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { Store } from "../../options/host.ts"
 import type { ChatEvent } from "./chatEvent.ts"
-import { controlOf, deleted, isDeleted, numbered, record, type Stored } from "../records.ts"
+import { type Draft, EventLog, nameOf } from "./eventLog.ts"
+import { controlOf, deleted, isDeleted, type Stored } from "../records.ts"
 
-/** An event that has no cursor yet. */
-export type Draft = ChatEvent extends infer E ? (E extends ChatEvent ? Omit<E, "cursor"> : never) : never
+export type { Draft } from "./eventLog.ts"
 
-/** Events per mailbox. A follower reads only the last page. Stored chats depend on this number. */
-const pageSize = 64
-const poll = "250 millis"
-/** How many chats `lastPages` remembers. */
-const maxRemembered = 10_000
+/** Milliseconds between two looks for news: usually, and while another process writes to a chat that we follow. */
+const [poll, quickPoll] = [250, 60]
 
-const pageAfter = (cursor: number) => Math.floor(cursor / pageSize)
-
-/** A later release may store events and fields that we do not know. Clients get them as they are. */
-const eventsIn = numbered(
-  "event",
-  Schema.declare((u): u is Draft => Predicate.isObject(u) && Predicate.isString(u["_tag"]), { expected: "an event" })
-)
+/** A follower that is further behind reads the log. */
+const maxHanded = 64
 
 interface Follower {
   readonly hasNews: Latch.Latch
+  readonly handed: Array<ChatEvent>
+  /** Whether the log may have news that `handed` lacks. */
+  mustRead: boolean
+  failure: Log.LogError | undefined
   /** The cursor behind which it waits for an event, while it does. */
   waitsAt: number | undefined
 }
 
-export class Feed {
-  private readonly log: Store
+export class Feed extends EventLog {
   private readonly followers = new Map<string, Set<Follower>>()
   private readonly hasFollowers = Latch.makeUnsafe()
   /** While this is false, each follower polls for itself. */
   private isWatching = false
+  /** The number of looks that still come quickly. */
+  private quickLooks = 0
 
-  /** A page of each recent chat that has events. The search for the last page begins there. */
-  private readonly lastPages = new Map<string, number>()
-
-  constructor(log: Store) {
-    this.log = log
+  private wake(chat: string, tell: (follower: Follower) => void): void {
+    for (const follower of this.followers.get(chat) ?? []) {
+      tell(follower)
+      follower.hasNews.openUnsafe()
+    }
   }
 
-  private page(chat: string, page: number): Stored<ReadonlyArray<ChatEvent>> {
-    const mailbox = eventPageOf(chat, page)
-    return this.log.mail(mailbox).pipe(
-      Effect.flatMap((mail) => eventsIn(mailbox, mail)),
-      Effect.map((events) => events.map(({ number, value }) => ({ ...value, cursor: number })))
-    )
-  }
-
-  /** How many pages have events. */
-  private pages(chat: string): Stored<number> {
-    const has = (count: number) => Effect.map(this.page(chat, count - 1), (events) => events.length > 0)
-    return Effect.gen({ self: this }, function* () {
-      const known = (this.lastPages.get(chat) ?? -1) + 1
-      let [low, high] = [known, known + 1]
-      while (yield* has(high)) [low, high] = [high, high * 2 - known]
-      while (high - low > 1) {
-        const middle = (low + high) >> 1
-        if (yield* has(middle)) low = middle
-        else high = middle
-      }
-      this.remember(chat, low - 1)
-      return low
+  override put(chat: string, cursor: number, draft: Draft): Stored<ChatEvent | undefined> {
+    return Effect.map(super.put(chat, cursor, draft), (event) => {
+      this.wake(chat, (follower) => {
+        if (event !== undefined && follower.handed.length < maxHanded) follower.handed.push(event)
+        else follower.mustRead = true
+      })
+      return event
     })
   }
 
-  private remember(chat: string, page: number): void {
-    const { lastPages } = this
-    lastPages.delete(chat)
-    lastPages.set(chat, page)
-    if (lastPages.size > maxRemembered) lastPages.delete(lastPages.keys().next().value!)
+  /** Makes the followers in this process read the log. */
+  private announce(chat: string): void {
+    this.wake(chat, (follower) => (follower.mustRead = true))
   }
 
-  /** The last events, back to a page for which `isEnough` holds. */
-  tail(chat: string, isEnough: (events: ReadonlyArray<ChatEvent>) => boolean): Stored<ReadonlyArray<ChatEvent>> {
-    return Effect.gen({ self: this }, function* () {
-      let events: ReadonlyArray<ChatEvent> = []
-      for (let page = (yield* this.pages(chat)) - 1; page >= 0; page--) {
-        events = [...(yield* this.page(chat, page)), ...events]
-        if (isEnough(events)) break
-      }
-      return events
-    })
-  }
-
-  /** Stores an event, unless its cursor is taken ("One event per cursor"). Call `announce` afterwards. */
-  put(chat: string, cursor: number, draft: Draft): Stored<boolean> {
-    return this.log.post(eventPageOf(chat, pageAfter(cursor - 1)), record(`event ${cursor}`, draft))
-  }
-
-  /** Wakes the followers in this process. */
-  announce(chat: string): void {
-    for (const { hasNews } of this.followers.get(chat) ?? []) hasNews.openUnsafe()
-  }
-
-  /** The events after a cursor, up to the end of their page. */
-  after(chat: string, cursor: number): Stored<ReadonlyArray<ChatEvent>> {
-    return Effect.map(this.page(chat, pageAfter(cursor)), (events) => events.filter((event) => event.cursor > cursor))
-  }
-
-  /** All stored events after a cursor. */
-  all(chat: string, after: number): Stored<ReadonlyArray<ChatEvent>> {
-    return Effect.gen({ self: this }, function* () {
-      const all: Array<ChatEvent> = []
-      for (;;) {
-        const events = yield* this.after(chat, all.at(-1)?.cursor ?? after)
-        if (events.length === 0) return all
-        all.push(...events)
-      }
-    })
+  /** Ends the streams of the followers in this process. A log that takes no writes cannot tell them with an event. */
+  fail(chat: string, error: Log.LogError): void {
+    this.wake(chat, (follower) => (follower.failure = error))
   }
 
   /** Looks for news on behalf of all followers until the scope closes, if the log can do that ("One query for all who wait"). */
@@ -136,7 +79,7 @@ export class Feed {
       for (const [chat, followers] of this.followers) {
         const cursors = new Set([...followers].flatMap(({ waitsAt }) => waitsAt ?? []))
         if (cursors.size > 0) names.push([controlOf(chat), deleted.question])
-        for (const at of cursors) names.push([eventPageOf(chat, pageAfter(at)), `event ${at + 1}`])
+        for (const at of cursors) names.push(nameOf(chat, at + 1))
       }
       return Effect.matchEffect(peek(names), {
         // each follower then meets the error itself
@@ -146,7 +89,8 @@ export class Feed {
     })
     this.isWatching = true
     const stop = Effect.suspend(() => ((this.isWatching = false), wakeAll))
-    const round = this.hasFollowers.await.pipe(Effect.andThen(Effect.sleep(poll)), Effect.andThen(look))
+    const pause = Effect.suspend(() => Effect.sleep(this.quickLooks-- > 0 ? quickPoll : poll))
+    const round = this.hasFollowers.await.pipe(Effect.andThen(pause), Effect.andThen(look))
     return Effect.andThen(
       Effect.forkScoped(Effect.forever(round)),
       Effect.addFinalizer(() => stop)
@@ -157,7 +101,13 @@ export class Feed {
   follow(chat: string, after: number): Stream.Stream<ChatEvent, Log.LogError> {
     const subscribe = Effect.acquireRelease(
       Effect.sync(() => {
-        const follower: Follower = { hasNews: Latch.makeUnsafe(), waitsAt: undefined }
+        const follower: Follower = {
+          hasNews: Latch.makeUnsafe(),
+          handed: [],
+          mustRead: true,
+          failure: undefined,
+          waitsAt: undefined
+        }
         this.followers.set(chat, (this.followers.get(chat) ?? new Set()).add(follower))
         this.hasFollowers.openUnsafe()
         return follower
@@ -172,22 +122,31 @@ export class Feed {
     )
     const next = (follower: Follower) => (cursor: number) =>
       Effect.gen({ self: this }, function* () {
-        const { hasNews } = follower
-        hasNews.closeUnsafe()
-        const events = yield* this.after(chat, cursor)
-        if (events.length === 0) {
-          if (yield* isDeleted(this.log, chat)) return [events, Option.none<number>()] as const
+        const { handed, hasNews } = follower
+        const emit = (events: ReadonlyArray<ChatEvent>) => [events, Option.some(events.at(-1)!.cursor)] as const
+        for (let hasWaited = false; ;) {
+          hasNews.closeUnsafe()
+          const news = handed.splice(0).filter((event) => event.cursor > cursor)
+          if (news.some((event, i) => event.cursor !== cursor + 1 + i)) follower.mustRead = true
+          else if (news.length > 0) return emit(news)
+          if (follower.mustRead) {
+            follower.mustRead = false
+            const events = yield* this.after(chat, cursor)
+            if (events.length > 0) {
+              follower.mustRead = true
+              if (hasWaited) this.quickLooks = 8
+              return emit(events)
+            }
+            if (yield* isDeleted(this.log, chat)) return [events, Option.none<number>()] as const
+          }
+          if (follower.failure !== undefined) return yield* follower.failure
           follower.waitsAt = cursor
-          yield* this.isWatching ? hasNews.await : Effect.timeoutOption(hasNews.await, poll)
+          if (this.isWatching) yield* hasNews.await
+          else if (Option.isNone(yield* Effect.timeoutOption(hasNews.await, poll))) follower.mustRead = true
           follower.waitsAt = undefined
+          hasWaited = true
         }
-        return [events, Option.some(events.at(-1)?.cursor ?? cursor)] as const
       })
     return Stream.unwrap(Effect.map(subscribe, (follower) => Stream.paginate(after, next(follower))))
-  }
-
-  /** Call this when the chat has been removed. */
-  forget(chat: string): void {
-    this.lastPages.delete(chat)
   }
 }

@@ -6,9 +6,9 @@
  * - **One voice.** A writer that finds a part of an answer which it has not written has a rival, and writes nothing more.
  */
 import { type Excerpt, Log, Session } from "@toolscope/core"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import * as Schedule from "effect/Schedule"
 import * as Semaphore from "effect/Semaphore"
 import type { Event } from "../../../Event.ts"
 import { outerCallOf } from "../../loop/eventSinks.ts"
@@ -20,9 +20,27 @@ import { coversLastAnswer, Transcript } from "./transcript.ts"
 
 export const mayPass = ({ reason }: Log.LogError): boolean => ["Replaced", "Unavailable", "Full"].includes(reason._tag)
 
-/** Repeats an effect until the log can be used again. */
-export const patiently = <A, R>(effect: Effect.Effect<A, Log.LogError, R>): Effect.Effect<A, Log.LogError, R> =>
-  Effect.retry(effect, { while: mayPass, schedule: Schedule.spaced("5 seconds") })
+/**
+ * Repeats an effect until the log can be used again, and says why it cannot. `onLasting` gets each failure that is more than
+ * one lost connection.
+ */
+export const patiently = <A, R>(
+  effect: Effect.Effect<A, Log.LogError, R>,
+  onLasting?: (error: Log.LogError) => void,
+  failures = 0
+): Effect.Effect<A, Log.LogError, R> =>
+  Effect.catchIf(effect, mayPass, (error) =>
+    Effect.suspend(() => {
+      const { _tag } = error.reason
+      if (_tag === "Replaced") return Effect.delay(patiently(effect, onLasting), "5 seconds")
+      if (_tag === "Full" || failures > 0) onLasting?.(error)
+      const told = failures % 12 === 0 ? Effect.logError(`a chat waits, because ${error.message}`) : Effect.void
+      return Effect.andThen(told, Effect.delay(patiently(effect, onLasting, failures + 1), "5 seconds"))
+    })
+  )
+
+/** Milliseconds from one write to the next: usually, and while the model writes, which gives a page 12 updates a second. */
+const [pace, textPace] = [40, 80]
 
 /** The two events as one, if the second only continues the first. */
 const joined = (first: Draft | undefined, next: Draft): Draft | undefined => {
@@ -36,7 +54,7 @@ const joined = (first: Draft | undefined, next: Draft): Draft | undefined => {
 }
 
 /** The events that background calls write too. */
-const shared: ReadonlyArray<Draft["_tag"]> = ["Asked", "Closed", "Inner", "Progress"]
+const shared: ReadonlyArray<string> = ["Asked", "Closed", "Inner", "Progress", "Shown"]
 
 const isSame = ({ cursor: _, ...stored }: ChatEvent, draft: Draft): boolean =>
   JSON.stringify(stored) === JSON.stringify(draft)
@@ -92,15 +110,15 @@ export const openWriter = Effect.fnUntraced(function* (
     const [draft, next] = [taken[0]!, cursor + 1]
     const mayBeOurs = tried === next
     tried = next
-    const others = (yield* feed.put(chat, next, draft)) ? undefined : yield* feed.after(chat, cursor)
+    const others = (yield* feed.put(chat, next, draft)) === undefined ? yield* feed.after(chat, cursor) : undefined
     if (others === undefined || (mayBeOurs && others[0] !== undefined && isSame(others[0], draft))) {
       taken.shift()
       cursor = next
-      return feed.announce(chat)
+      return
     }
     hasRival = session === chat && others.some(({ _tag }) => !shared.includes(_tag))
     cursor = others.at(-1)?.cursor ?? next
-  }).pipe(Effect.uninterruptible, patiently)
+  }).pipe(Effect.uninterruptible, (write) => patiently(write, (error) => feed.fail(chat, error)))
   const storePending = Effect.gen(function* () {
     for (const draft of pending.splice(0)) taken.push(draft)
     while (taken.length > 0 && !hasRival) yield* tryFirst
@@ -126,7 +144,15 @@ export const openWriter = Effect.fnUntraced(function* (
       ? hasWork.await
       : Effect.map(Effect.timeoutOption(hasWork.await, "500 millis"), () => void (mustLook = true))
   )
-  const keepWriting = Effect.forever(Effect.andThen(look, Effect.andThen(write, Effect.sleep("40 millis"))))
+  const keepWriting = Effect.gen(function* () {
+    for (;;) {
+      yield* look
+      const pause = pending.some((draft) => "delta" in draft) ? textPace : pace
+      const due = (yield* Clock.currentTimeMillis) + pause
+      yield* write
+      yield* Effect.sleep(Math.min(pause, due - (yield* Clock.currentTimeMillis)))
+    }
+  })
   const flush = Effect.suspend(() => {
     mustLook ||= unsettled.size > 0
     return write

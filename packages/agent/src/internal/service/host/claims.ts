@@ -9,6 +9,7 @@
  * - **Only a courtesy.** If a living host is taken for dead, the log and the feed refuse what it writes next.
  */
 import type { Log } from "@toolscope/core"
+import { claimsOf } from "@toolscope/core/internal/shared/chats"
 import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -23,7 +24,6 @@ const [lease, beatEvery, poll] = [15_000, 3_000, 250]
 
 const isHolder = Schema.is(Holder)
 
-const claimsOf = (session: string): string => `${session}#claims`
 const beatsOf = ({ token }: Holder): string => `#beats-${token}`
 
 /** Other processes live in real time, whatever the clock of the application says. Only a sweep simulates them too. */

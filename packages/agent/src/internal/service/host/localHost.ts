@@ -4,6 +4,7 @@
  * - **Stored first.** A request is stored before its work begins, and removed after that work has ended.
  * - **No request is orphaned.** We take over the requests of other processes if nobody works on them.
  */
+import { requestsOf } from "@toolscope/core/internal/shared/chats"
 import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -28,7 +29,7 @@ export const localHost = ({ log, ...rest }: Place): Host => ({
   log,
   ...rest,
   serve: Effect.fnUntraced(function* (name, work) {
-    const mailbox = `#requests-${name}`
+    const mailbox = requestsOf(name)
     /** The requests that wait, for each session that has a fiber. */
     const waiting = new Map<string, Array<Request>>()
 

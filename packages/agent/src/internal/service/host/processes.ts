@@ -4,6 +4,7 @@
  */
 import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Effect from "effect/Effect"
+import * as Hash from "effect/Hash"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
@@ -11,7 +12,15 @@ import type * as Scope from "effect/Scope"
 export const Holder = Schema.Struct({
   token: Schema.String,
   /** Process ids can be compared only within one machine and container. Absent outside Node. */
-  process: Schema.optionalKey(Schema.Struct({ space: Schema.String, pid: Schema.Int, thread: Schema.Int }))
+  process: Schema.optionalKey(
+    Schema.Struct({
+      space: Schema.String,
+      pid: Schema.Int,
+      thread: Schema.Int,
+      /** Instances of one image may share their host name, their namespace and their process id. Absent in release 0.3. */
+      machine: Schema.optionalKey(Schema.String)
+    })
+  )
 })
 export type Holder = typeof Holder.Type
 
@@ -22,6 +31,8 @@ interface Node {
   readonly getBuiltinModule?: (name: string) => {
     readonly hostname: () => string
     readonly readlinkSync: (path: string) => string
+    readonly readFileSync: (path: string, encoding: "utf8") => string
+    readonly networkInterfaces: () => object
     readonly threadId: number
   }
 }
@@ -37,12 +48,12 @@ let known: Holder["process"]
 const thisProcess = (): Holder["process"] => {
   const node = globals.process
   if (known !== undefined || node?.getBuiltinModule === undefined) return known
-  const container = Result.getOrElse(
-    Result.try(() => node.getBuiltinModule!("node:fs").readlinkSync("/proc/self/ns/pid")),
-    () => ""
-  )
-  const space = `${node.getBuiltinModule("node:os").hostname()} ${container}`
-  return (known = { space, pid: node.pid, thread: node.getBuiltinModule("node:worker_threads").threadId })
+  const [fs, os] = [node.getBuiltinModule("node:fs"), node.getBuiltinModule("node:os")]
+  const ifKnown = (read: () => string): string => Result.getOrElse(Result.try(read), () => "")
+  const space = `${os.hostname()} ${ifKnown(() => fs.readlinkSync("/proc/self/ns/pid"))}`
+  const boot = ifKnown(() => fs.readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim())
+  const machine = `${boot} ${Hash.string(ifKnown(() => JSON.stringify(os.networkInterfaces())))}`
+  return (known = { space, machine, pid: node.pid, thread: node.getBuiltinModule("node:worker_threads").threadId })
 }
 
 /** Names a host until the scope closes. */
@@ -61,6 +72,7 @@ export const fateOf = ({ process, token }: Holder): "here" | "gone" | "unknown" 
   if (tokens().has(token)) return "here"
   const own = thisProcess()
   if (own === undefined || process?.space !== own.space) return "unknown"
+  if (process.machine !== undefined && process.machine !== own.machine) return "unknown"
   if (process.pid === own.pid) return process.thread === own.thread ? "gone" : "unknown"
   const signalled = Result.try(() => globals.process!.kill(process.pid, 0))
   return Result.isFailure(signalled) && (signalled.failure as { code?: string }).code === "ESRCH" ? "gone" : "unknown"

@@ -1,0 +1,197 @@
+/**
+ * Reads and stores the events of chats. `EventLog` owns a cache with the last events of each recent chat.
+ *
+ * - **One event per cursor.** A writer that loses the race for a cursor tries the next, so cursors have no gaps.
+ * - **The log decides.** Another process may delete a chat, and another user may then take its id. So each event is stored
+ *   with a random stamp, and cached events count only while the log has the last one with the same stamp.
+ */
+import type { Log } from "@toolscope/core"
+import { eventPageOf, type MailName, readNamed, Shelf } from "@toolscope/core/internal/shared/chats"
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import type { Store } from "../../options/host.ts"
+import { numbered, type Stored } from "../records.ts"
+import type { ChatEvent } from "./chatEvent.ts"
+
+/** An event that has no cursor yet. */
+export type Draft = ChatEvent extends infer E ? (E extends ChatEvent ? Omit<E, "cursor"> : never) : never
+
+/** Events per mailbox. Stored chats depend on this number. */
+const pageSize = 64
+
+/** The limit of the cache. */
+const maxBytes = 64_000_000
+
+const pageAfter = (cursor: number): number => Math.floor(cursor / pageSize)
+
+export const nameOf = (chat: string, cursor: number): MailName => [
+  eventPageOf(chat, pageAfter(cursor - 1)),
+  `event ${cursor}`
+]
+
+/** A later release may store events and fields that we do not know. Clients get them as they are. */
+const eventsIn = numbered(
+  "event",
+  Schema.declare((u): u is Draft => Predicate.isObject(u) && Predicate.isString(u["_tag"]), { expected: "an event" })
+)
+
+/** Events without a gap, and the stamp of the last one. Release 0.3 stored no stamps. */
+interface Stretch {
+  readonly events: Array<ChatEvent>
+  stamp: string | undefined
+  bytes: number
+}
+
+const empty = (): Stretch => ({ events: [], stamp: undefined, bytes: 1_000 })
+
+const endOf = ({ events }: Stretch): number => events.at(-1)?.cursor ?? 0
+
+/** Appends the events that continue a stretch. Another fiber may have added some of them. */
+const extend = (stretch: Stretch, { events, stamp }: Omit<Stretch, "bytes">): void => {
+  for (const event of events) {
+    if (stretch.events.length > 0 && event.cursor !== endOf(stretch) + 1) continue
+    stretch.events.push(event)
+    stretch.stamp = stamp
+    stretch.bytes += 100 + 2 * JSON.stringify(event).length
+  }
+}
+
+const stampIn = (mail: ReadonlyArray<Log.Mail>, cursor: number): string | undefined =>
+  mail.find(({ question }) => question === `event ${cursor}`)?.reply.by
+
+export class EventLog {
+  protected readonly log: Store
+  private readonly cache = new Shelf<Stretch>(maxBytes)
+
+  constructor(log: Store) {
+    this.log = log
+  }
+
+  /** Reads the events after a cursor, up to the end of their page. */
+  private read(chat: string, cursor: number): Stored<Omit<Stretch, "bytes">> {
+    const [mailbox, left] = [eventPageOf(chat, pageAfter(cursor)), pageSize - (cursor % pageSize)]
+    const rows =
+      left === pageSize
+        ? this.log.mail(mailbox)
+        : readNamed(
+            this.log,
+            Arr.makeBy(left, (i) => nameOf(chat, cursor + 1 + i))
+          )
+    return Effect.flatMap(rows, (mail) =>
+      Effect.map(eventsIn(mailbox, mail), (found) => ({
+        events: found.map(({ number, value }) => ({ ...value, cursor: number })),
+        stamp: stampIn(mail, found.at(-1)?.number ?? 0)
+      }))
+    )
+  }
+
+  /** Adds all events after a cursor to a stretch. */
+  private readInto(stretch: Stretch, chat: string, cursor: number): Stored<Stretch> {
+    return Effect.flatMap(this.read(chat, cursor), (page) => {
+      extend(stretch, page)
+      const last = page.events.at(-1)?.cursor
+      return last !== undefined && last % pageSize === 0 ? this.readInto(stretch, chat, last) : Effect.succeed(stretch)
+    })
+  }
+
+  private keep(chat: string, stretch: Stretch): ReadonlyArray<ChatEvent> {
+    if (stretch.events.length > 0) this.cache.put(chat, stretch, stretch.bytes)
+    return stretch.events
+  }
+
+  /** The cached events, up to the last one of the log ("The log decides"). */
+  private cached(chat: string): Stored<ReadonlyArray<ChatEvent>> {
+    return Effect.gen({ self: this }, function* () {
+      const stretch = this.cache.get(chat)
+      if (stretch === undefined) return []
+      const [end, stamp] = [endOf(stretch), stretch.stamp]
+      const found = yield* readNamed(this.log, [nameOf(chat, end), nameOf(chat, end + 1)])
+      if (stamp === undefined || stampIn(found, end) !== stamp) {
+        this.cache.remove(chat)
+        return []
+      }
+      return this.keep(chat, found.length > 1 ? yield* this.readInto(stretch, chat, end) : stretch)
+    })
+  }
+
+  /** The number of pages with events. */
+  private pages(chat: string): Stored<number> {
+    const has = (count: number) =>
+      Effect.map(readNamed(this.log, [nameOf(chat, (count - 1) * pageSize + 1)]), ({ length }) => length > 0)
+    return Effect.gen(function* () {
+      let [low, high] = [0, 1]
+      while (yield* has(high)) [low, high] = [high, high * 2]
+      while (high - low > 1) {
+        const middle = (low + high) >> 1
+        if (yield* has(middle)) low = middle
+        else high = middle
+      }
+      return low
+    })
+  }
+
+  /** The last events, back to a page for which `isEnough` holds. */
+  tail(chat: string, isEnough: (events: ReadonlyArray<ChatEvent>) => boolean): Stored<ReadonlyArray<ChatEvent>> {
+    return Effect.gen({ self: this }, function* () {
+      const known = yield* this.cached(chat)
+      const pages = known.length > 0 ? Math.ceil(known.at(-1)!.cursor / pageSize) : yield* this.pages(chat)
+      let events: Array<ChatEvent> = []
+      let stamp: string | undefined
+      for (let page = pages - 1; page >= 0; page--) {
+        const at = page * pageSize + 1 - (known[0]?.cursor ?? Infinity)
+        const read = at < 0 ? yield* this.read(chat, page * pageSize) : undefined
+        if (page === pages - 1) stamp = read?.stamp
+        events = [...(read?.events ?? known.slice(at, at + pageSize)), ...events]
+        if (events.length === 0 || isEnough(events)) break
+      }
+      if (this.cache.get(chat) === undefined) this.add(chat, empty(), { events, stamp })
+      return events
+    })
+  }
+
+  private add(chat: string, stretch: Stretch, more: Omit<Stretch, "bytes">): void {
+    extend(stretch, more)
+    this.keep(chat, stretch)
+  }
+
+  /** The events after a cursor, up to the end of their page. */
+  after(chat: string, cursor: number): Stored<ReadonlyArray<ChatEvent>> {
+    return Effect.map(this.read(chat, cursor), ({ events }) => events)
+  }
+
+  /** All stored events after a cursor. An event is the same object for as long as it is cached. */
+  all(chat: string, after: number): Stored<ReadonlyArray<ChatEvent>> {
+    return Effect.flatMap(this.cached(chat), (known) => {
+      const at = after + 1 - (known[0]?.cursor ?? Infinity)
+      if (at >= 0) return Effect.succeed(known.slice(at))
+      return Effect.map(this.readInto(empty(), chat, after), (stretch) => this.keep(chat, stretch).slice())
+    })
+  }
+
+  /** Stores an event, and returns it as a reader would, unless its cursor is taken ("One event per cursor"). */
+  put(chat: string, cursor: number, draft: Draft): Stored<ChatEvent | undefined> {
+    const [mailbox, question] = nameOf(chat, cursor)
+    const [answer, stamp] = [JSON.parse(JSON.stringify(draft)) as Draft, crypto.randomUUID().slice(-12)]
+    return Effect.map(this.log.post(mailbox, { question, askedAt: 0, reply: { answer, by: stamp } }), (isFirst) => {
+      if (!isFirst) return undefined
+      const event = { ...answer, cursor }
+      const before = cursor === 1 ? undefined : this.cache.get(chat)
+      this.add(chat, before ?? empty(), { events: [event], stamp })
+      return event
+    })
+  }
+
+  /** Forgets a chat that was removed. If it still ran here at that time, its last pages were stored again. */
+  forget(chat: string): Stored<void> {
+    return Effect.gen({ self: this }, function* () {
+      const end = endOf(this.cache.get(chat) ?? empty())
+      for (let page = pageAfter(end - 1); page >= 0; page--) {
+        if ((yield* this.log.mail(eventPageOf(chat, page))).length === 0) break
+        yield* this.log.remove(eventPageOf(chat, page))
+      }
+      this.cache.remove(chat)
+    })
+  }
+}

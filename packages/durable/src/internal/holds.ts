@@ -1,0 +1,65 @@
+/**
+ * Holds the sessions of a restored log, which has forgotten what they did after its backup. A hold is a row without a
+ * body in the session's mailbox, so no reader sees it, and it is deleted with the session.
+ *
+ * - **Nobody opens a held session.** Every call and undo of a program needs an owner, so that covers all their paths.
+ *   The error is `Unavailable`, for which services and runners try again, so a release needs to wake nobody.
+ * - **The inbox leaves it alone.** The index never names a held session as due.
+ * - **No yes is stored.** The first reply wins, so the operator could no longer deny that approval.
+ */
+import type { Holds } from "@toolscope/core/internal/shared/holds"
+import { LogError, type Mail, Refused, Unavailable } from "@toolscope/core/Log"
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { Fragment } from "effect/sql/Statement"
+import { use } from "./failure.ts"
+import { durably } from "./postgres.ts"
+
+export const isHeld = (sql: SqlClient, session: string | Fragment): Fragment =>
+  sql`EXISTS (SELECT 1 FROM toolscope_mail WHERE session = ${session} AND question = 'toolscope hold')`
+
+export const heldError = (session: string): LogError => {
+  const cause = `session ${session} is held after a restore: check what it has done, then run \`toolscope sessions release\``
+  return new LogError({ reason: new Unavailable({ cause }) })
+}
+
+/** Whether this is a message, or an answer other than no. The id of a question has a `?`. */
+export const advances = ({ question, reply }: Mail): boolean => {
+  if (!("answer" in reply)) return false
+  if (/^message \d+$/.test(question)) return true
+  return question.includes("?") && reply.answer !== false && Object(reply.answer).approved !== false
+}
+
+export const refuseIfHeld = Effect.fnUntraced(function* (
+  sql: SqlClient,
+  session: string
+): Effect.fn.Return<void, LogError> {
+  if ((yield* use(sql`SELECT 1 WHERE ${isHeld(sql, session)}`)).length === 0) return
+  const why = "it was restored from a backup, and is held until an operator releases it"
+  return yield* new LogError({ reason: new Refused({ session, why }) })
+})
+
+export const makeHolds = (sql: SqlClient): Holds => {
+  const sessionsWith = (condition: Fragment) =>
+    Effect.map(
+      use(
+        sql<{
+          readonly session: string
+        }>`SELECT DISTINCT session FROM toolscope_mail WHERE ${condition} ORDER BY session`
+      ),
+      Arr.map(({ session }) => session)
+    )
+  return {
+    list: sessionsWith(sql`question = 'toolscope hold'`),
+    requested: sessionsWith(sql`(question LIKE 'message %' AND body IS NOT NULL)
+      OR (question = '' AND NOT EXISTS (SELECT 1 FROM toolscope_ticks WHERE session = toolscope_mail.session))`),
+    hold: Effect.fnUntraced(function* (session) {
+      yield* use(sql`INSERT INTO toolscope_mail (session, question, asked) VALUES (${session}, 'toolscope hold', 0)
+        ON CONFLICT DO NOTHING RETURNING ${durably(sql)}`)
+      yield* use(sql`UPDATE toolscope_sessions SET owner = owner + 1, pid = 0 WHERE id = ${session}`)
+    }),
+    release: (session) =>
+      use(sql`DELETE FROM toolscope_mail WHERE session = ${session} AND question = 'toolscope hold'`)
+  }
+}

@@ -1,0 +1,25 @@
+/**
+ * Opens the log on a server that we have reached.
+ */
+import type { LogError } from "@toolscope/core/Log"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
+import { SqlClient } from "effect/sql/SqlClient"
+import * as SqlLog from "../SqlLog.ts"
+import type { Server } from "./connect.ts"
+import { toLogError } from "./failure.ts"
+import { inSchema, pinTriggers } from "./inSchema.ts"
+
+export const openPostgres = (
+  { config, driver, mustQualify, schema }: Server,
+  options: SqlLog.Options
+): Effect.Effect<SqlLog.PagedLog, LogError, Scope.Scope> =>
+  Effect.gen(function* () {
+    const sql = Context.get(yield* Layer.build(driver.layer(config)), SqlClient)
+    const client = mustQualify ? yield* inSchema(sql, driver.makeCompiler(), schema) : sql
+    const log = yield* Effect.provideService(SqlLog.make(options), SqlClient, client)
+    if (mustQualify && !("readOnly" in options && options.readOnly === true)) yield* pinTriggers(sql, schema)
+    return log
+  }).pipe(Effect.mapError(toLogError))

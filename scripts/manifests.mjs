@@ -2,12 +2,12 @@
 //
 // - Every package has the version of the root, and depends on that version of its siblings.
 // - Each module in `src/internal/shared` is exported by name, because publint takes `./internal/*` to hide a pattern.
-// - The root is what a user installs from a git URL. npm links the folders of its packages, but does not install their
-//   dependencies, so the root lists those too.
+// - The root is what a user installs from a git URL. The root links each package to the copy that `prepare.mjs` bundles,
+//   and lists their dependencies. In a checkout, the workspaces take the place of those links.
 import fs from "node:fs"
 import { basename } from "node:path"
 import semver from "semver"
-import { isOnEffect3, published, root, workspaces } from "./workspaces.mjs"
+import { bundledName, isOnEffect3, published, root, workspaces } from "./workspaces.mjs"
 
 const { version } = root.manifest
 const isSibling = (name) => workspaces.some(({ manifest }) => manifest.name === name)
@@ -59,15 +59,11 @@ const isRequired = (name) =>
 
 const rootManifest = () => {
   const peers = rangesIn("peerDependencies")
-  const links = published.map(({ folder, manifest }) => [manifest.name, `file:${folder}`])
+  const links = published.map((each) => [each.manifest.name, `file:node_modules/${bundledName(each)}`])
   const others = rangesIn("dependencies").filter(([name]) => !isRequired(name))
-  const filesOf = ({ folder, manifest }) =>
-    ["package.json", "README.md", ...manifest.files.filter((path) => !path.startsWith("!"))].map(
-      (path) => `${folder}/${path}`
-    )
   return {
     ...root.manifest,
-    files: ["docs", ...published.flatMap(filesOf), "!**/.tsbuildinfo"],
+    bundleDependencies: published.map(bundledName),
     dependencies: sorted([...links, ...others]),
     peerDependencies: sorted(peers),
     peerDependenciesMeta: sorted(

@@ -1,46 +1,94 @@
-// `npm run tarballs [-- FOLDER]`: builds and packs every published package into FOLDER (default `tarballs`), and prints
-// the commands that install them.
+// `npm run tarballs [-- FOLDER] [--only NAME,NAME]`: builds and packs the published packages into FOLDER (default
+// `tarballs`), and prints the commands that install them. `--only` packs the named packages and those that they need.
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
+import { parseArgs } from "node:util"
 import { isOnEffect3, published } from "./workspaces.mjs"
 
-const folder =
-  process.argv[2] === undefined ? path.resolve("tarballs") : path.resolve(process.env.INIT_CWD ?? ".", process.argv[2])
+const refuse = (message) => {
+  console.error(`${message}\nusage: npm run tarballs -- [FOLDER] [--only NAME,NAME]`)
+  process.exit(2)
+}
+
+const readArguments = () => {
+  try {
+    return parseArgs({ allowPositionals: true, options: { only: { type: "string", multiple: true } } })
+  } catch (error) {
+    return refuse(error.message)
+  }
+}
+
+const shortName = ({ folder }) => path.basename(folder)
+const named = (name) =>
+  published.find((each) => name === each.manifest.name || name === shortName(each)) ??
+  refuse(`there is no package "${name}". Choose from: ${published.map(shortName).join(", ")}`)
+
+/** These packages, and all of ours that they depend on. */
+const withNeeded = (packages) => {
+  const all = new Set(packages)
+  for (const { manifest } of all)
+    for (const each of published) if (each.manifest.name in (manifest.dependencies ?? {})) all.add(each)
+  return published.filter((each) => all.has(each))
+}
+
+const { positionals, values } = readArguments()
+if (positionals.length > 1) refuse(`expected one folder, got ${positionals.join(", ")}`)
+const chosen = withNeeded(values.only?.flatMap((names) => names.split(",")).map(named) ?? published)
+const caller = path.resolve(process.env.INIT_CWD ?? ".")
+const folder = positionals[0] === undefined ? path.resolve("tarballs") : path.resolve(caller, positionals[0])
+
+const isInside = (parent, file) => `${file}${path.sep}`.startsWith(`${parent}${path.sep}`)
+/** A path inside the caller's project is relative, so that it holds in every copy of that project. */
+const shown = (file) =>
+  isInside(caller, file) && !isInside(process.cwd(), caller)
+    ? `./${path.relative(caller, file).replaceAll(path.sep, "/")}`
+    : file
 const quoted = (text) => (/^[\w@./:=-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`)
 
 /** Returns the tarballs by the names of their packages. */
 const pack = (packages, into) => {
-  fs.mkdirSync(into, { recursive: true })
   // `*.tgz` must not also match an earlier version
   for (const old of fs.globSync("toolscope-*.tgz", { cwd: into })) fs.rmSync(path.join(into, old))
+  if (packages.length === 0) return new Map()
+  fs.mkdirSync(into, { recursive: true })
   const args = ["pack", "--json", "--pack-destination", into, ...packages.flatMap((each) => ["-w", each.folder])]
   const npm = process.env.npm_execpath === undefined ? ["npm"] : [process.execPath, process.env.npm_execpath]
   const packed = JSON.parse(execFileSync(npm[0], [...npm.slice(1), ...args], { encoding: "utf8", maxBuffer: 1e8 }))
-  return new Map(packed.map(({ filename, name }) => [name, path.join(into, filename)]))
+  return new Map(packed.map(({ filename, name }) => [name, shown(path.join(into, filename))]))
 }
 
 execFileSync(process.execPath, ["scripts/build.mjs", "--published"], { stdio: "inherit" })
 const tarballs = pack(
-  published.filter((each) => !isOnEffect3(each)),
+  chosen.filter((each) => !isOnEffect3(each)),
   folder
 )
-const onEffect3 = pack(published.filter(isOnEffect3), path.join(folder, "effect3"))
+const onEffect3 = pack(chosen.filter(isOnEffect3), path.join(folder, "effect3"))
 
-const needs = (name) =>
-  Object.keys(published.find(({ manifest }) => manifest.name === name).manifest.dependencies ?? {})
-    .filter((each) => tarballs.has(each))
-    .flatMap((each) => [each, ...needs(each)])
-// an override, unlike a dependency, lets npm nest a package together with its Effect 4
-const overrides = [...new Set([...onEffect3.keys()].flatMap(needs))].map(
-  (name) => `overrides.${name}=file:${tarballs.get(name)}`
-)
+const all = `${quoted(shown(folder))}/*.tgz`
+console.log(`Packed ${chosen.length} of ${published.length} packages. In your project, run:
 
-console.log(`Packed ${tarballs.size + onEffect3.size} packages. In your project, run:
+  npm install ${all}
 
-  npm install ${quoted(folder)}/*.tgz
+With pnpm, put these lines into pnpm-workspace.yaml:
 
+overrides:
+${[...tarballs].map(([name, file]) => `  "${name}": ${JSON.stringify(`file:${file}`)}`).join("\n")}
+
+Then run:
+
+  pnpm add ${all}`)
+
+if (onEffect3.size > 0) {
+  const nested = withNeeded(chosen.filter(isOnEffect3))
+    .map(({ manifest }) => manifest.name)
+    .filter((name) => tarballs.has(name))
+  // An override, unlike a dependency, lets npm nest a package together with its Effect 4. npm reads the tarball of an
+  // override only once, so an earlier install has to go first.
+  console.log(`
 In a project on Effect 3, run instead:
 
-  npm pkg set ${overrides.map(quoted).join(" ")}
+  npm uninstall ${[...onEffect3.keys()].join(" ")}
+  npm pkg set ${nested.map((name) => quoted(`overrides.${name}=file:${tarballs.get(name)}`)).join(" ")}
   npm install ${[...onEffect3.values()].map(quoted).join(" ")} effect@3`)
+}

@@ -17,3 +17,6 @@ export const published = workspaces.filter(({ manifest }) => manifest.private !=
 
 /** A project has one `effect`, so these packages cannot be installed beside the others. */
 export const isOnEffect3 = ({ manifest }) => manifest.peerDependencies?.effect?.startsWith("^3") === true
+
+/** The name of a package's copy in an install from git: see `prepare.mjs`. */
+export const bundledName = ({ folder }) => `@toolscope/bundled-${path.basename(folder)}`

@@ -5,9 +5,9 @@ import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { rolldown } from "rolldown"
-import { entriesOf, packages, root } from "./published/packages.ts"
-import { hasFramework, run, succeed, write } from "./published/project.ts"
-import { newFolder } from "./published/ways.ts"
+import { entriesOf, packages, root } from "../published/packages.ts"
+import { hasFramework, run, succeed, write } from "../published/project.ts"
+import { newFolder } from "../published/ways.ts"
 
 beforeAll(() => succeed("node", ["scripts/build.mjs", "--published"], root))
 

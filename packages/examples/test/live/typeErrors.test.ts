@@ -3,8 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { join } from "node:path"
-import { root } from "./published/packages.ts"
-import { run, write } from "./published/project.ts"
+import { root } from "../published/packages.ts"
+import { run, write } from "../published/project.ts"
 
 const withEffect = (options: string) => `
 import { Contract, Tool } from "@toolscope/core"

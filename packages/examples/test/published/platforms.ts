@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { launch } from "../../../../trace/test/live/chromium.ts"
+import { launch } from "../../../trace/test/live/chromium.ts"
 import { succeed, write } from "./project.ts"
 import { projectAfter } from "./ways.ts"
 

@@ -6,8 +6,8 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { dirname, join, posix } from "node:path"
 import { withFrameworks } from "../programs.ts"
-import { importsOf, packages, root } from "./published/packages.ts"
-import { hasFramework, install, type Packed, run } from "./published/project.ts"
+import { importsOf, packages, root } from "../published/packages.ts"
+import { hasFramework, install, type Packed, run } from "../published/project.ts"
 
 const semver = createRequire(import.meta.url)("semver") as { satisfies: (version: string, range: string) => boolean }
 

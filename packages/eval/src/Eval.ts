@@ -15,7 +15,9 @@ import { join, resolve } from "node:path"
 import { moduleOf } from "./internal/files.ts"
 import { type Ended, judge, missingOf, notApplicable } from "./internal/judge.ts"
 import * as Scenario from "./Scenario.ts"
-import type * as Score from "./Score.ts"
+import type { About, Result } from "./internal/result.ts"
+
+export type { About, Result } from "./internal/result.ts"
 
 /**
  * @since 0.1.0
@@ -37,34 +39,7 @@ export interface Options {
   readonly signal?: AbortSignal
 }
 
-/**
- * A runner, as it describes itself.
- *
- * @since 0.1.0
- */
-export interface About {
-  readonly module: string
-  readonly name: string
-  readonly version: string | undefined
-  readonly settings: string | undefined
-  readonly can: ReadonlyArray<string>
-}
 
-/**
- * The result of one scenario with one runner.
- *
- * @since 0.1.0
- */
-export interface Result {
-  readonly runner: About
-  readonly scenario: string
-  /** `n/a`: the scenario needs a capability that the runner does not declare. `broken`: the scenario could not run; `error` says why. */
-  readonly verdict: "passed" | "failed" | "n/a" | "broken"
-  readonly score: Score.Score | undefined
-  /** The watchdog killed the process. */
-  readonly killed: boolean
-  readonly error: string | undefined
-}
 
 const isInstalled = (name: string): boolean => {
   try {

@@ -13,60 +13,15 @@ import { codeOf, filesIn } from "./internal/files.ts"
 import type { Severity } from "./internal/rule.ts"
 import { rules } from "./internal/rules/all.ts"
 import { sourceOf } from "./internal/source.ts"
+import type { Finding, FanOuts, Summary, Result } from "./internal/result.ts"
+
+export type { Finding, FanOuts, Summary, Result } from "./internal/result.ts"
 
 export { sarif } from "./internal/sarif.ts"
 
-/**
- * @since 0.1.0
- */
-export interface Finding {
-  /** For example `no-race-timeout`. Each rule has a page in the folder `rules` of this package. */
-  readonly rule: string
-  /** `error`: something does not happen, or happens twice. `warning`: unneeded work continues. `note`: worth a look. */
-  readonly severity: Severity
-  /** Relative to the folder, with `/`. A single file keeps the name that it was given. */
-  readonly file: string
-  /** Counts from 1, as does the column. */
-  readonly line: number
-  readonly column: number
-  /** Says what happens, and what to do. */
-  readonly message: string
-}
 
-/**
- * How parallel calls are run.
- *
- * @since 0.1.0
- */
-export interface FanOuts {
-  /** Places that start several calls at once. */
-  readonly found: number
-  /** Fan-outs in which something stops the calls that are no longer needed. */
-  readonly owned: number
-  /** Fan-outs that limit how many calls run at the same time. */
-  readonly bounded: number
-  /** Fan-outs in which a policy decides when enough calls have answered. */
-  readonly withPolicy: number
-}
 
-/**
- * @since 0.1.0
- */
-export interface Summary {
-  /** Number of files that were read. */
-  readonly files: number
-  /** Files that could not be read or parsed, with the reason. */
-  readonly unread: ReadonlyArray<{ readonly file: string; readonly reason: string }>
-  readonly fanOuts: FanOuts
-}
 
-/**
- * @since 0.1.0
- */
-export interface Result {
-  readonly findings: ReadonlyArray<Finding>
-  readonly summary: Summary
-}
 
 const none: FanOuts = { found: 0, owned: 0, bounded: 0, withPolicy: 0 }
 

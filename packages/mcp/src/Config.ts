@@ -7,8 +7,7 @@
  *
  * @since 0.1.0
  */
-import { Contract, PlanDocument, TextFile } from "@toolscope/core"
-import type * as Duration from "effect/Duration"
+import { PlanDocument, TextFile } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { escapeToken } from "effect/JsonPointer"
 import { isObject } from "effect/Predicate"
@@ -18,26 +17,13 @@ import JSON5 from "json5"
 import { BadConfig, type ConfigFault, McpError } from "./McpError.ts"
 import { nameFault, serverPart } from "./internal/catalog/names.ts"
 import { pointersOf, readServer } from "./internal/config/serverEntry.ts"
+import { type Config, type Server, ToolContract } from "./internal/config/types.ts"
 
-const isMillis = Schema.is(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0)))
-const isDuration = Schema.makeFilter(
-  (given: number | string) =>
-    isMillis(typeof given === "string" ? PlanDocument.millisOf(given) : given) ||
-    'expected a duration, such as 5000 or "5 seconds"'
-)
+export type { Config, Filter, Http, Input, Own, Server, Stdio } from "./internal/config/types.ts"
 
-const ToolContract = Schema.Union([
-  Contract.Operator.members[0],
-  Schema.Struct({
-    ...Contract.Operator.members[1].fields,
-    key: Schema.optionalKey(Schema.String),
-    identity: Schema.optionalKey(Schema.Array(Schema.String).check(Schema.isNonEmpty())),
-    holdRepeats: Schema.optionalKey(Schema.Boolean),
-    landsWithin: Schema.optionalKey(Schema.Union([Schema.Number, Schema.String]).check(isDuration))
-  })
-])
 
-const Own = Schema.Struct({
+
+const OwnSchema = Schema.Struct({
   unresponsive: Schema.optionalKey(
     Schema.Literals(["fence", "restart"]).annotate({
       description: "What to do with a server that does not answer when a call is stopped"
@@ -59,122 +45,12 @@ const Own = Schema.Struct({
   )
 })
 
-/**
- * The `toolscope` part of a server.
- *
- * @since 0.1.0
- */
-export interface Own {
-  /**
-   * Applies to a stopped call that has not answered at its bound. `"fence"` (default): leave the call behind. `"restart"`: kill the server with everything
-   * that it started, and start it again for the next call. All other calls of that server lose their answer, too. Not available over HTTP.
-   *
-   * The kill comes a quarter of `drain` before its end, at most one second, so choose a `drain` of half a second or
-   * more. The killed call is still `Unknown`.
-   */
-  readonly unresponsive?: "fence" | "restart"
-  /**
-   * Applies when the server, or its session, has ended by itself. `"restart"` (default): start it again for the next call. `"stay"`: later calls fail.
-   *
-   * The first restart comes at once, and further ones after 100, 200, 400 and 800 ms (over HTTP: 0.5, 1, 2 and 4 s), at
-   * most five a minute. Calls wait meanwhile, under their timeout; one that is stopped then is `Cancelled`.
-   */
-  readonly ended?: "restart" | "stay"
-  /** The largest answer that we read, in bytes. Default 33,554,432 (32 MiB), at least 1,024. */
-  readonly maxMessageBytes?: number
-  /** How long the server may take until its tools are listed, in milliseconds or as text such as `"2 minutes"`. Default: `startTimeout` of `McpTools`. */
-  readonly startTimeout?: Duration.Input
-  /** Trust the server's hints about its tools, as if the operator had written them. Default `false`. */
-  readonly trust?: boolean
-  /** Notes for a review, by the server's names of its tools. `toolscope tools --write` adds them; they change nothing. */
-  readonly review?: { readonly [tool: string]: string }
-  /**
-   * Contracts, by the server's names of its tools. `false`: do not offer this tool.
-   *
-   * `key` names the parameter that carries the idempotency key. Toolscope hides it from callers, and fills it with the call's `requestId`.
-   */
-  readonly tools?: { readonly [tool: string]: typeof ToolContract.Type | false }
-}
 
-/**
- * Which tools of a server to offer, by the server's names. Other MCP clients call these keys `includeTools` and `excludeTools`.
- *
- * @since 0.1.0
- */
-export interface Filter {
-  /** Default: all. */
-  readonly includeTools?: ReadonlyArray<string>
-  readonly excludeTools?: ReadonlyArray<string>
-}
 
-/**
- * A server that we start as a process. Messages go over its standard input and output.
- *
- * @since 0.1.0
- */
-export interface Stdio extends Filter {
-  readonly command: string
-  readonly args?: ReadonlyArray<string>
-  /** Environment variables, in addition to the few that every server gets, such as `PATH` and `HOME`. */
-  readonly env?: { readonly [name: string]: string }
-  /** A file with further environment variables, one `NAME=value` a line. `env` counts more. */
-  readonly envFile?: string
-  /** Default: the folder of this process. */
-  readonly cwd?: string
-  readonly disabled?: boolean
-  readonly toolscope?: Own
-}
 
-/**
- * A server that we reach over HTTP.
- *
- * - Without a `type`, Toolscope tries streamable HTTP, and then SSE if the server answers 400, 404 or 405.
- * - Toolscope resumes a broken stream after 250 ms, 500 ms, 1 s and 2 s, but never sends its call again. Node's `fetch`
- *   gives up after five minutes of silence, and the answer is then lost.
- * - After `Retry-After`, calls to that server wait up to 10 seconds. A longer pause fails them with `McpServerGone`;
- *   `CallError.retryAfterMillis(error)` says when to try again.
- *
- * @since 0.1.0
- */
-export interface Http extends Filter {
-  readonly url: string
-  /** `"http"`: streamable HTTP. `"sse"`: the older transport, HTTP with SSE. Default: streamable HTTP if the server knows it, else SSE. */
-  readonly type?: "http" | "sse"
-  /** Sent with every request: `{ "Authorization": "Bearer …" }`. */
-  readonly headers?: { readonly [name: string]: string }
-  readonly disabled?: boolean
-  readonly toolscope?: Own
-}
 
-/**
- * How to start or reach one server, and what its tools do.
- *
- * @since 0.1.0
- */
-export type Server = Stdio | Http
 
-/**
- * A value that a person gives when the servers start, written `${input:ID}`.
- *
- * @since 0.1.0
- */
-export interface Input {
-  readonly id: string
-  readonly description?: string
-  /** Do not show what is typed. */
-  readonly password?: boolean
-  readonly default?: string
-  /** The only allowed values. */
-  readonly options?: ReadonlyArray<string>
-}
 
-/**
- * @since 0.1.0
- */
-export interface Config {
-  readonly mcpServers: { readonly [name: string]: Server }
-  readonly inputs?: ReadonlyArray<Input>
-}
 
 const Inputs = Schema.Array(
   Schema.Struct({
@@ -188,7 +64,7 @@ const Inputs = Schema.Array(
 /** Keys with which other clients exclude servers or tools for a whole file. We ignore the other top-level keys, such as a theme. */
 const globalFilters = ["mcp", "allowMCPServers", "excludeMCPServers", "includeTools", "excludeTools"]
 const readInputs = Schema.decodeUnknownResult(Inputs, { errors: "all" })
-const readOwn = Schema.decodeUnknownResult(Own, { errors: "all", onExcessProperty: "error" })
+const readOwn = Schema.decodeUnknownResult(OwnSchema, { errors: "all", onExcessProperty: "error" })
 
 /** Writes a `startTimeout` such as `"90s"` in the spelling that its schema reads. */
 const respelled = (own: unknown): unknown => {

@@ -20,22 +20,10 @@ import { type Answer, Broken, Cut, exchange, isSuccess, TooLarge } from "./inter
 import * as fields from "./internal/http/fields.ts"
 import { fitIntegers } from "./internal/http/integers.ts"
 import { fail, isPassing, type Knowledge, type Meaning, ofBroken, ofStatus, textOf } from "./internal/http/meaning.ts"
-import { Invalid, prepare, type Prepared } from "./internal/http/prepare.ts"
+import { Invalid, prepare, type Prepared, type Request } from "./internal/http/prepare.ts"
 
-/**
- * The description of a request.
- *
- * @since 0.1.0
- */
-export interface Request {
-  /** Default `"GET"`. */
-  readonly method?: string
-  /** A URL with `http:` or `https:`. */
-  readonly url: string | URL
-  readonly headers?: { readonly [name: string]: string }
-  /** Text and bytes are sent as they are, everything else as JSON. A bigint becomes a JSON number with all its digits. */
-  readonly body?: unknown
-}
+export type { Request } from "./internal/http/prepare.ts"
+
 
 /**
  * The second argument of `request`.

@@ -19,6 +19,9 @@ import * as askers from "./internal/arbitraries/questions.ts"
 import * as planners from "./internal/arbitraries/sessions.ts"
 import { composites } from "./internal/arbitraries/composites.ts"
 import * as Zoo from "./Zoo.ts"
+import { Move, SessionData } from "./internal/arbitraries/sessionData.ts"
+
+export { Move, SessionData } from "./internal/arbitraries/sessionData.ts"
 
 /**
  * A contract as data, in the form that operators write, with `commit`, `compensate` and `probe` added. The value `"custom"` stands for the zoo's
@@ -125,42 +128,9 @@ export const Scenario = Schema.Struct({
  */
 export type Scenario = typeof Scenario.Type
 
-/**
- * The options of `Session.make` that are data.
- *
- * @since 0.1.0
- */
-export const SessionData = Schema.Struct({
-  budget: Schema.optionalKey(Schema.Record(Schema.String, Schema.Json)),
-  limits: Schema.optionalKey(Schema.Record(Schema.String, Schema.Json)),
-  loop: Schema.optionalKey(Schema.Int),
-  retryRatio: Schema.optionalKey(Schema.Number)
-})
 
-/**
- * @since 0.1.0
- */
-export type SessionData = typeof SessionData.Type
 
-/**
- * A move of the planner, made some milliseconds after its last move, or after some more calls have settled. `fanout` runs a plan. `replan`
- * replaces the running plan, with `despite` even if something was left behind. `cancel` stops everything. `interrupt` interrupts the planner
- * while it waits for its last plan. `close` closes the session.
- *
- * @since 0.1.0
- */
-export const Move = Schema.Struct({
-  when: Schema.Union([Schema.Struct({ millis: Schema.Number }), Schema.Struct({ outcomes: Schema.Int })]),
-  does: Schema.Literals(["fanout", "replan", "cancel", "interrupt", "close"]),
-  /** A document in the plan format, for `fanout` and `replan`. */
-  plan: Schema.optionalKey(Schema.Json),
-  despite: Schema.optionalKey(Schema.Boolean)
-})
 
-/**
- * @since 0.1.0
- */
-export type Move = typeof Move.Type
 
 /**
  * A complete session: its tools, its limits, the moves of its planner, and the order in which fibers run. Three sub-agents (`Zoo.agent`) are

@@ -1,7 +1,7 @@
 /**
  * Judges one scenario, from the ledger and from how the process of the runner ended.
  */
-import type { About, Result } from "../Eval.ts"
+import type { About, Result } from "./result.ts"
 import * as Ledger from "../Ledger.ts"
 import type * as Scenario from "../Scenario.ts"
 import * as Score from "../Score.ts"

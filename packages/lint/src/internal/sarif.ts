@@ -3,7 +3,7 @@
  */
 import { isAbsolute } from "node:path"
 import { pathToFileURL } from "node:url"
-import type { Result } from "../Audit.ts"
+import type { Result } from "./result.ts"
 import { pageOf, shipped } from "./rule.ts"
 import { rules } from "./rules/all.ts"
 

@@ -9,28 +9,18 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Laws from "@toolscope/testing/Laws"
 import * as Ledger from "@toolscope/testing/Ledger"
-import type * as Zoo from "@toolscope/testing/Zoo"
 import { seeded } from "../../../testing/src/internal/simulation/random.ts"
 import { inOrder } from "../../../testing/src/internal/simulation/strategy.ts"
 import { type Hang, World } from "../../../testing/src/internal/simulation/world.ts"
 import { firstAt, stopsOf } from "./moments.ts"
 import { planOf, type Trigger } from "./plans.ts"
-import type { ShapeName } from "./shapes.ts"
+import type { Cell, Result } from "./types.ts"
 
-/** When the stop comes: while the animal waits for a permit, before, in or after its first commit, or during its undo. */
-export const moments = ["never", "before start", "before commit", "in commit", "after commit", "in undo"] as const
+export { type By, type Cell, type Moment, moments, type Result } from "./types.ts"
 
-export type Moment = (typeof moments)[number]
 
-/** The animal is stopped by the plan (a sibling, a deadline or a timeout), a user through the handle, or the owner's interruption. */
-export type By = "nobody" | "plan" | "user" | "parent"
 
-export interface Cell {
-  readonly animal: keyof typeof Zoo.animals
-  readonly policy: ShapeName
-  readonly moment: Moment
-  readonly by: By
-}
+
 
 /** Milliseconds. Short, so that nothing can hide behind a long limit. */
 export const limits = { drain: 40, undo: 60 } as const
@@ -38,33 +28,6 @@ export const limits = { drain: 40, undo: 60 } as const
 /** Milliseconds for which we watch work that was left behind. */
 const aftermath = 60_000
 
-export interface Result {
-  readonly cell: Cell
-  /** True if the moment came. */
-  readonly reached: boolean
-  /** Milliseconds until each moment came for the first time. */
-  readonly firstAt: { readonly [M in Moment]?: number }
-  /** Effects that began at the gate, and those of them that began after their stop was requested. */
-  readonly passed: number
-  readonly passedAfterStop: number
-  /** Effects and undos in the ledger. */
-  readonly committed: number
-  readonly undone: number
-  /** Calls, and those without exactly one outcome. */
-  readonly calls: number
-  readonly withoutOutcome: number
-  /** Claims of the report that the ledger disproves. */
-  readonly falseCancelled: number
-  readonly falseCommitted: number
-  readonly falseCompensated: number
-  /** Effects in the ledger that the report does not list. */
-  readonly unsaid: number
-  /** Milliseconds from the stop, or from the decision of the plan, to the return. */
-  readonly waited: number
-  readonly late: boolean
-  readonly hang: Hang | undefined
-  readonly violations: ReadonlyArray<Laws.Violation>
-}
 
 /** `at` is the time at which the plan stops the animal, if it does so by a timer. */
 export const run = async (cell: Cell, file: string, at: number | undefined, signal: AbortSignal): Promise<Result> => {

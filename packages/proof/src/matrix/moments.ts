@@ -3,7 +3,7 @@
  */
 import type { Record } from "@toolscope/testing/Ledger"
 import * as Zoo from "@toolscope/testing/Zoo"
-import type { Cell, Moment, Result } from "./cell.ts"
+import type { Cell, Moment, Result } from "./types.ts"
 import { shapes } from "./shapes.ts"
 
 /**

@@ -5,7 +5,7 @@ import { Contract, Plan } from "@toolscope/core"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Zoo from "@toolscope/testing/Zoo"
-import type { Cell } from "./cell.ts"
+import type { Cell } from "./types.ts"
 import { type AnyPlan, shapes } from "./shapes.ts"
 
 export type Trigger = Deferred.Deferred<void>

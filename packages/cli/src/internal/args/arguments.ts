@@ -20,12 +20,10 @@ import { inboxCommand, type InboxFlags } from "./inboxArguments.ts"
 import { type SessionsFlags, sessionsCommand } from "./sessionsArguments.ts"
 import { type TraceFlags, traceCommand } from "./traceArguments.ts"
 import { uiCommand, type UiFlags } from "./uiArguments.ts"
+import type { Sources } from "./sources.ts"
 
-export interface Sources {
-  readonly tools: ReadonlyArray<string>
-  readonly mcp: string | undefined
-  readonly json: boolean
-}
+export type { Sources } from "./sources.ts"
+
 
 export interface RunFlags extends LegacyFlags, Sources, ApprovalFlags {
   readonly plan: string

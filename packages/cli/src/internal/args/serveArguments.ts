@@ -6,7 +6,7 @@ import * as Flag from "effect/cli/Flag"
 import * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
-import type { Sources } from "./arguments.ts"
+import type { Sources } from "./sources.ts"
 import { given, optional } from "./sessionsArguments.ts"
 
 export interface ServeFlags extends Omit<Sources, "json"> {

@@ -32,6 +32,9 @@ import { Scene } from "./scene.ts"
 import * as Signals from "./signals.ts"
 import type { Suspension } from "./suspension.ts"
 import type { Foreign } from "./uncaughtErrors.ts"
+import type { Running } from "./running.ts"
+
+export type { Running } from "./running.ts"
 
 export interface Options {
   readonly onReport?: (report: Report.Json) => string | undefined
@@ -41,19 +44,6 @@ export interface Options {
 /** How long layers and servers may take to close. */
 const closeMillis = 10_000
 
-/** The state that the parts of a run share. */
-export interface Running {
-  /** The id of the run. Before the run starts, an id for a report that says that nothing was started. */
-  runId: string
-  readonly output: Output
-  readonly flags: RunFlags
-  /** The session on the server, with `--remote`. */
-  remoteSession?: string
-  /** The events so far. */
-  readonly scene: Scene
-  /** Stops the run, and waits for its calls. */
-  stop: (reason: string) => void
-}
 
 interface Launch extends Pick<Running, "runId" | "flags" | "output"> {
   readonly foreign: Foreign

@@ -7,20 +7,13 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { Writable } from "node:stream"
-import type { Running } from "../run/launch.ts"
+import type { Running } from "../run/running.ts"
 import { Lines } from "./progress.ts"
 import { paintFor } from "./text.ts"
+import type { Display } from "./displayTypes.ts"
 
-export interface Display {
-  readonly note: (event: Journal.Event) => void
-  /** Notes an event of an earlier process, which has shown it already. */
-  readonly recall: (event: Journal.Event) => void
-  /** Prints the lines that wait, or takes the tree away. */
-  readonly close: () => void
-  /** Questions are written here. Default: standard error. */
-  readonly dialog?: Writable
-}
+export type { Display } from "./displayTypes.ts"
+
 
 export const openDisplay = (
   { flags, output }: Running,

@@ -3,7 +3,7 @@
  */
 import type { Journal, Report } from "@toolscope/core"
 import * as Outline from "@toolscope/trace/Outline"
-import type { Display } from "./display.ts"
+import type { Display } from "./displayTypes.ts"
 import { ends } from "./progress.ts"
 import { Screen } from "./screen.ts"
 import { clip, oneLine, pad, type Paint, widthOf } from "./text.ts"

@@ -21,30 +21,13 @@ import type { LeftOut, Listed } from "./lists.ts"
 import { withoutKey, type WrongName, wrongNames } from "./namedParameters.ts"
 import { toolName } from "./names.ts"
 import { remember } from "./origins.ts"
+import type { Entry } from "./entry.ts"
+
+export type { Entry, Hints } from "./entry.ts"
 
 const maxDescription = 10_000
 
-export interface Entry {
-  /** The server's name in the configuration. */
-  readonly server: string
-  /** The server's name of the tool. */
-  readonly name: string
-  readonly title: string | undefined
-  readonly tool: Tool.Any
-  readonly inputSchema: object
-  readonly outputSchema: object | undefined
-  /** Claims of the server about the tool, which nobody has checked. */
-  readonly hints: Hints
-  /** Icons and `_meta` of the tool, for hosts. */
-  readonly more: Pick<ServerTool, "icons" | "_meta">
-}
 
-export interface Hints {
-  readonly readOnlyHint?: boolean | undefined
-  readonly destructiveHint?: boolean | undefined
-  readonly idempotentHint?: boolean | undefined
-  readonly openWorldHint?: boolean | undefined
-}
 
 type Relied = readonly [inputSchema: object, outputSchema: object | undefined, contract: Contract.Contract]
 

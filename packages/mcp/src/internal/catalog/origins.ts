@@ -4,7 +4,7 @@
 import type { CallToolResult } from "@modelcontextprotocol/server"
 import type { Tool } from "@toolscope/core"
 import type { Resolved } from "../config/variables.ts"
-import type { Entry } from "./catalog.ts"
+import type { Entry } from "./entry.ts"
 
 const origins = new WeakMap<Tool.Any, Entry>()
 

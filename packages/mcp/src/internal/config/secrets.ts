@@ -6,7 +6,7 @@
  * such a folder. The value of a successful call is never changed.
  */
 import { escape } from "effect/RegExp"
-import type { Server } from "../../Config.ts"
+import type { Server } from "./types.ts"
 
 interface Secret {
   readonly value: string

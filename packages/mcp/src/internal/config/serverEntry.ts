@@ -6,7 +6,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { escapeToken } from "effect/JsonPointer"
 import * as SchemaIssue from "effect/SchemaIssue"
-import type { Filter, Server } from "../../Config.ts"
+import type { Filter, Server } from "./types.ts"
 import type { ConfigFault } from "../../McpError.ts"
 import { urlFault } from "./variables.ts"
 

@@ -2,7 +2,21 @@
  * Checks a request and prepares it for sending, so that an invalid request fails before anything is sent.
  */
 import { ExactJson } from "@toolscope/core"
-import type { Request } from "../../Http.ts"
+
+/**
+ * The description of a request.
+ *
+ * @since 0.1.0
+ */
+export interface Request {
+  /** Default `"GET"`. */
+  readonly method?: string
+  /** A URL with `http:` or `https:`. */
+  readonly url: string | URL
+  readonly headers?: { readonly [name: string]: string }
+  /** Text and bytes are sent as they are, everything else as JSON. A bigint becomes a JSON number with all its digits. */
+  readonly body?: unknown
+}
 
 export interface Prepared {
   readonly method: string

@@ -6,7 +6,7 @@ import type { Duration } from "@toolscope/core/Format"
 import { isTool } from "@toolscope/core/Tool"
 import { isObject, mustBe, wrong } from "../arguments.ts"
 import type { Outcome } from "../run/report.ts"
-import type { Tool } from "../tool/tool.ts"
+import type { Tool } from "../tool/toolType.ts"
 import { built, withId } from "./planTools.ts"
 
 declare const plan: unique symbol

@@ -2,7 +2,7 @@
  * Remembers which nodes a builder made, and the tool from which each call was made, so that `run` needs no list of tools. The plan stays plain data.
  */
 import { isObject } from "../arguments.ts"
-import type { Tool } from "../tool/tool.ts"
+import type { Tool } from "../tool/toolType.ts"
 
 /** A constructor that returns an object makes it the `this` of its subclasses, which then add their private fields to it. */
 const Adopter = function (node: object) {

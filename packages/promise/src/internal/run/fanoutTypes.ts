@@ -4,7 +4,7 @@
 import type { Budget, Duration } from "@toolscope/core/Format"
 import type { Plan } from "../plan/plan.ts"
 import type { Approval } from "../questions/question.ts"
-import type { Tool } from "../tool/tool.ts"
+import type { Tool } from "../tool/toolType.ts"
 import type { Report } from "./report.ts"
 
 /**

@@ -8,7 +8,7 @@ import type { Plan } from "../plan/plan.ts"
 import type { Answers, QuestionOptions } from "../questions/question.ts"
 import type { FanoutOptions } from "../run/fanoutTypes.ts"
 import type { CallReport, Report } from "../run/report.ts"
-import type { Tool } from "../tool/tool.ts"
+import type { Tool } from "../tool/toolType.ts"
 
 /**
  * @since 0.1.0

@@ -23,17 +23,10 @@ import { readSchema } from "./jsonSchema.ts"
 import { busyIn, pauseIn } from "./pausing.ts"
 import type { CheckedAgainst, Steps } from "./resultType.ts"
 import type { AnySchema, InputOf, OutputOf, StandardSchema } from "./schema.ts"
+import type { Tool } from "./toolType.ts"
 
-/**
- * A tool: pass it to `call`, and to `run` or `openSession` in their list of tools.
- *
- * @since 0.1.0
- */
-export interface Tool<out Name extends string = string, in I = never, out A = unknown> {
-  readonly "~@toolscope/core/Tool": { readonly input: (_: I) => void; readonly value: A }
-  readonly name: Name
-  readonly description: string
-}
+export type { Tool } from "./toolType.ts"
+
 
 /**
  * The second argument of `execute`.

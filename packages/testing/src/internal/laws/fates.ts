@@ -1,7 +1,7 @@
 /**
  * Collects the events of each effect: when it reached the gate, how it ended, and if it was undone. Judges nothing.
  */
-import type { Event, Of } from "./runIndex.ts"
+import type { Event, Of } from "./eventTypes.ts"
 
 export type EffectEvent = Extract<Event, { readonly type: `effect.${string}` }>
 export type EffectState = "absent" | "committed" | "unknown" | "compensated" | "compensationFailed"

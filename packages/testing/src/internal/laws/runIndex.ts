@@ -2,104 +2,21 @@
  * Sorts the events of one run by call and attempt, and reads its plan. Draws no conclusions. A run that was resumed is still one run:
  * each earlier close is in `suspensions`. After a crash, a run is resumed without a close.
  */
-import type { Contract, Journal, Report } from "@toolscope/core"
 import type { Record } from "../../Ledger.ts"
-import { type EffectTrace, tracesOf } from "./fates.ts"
-import { type PlanNode, readPlan } from "./tree.ts"
-import type { Whole } from "./whole.ts"
+import { tracesOf } from "./fates.ts"
+import { readPlan } from "./tree.ts"
+import type { Event, Of } from "./eventTypes.ts"
+import type { AttemptTrace, CallTrace, Index } from "./traces.ts"
+import type { Run } from "./whole.ts"
 
-export type Event = Journal.Event
-export type Of<Type extends Event["type"]> = Extract<Event, { readonly type: Type }>
-export type CallJson = Report.Json["calls"][number]
+export type { Run } from "./whole.ts"
+export type { AttemptTrace, CallJson, CallTrace, Index } from "./traces.ts"
+export type { Event, Of } from "./eventTypes.ts"
 
-export interface AttemptTrace {
-  readonly number: number
-  readonly started: ReadonlyArray<Of<"attempt.started">>
-  readonly refused: ReadonlyArray<Of<"attempt.refused">>
-  readonly ended: ReadonlyArray<Of<"attempt.ended">>
-  readonly leftBehind: ReadonlyArray<Of<"attempt.leftBehind">>
-  readonly delivered: ReadonlyArray<Of<"stop.delivered">>
-  readonly late: ReadonlyArray<Of<"response.late">>
-  /** The effects that reached the gate, including refused ones, in order. */
-  readonly asked: ReadonlyArray<Of<"effect.intended" | "effect.refused">>
-  /** Requests to stop this attempt. */
-  readonly stops: ReadonlyArray<Of<"stop.requested">>
-  readonly records: ReadonlyArray<Record>
-  /** True if its call stayed open when the run was suspended or its process ended. The handler may run again after the resume. */
-  readonly isSuspended: boolean
-  /** The next `fanout.resumed`, if this attempt had not ended by then. The laws treat that event as the end of such an **orphan**. */
-  readonly orphaned: Of<"fanout.resumed"> | undefined
-  /** The contract under which it began. */
-  readonly contract: Contract.Data | undefined
-}
 
-export interface CallTrace {
-  readonly node: PlanNode
-  readonly id: string
-  readonly events: ReadonlyArray<Event>
-  readonly attempts: ReadonlyArray<AttemptTrace>
-  readonly stops: ReadonlyArray<Of<"stop.requested">>
-  readonly settled: ReadonlyArray<Of<"call.settled">>
-  /** The effects of the call itself, according to the journal. */
-  readonly effects: ReadonlyArray<EffectTrace>
-  /** The effects of its child runs, which were undone by them or with the call. */
-  readonly inner: ReadonlyArray<EffectTrace>
-  /** Keys of effects in child runs that closed after the call had been left behind. */
-  readonly doubtful: ReadonlySet<string>
-  /** All events of its child runs. */
-  readonly inside: ReadonlyArray<Event>
-  /** Late ends of undos that had been left behind. */
-  readonly lateUndos: ReadonlyArray<Of<"response.late">>
-  /** The contract of its last attempt that began. */
-  readonly contract: Contract.Data | undefined
-  /** The contract of the first attempt that began, then each contract that was deployed before the call settled. */
-  readonly contracts: ReadonlyArray<Contract.Data | undefined>
-  readonly report: CallJson | undefined
-}
 
-/**
- * @since 0.1.0
- */
-export interface Run {
-  readonly id: string
-  /** In the order of the journal. */
-  readonly events: ReadonlyArray<Event>
-  /** The records of its tools, if there is a ledger. */
-  readonly ledger: ReadonlyArray<Record> | undefined
-  /** The tolerance for times, in milliseconds. */
-  readonly tolerance: number
-  /** True if the run may not have closed yet. */
-  readonly incomplete: boolean
-  readonly index: Index
-  /** The whole journal. */
-  readonly whole: Whole
-}
 
-/** The events of a {@link Run}, sorted. */
-export interface Index {
-  readonly opened: Of<"fanout.opened"> | undefined
-  /** The last close, unless the run was resumed after it. */
-  readonly closed: Of<"fanout.closed"> | undefined
-  /** Present if the owner left without receiving the result. */
-  readonly abandoned: Of<"fanout.abandoned"> | undefined
-  /** Present if an atomic scope around the run has failed, after the run had changed something. */
-  readonly discarded: Of<"fanout.discarded"> | undefined
-  readonly resumes: ReadonlyArray<Of<"fanout.resumed">>
-  /** Each close that was followed by a resume. */
-  readonly suspensions: ReadonlyArray<{
-    readonly closed: Of<"fanout.closed">
-    readonly resumed: Of<"fanout.resumed">
-  }>
-  readonly report: Report.Json | undefined
-  readonly nodes: ReadonlyArray<PlanNode>
-  readonly root: PlanNode
-  readonly calls: ReadonlyArray<CallTrace>
-  readonly call: (id: string) => CallTrace | undefined
-  /** The position of an event in the run. */
-  readonly place: (event: Event) => number
-  /** The first decision of a node. */
-  readonly decided: (node: PlanNode) => Of<"policy.decided"> | undefined
-}
+
 
 type Open<T> = { -readonly [K in keyof T]: T[K] extends ReadonlyArray<infer A> ? Array<A> : T[K] }
 

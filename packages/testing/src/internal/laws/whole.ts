@@ -2,7 +2,27 @@
  * Sorts a whole journal: which run belongs to which session, which child run to which call, and which events continue a suspended run. Draws no
  * conclusions.
  */
-import type { Event, Of, Run } from "./runIndex.ts"
+import type { Record } from "../../Ledger.ts"
+import type { Event, Of } from "./eventTypes.ts"
+import type { Index } from "./traces.ts"
+
+/**
+ * @since 0.1.0
+ */
+export interface Run {
+  readonly id: string
+  /** In the order of the journal. */
+  readonly events: ReadonlyArray<Event>
+  /** The records of its tools, if there is a ledger. */
+  readonly ledger: ReadonlyArray<Record> | undefined
+  /** The tolerance for times, in milliseconds. */
+  readonly tolerance: number
+  /** True if the run may not have closed yet. */
+  readonly incomplete: boolean
+  readonly index: Index
+  /** The whole journal. */
+  readonly whole: Whole
+}
 
 /** The attempt in which a child run or a session was started. */
 export interface Inside {

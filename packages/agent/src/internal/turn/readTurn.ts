@@ -59,21 +59,23 @@ export const readTurn = (
       if ("outcome" in read) refused.set(call.id, read)
       else planned.push(read)
     }
-    // Settings apply to the whole fan-out, so they need a turn of their own.
     const kept = planned.filter((call) => {
-      const set = call.settings === undefined ? [] : Object.keys(call.settings)
-      const taken = set.filter((name) => fixed[name as keyof typeof fixed] !== undefined).join(", ")
-      if (taken === "" && (set.length === 0 || planned.length === 1)) return true
-      const names = set.join(", ")
-      const why =
-        taken === ""
-          ? `${names} would apply to all calls of this turn. Leave out ${names}, or make this call in a turn of its own.`
-          : `the application has already set ${taken}. Leave out ${taken}.`
-      refused.set(call.id, notRun(why))
-      return false
+      const why = faultOfSettings(call, fixed, planned.length === 1)
+      if (why !== undefined) refused.set(call.id, notRun(why))
+      return why === undefined
     })
     return { tools: tools.byName, calls, rules, planned: kept, refused }
   })
+
+/** Settings apply to the whole fan-out, so they need a turn of their own. */
+const faultOfSettings = ({ settings = {} }: Planned, fixed: PlanDocument.Settings, isAlone: boolean): string | undefined => {
+  const set = Object.keys(settings)
+  const taken = set.filter((name) => fixed[name as keyof typeof fixed] !== undefined).join(", ")
+  if (taken !== "") return `the application has already set ${taken}. Leave out ${taken}.`
+  if (set.length === 0 || isAlone) return undefined
+  const names = set.join(", ")
+  return `${names} would apply to all calls of this turn. Leave out ${names}, or make this call in a turn of its own.`
+}
 
 /** The turn without some of its calls, which get these results. */
 export const without = (turn: Turn, refused: ReadonlyMap<string, Explanation>): Turn => ({
@@ -102,22 +104,12 @@ const readCall = (
   const written = exact === undefined ? call.params : ExactJson.parse(exact)
   const params = rules > 2 ? withValues(written, tools.schemas.get(name)) : written
   if (rounded !== undefined) return Effect.succeed(notRun(mayBeRounded(rounded)))
-  if (typeof params === "string") {
-    const why = isCutOff(params)
-      ? `the arguments end too early: ${faultOf(params)}. If your answer was cut off, make fewer or shorter calls at a time`
-      : `the arguments are not JSON: ${faultOf(params)}. Write them again, and escape " and line breaks in text`
-    return Effect.succeed(notRun(why))
-  }
+  if (typeof params === "string") return Effect.succeed(notRun(whyUnreadable(params)))
   if (isTooDeep(params))
     return Effect.succeed(notRun(`the parameters nest more than ${maxDepth} levels deep. Make them flatter.`))
   if (tools.hasFanout && name === fanoutName) return readPlan(tools, id, key, params, rules)
   const tool = tools.byName.get(name)
-  if (tool === undefined) {
-    if (name === Excerpt.toolName) return Effect.succeed(notRun("no result has been cut, so nothing is left to read"))
-    const names = [...tools.byName.keys(), ...(tools.hasFanout ? [fanoutName] : [])]
-    const available = names.length === 0 ? "There are no tools" : `Available tools: ${names.join(", ")}`
-    return Effect.succeed(notRun(`there is no tool named ${JSON.stringify(name)}. ${available}`))
-  }
+  if (tool === undefined) return Effect.succeed(notRun(whyUnknown(tools, name)))
   const { policy, rest } = tools.withPolicy.has(name) ? splitPolicy(params) : { policy: undefined, rest: params }
   if (policy !== undefined && policy !== "essential" && policy !== "advisory")
     return Effect.succeed(
@@ -140,6 +132,20 @@ const readCall = (
     })),
     Effect.catch(({ faults }) => Effect.succeed(faulty("invalid parameters", faults, "/plan/params")))
   )
+}
+
+const whyUnreadable = (text: string): string => {
+  if (isCutOff(text))
+    return `the arguments end too early: ${faultOf(text)}. If your answer was cut off, make fewer or shorter calls at a time`
+  return `the arguments are not JSON: ${faultOf(text)}. Write them again, and escape " and line breaks in text`
+}
+
+const whyUnknown = (tools: AgentTools, name: string): string => {
+  if (name === Excerpt.toolName) return "no result has been cut, so nothing is left to read"
+  const names = [...tools.byName.keys(), ...(tools.hasFanout ? [fanoutName] : [])]
+  const missing = `there is no tool named ${JSON.stringify(name)}`
+  if (names.length === 0) return `${missing}. There are no tools`
+  return `${missing}. Available tools: ${names.join(", ")}`
 }
 
 /** Rules 3 read plan documents as rules 2 do. */

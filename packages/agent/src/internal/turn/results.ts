@@ -60,12 +60,9 @@ export const resultOfSuccess = (
 ): Pick<Result, "isFailure" | "result" | "modelOutput"> => {
   const { value = null } = call
   const message = caveatOf(call, readable, notice)
-  const output = shown && { modelOutput: message === undefined ? shown : [textPart(message), ...shown] }
-  return {
-    isFailure: false,
-    result: message === undefined ? value : { outcome: "Succeeded", message, value },
-    ...output
-  }
+  if (message === undefined) return { isFailure: false, result: value, ...(shown && { modelOutput: shown }) }
+  const result = { outcome: "Succeeded", message, value }
+  return { isFailure: false, result, ...(shown && { modelOutput: [textPart(message), ...shown] }) }
 }
 
 type Run = Pick<Report.CallReport, "outcome"> & {
@@ -101,11 +98,8 @@ export const resultOfPlan = (
     return { id: readable(call.id), tool: call.tool, ...told, ...remains }
   })
   const result = { plan: isFailure ? "failed" : "succeeded", calls }
-  return {
-    isFailure,
-    result,
-    ...(files.length === 0 ? {} : { modelOutput: [textPart(JSON.stringify(result)), ...files] })
-  }
+  if (files.length === 0) return { isFailure, result }
+  return { isFailure, result, modelOutput: [textPart(JSON.stringify(result)), ...files] }
 }
 
 /** The results of a turn of which nothing ran. */

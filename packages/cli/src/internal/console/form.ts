@@ -31,11 +31,31 @@ const resolve = (schema: Json | undefined, root: Json, hops = 8): Fields => {
   const [only, ...others] = listIn(anyOf).filter((one) => fieldsIn(one)["type"] !== "null")
   const next = typeof $ref === "string" ? own(own(root, "$defs"), $ref.replace("#/$defs/", "")) : undefined
   const inner = next ?? (others.length === 0 ? only : undefined)
-  return inner === undefined || hops === 0 ? fieldsIn(schema) : { ...resolve(inner, root, hops - 1), ...rest }
+  if (inner === undefined || hops === 0) return fieldsIn(schema)
+  return { ...resolve(inner, root, hops - 1), ...rest }
 }
 
-const wordsOf = (value: Json): string =>
-  typeof value === "boolean" ? (value ? "Yes" : "No") : typeof value === "string" ? value : JSON.stringify(value)
+const wordsOf = (value: Json): string => {
+  if (value === true) return "Yes"
+  if (value === false) return "No"
+  return typeof value === "string" ? value : JSON.stringify(value)
+}
+
+/** The current value stays a choice, even if the schema does not list it. */
+const choicesOf = (allowed: ReadonlyArray<Json>, value: Json | undefined): Choices => {
+  if (allowed.length === 0) return []
+  const values = value === undefined ? allowed : [...allowed, value]
+  return [...new Map(values.map((one) => [escape(JSON.stringify(one)), wordsOf(one)]))]
+}
+
+const kindOf = (type: Json | undefined, choices: Choices, value: Json | undefined): Field["kind"] => {
+  if (choices.length > 0) return "choice"
+  if (type === "number" || type === "integer") return "number"
+  if (type !== "string") return "json"
+  // a text shows its invisible characters as codes, and only JSON reads those back
+  if (typeof value === "string" && escape(value) !== value) return "json"
+  return "text"
+}
 
 const maxDepth = 3
 
@@ -53,14 +73,9 @@ export const fieldsOf = (
     return names.flatMap((name) =>
       fieldsOf(own(properties, name), root, own(value, name), [...path, name], listIn(required).includes(name))
     )
-  const allowed = type === "boolean" ? [true, false] : listIn(listed)
-  const values = allowed.length === 0 || value === undefined ? allowed : [...allowed, value]
-  const choices = [...new Map(values.map((one) => [escape(JSON.stringify(one)), wordsOf(one)]))]
-  // a text shows its invisible characters as codes, and only JSON reads those back
-  const text = typeof value === "string" && escape(value) !== value ? "json" : "text"
-  const plain = type === "string" ? text : type === "number" || type === "integer" ? "number" : "json"
+  const choices = choicesOf(type === "boolean" ? [true, false] : listIn(listed), value)
   const hint = typeof description === "string" ? description : undefined
-  return [{ path, kind: choices.length > 0 ? "choice" : plain, choices, hint, isRequired, value }]
+  return [{ path, kind: kindOf(type, choices, value), choices, hint, isRequired, value }]
 }
 
 const shownOf = ({ kind, value }: Field): string => {
@@ -96,9 +111,10 @@ const parse = (text: string): Json =>
 
 const read = (field: Field, text: string): Result.Result<Json | undefined, string> => {
   const { isRequired, kind } = field
-  if (kind === "text") return Result.succeed(text === "" && !isRequired ? undefined : text)
-  if (text.trim() === "")
-    return isRequired ? Result.fail(`${labelOf(field)} needs a value.`) : Result.succeed(undefined)
+  const isEmpty = (kind === "text" ? text : text.trim()) === ""
+  if (isEmpty && !isRequired) return Result.succeed(undefined)
+  if (kind === "text") return Result.succeed(text)
+  if (isEmpty) return Result.fail(`${labelOf(field)} needs a value.`)
   if (kind === "number" && !/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d{1,2})?$/i.test(text.trim()))
     return Result.fail(`${labelOf(field)} must be a number such as 12.5.`)
   return Result.try({ try: () => parse(text), catch: () => `${labelOf(field)} is not valid JSON.` })

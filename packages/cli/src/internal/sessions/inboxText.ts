@@ -56,9 +56,8 @@ const stepsOf = (entry: InboxEntry, log: ReadonlyArray<string>): ReadonlyArray<s
   if (question !== undefined) {
     const answer = (...words: ReadonlyArray<string>) =>
       shellLine(["toolscope", "sessions", "answer", ...log, "--", session, ...words])
-    return kind === "approval"
-      ? ["Approve or refuse it:", `  ${answer(`${question.id}=y`)}`, `  ${answer(`${question.id}=n`)}`]
-      : ["Answer it:", `  ${answer(`${question.id}=ANSWER`)}`]
+    if (kind !== "approval") return ["Answer it:", `  ${answer(`${question.id}=ANSWER`)}`]
+    return ["Approve or refuse it:", `  ${answer(`${question.id}=y`)}`, `  ${answer(`${question.id}=n`)}`]
   }
   const command = (...words: ReadonlyArray<string>) => `  ${shellLine(["toolscope", "inbox", ...words, ...log])}`
   const retry = canRetry === true ? ["Or let the runtime try again:", command("retry", id)] : []
@@ -67,17 +66,24 @@ const stepsOf = (entry: InboxEntry, log: ReadonlyArray<string>): ReadonlyArray<s
   return [...lead, `${adviceOf(entry)}:`, ...verdicts.map((verdict) => command("close", id, verdict)), ...retry]
 }
 
-const nextTryOf = ({ nextTry }: InboxEntry, now: number): string => {
-  if (nextTry === undefined) return ""
-  return nextTry <= now ? ", which tries now" : `, which tries again in ${spanOf(nextTry - now)}`
+const ownerOf = ({ nextTry, owner, why }: InboxEntry, now: number): string | undefined => {
+  if (owner === "nobody") return undefined
+  if (owner === "person") return why && `a person, because ${why}`
+  if (nextTry === undefined) return "the runtime"
+  if (nextTry <= now) return "the runtime, which tries now"
+  return `the runtime, which tries again in ${spanOf(nextTry - now)}`
+}
+
+const closingOf = (closed: InboxClosing): string => {
+  if (closed.at === undefined) return wordsOf(closed)
+  return `${wordsOf(closed)}, at ${dateOf(closed.at)} UTC`
 }
 
 const maxTries = 5
 
 export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<string>): string => {
-  const { approvedBy, at, closed, error, key, kind, owner, question, tries = [], why } = entry
+  const { approvedBy, at, closed, error, key, kind, question, tries = [], why } = entry
   const shown = tries.slice(-maxTries).map(({ at, error = "no error" }) => `${dateOf(at)}  ${clip(error, 200)}`)
-  const next = nextTryOf(entry, now)
   const fields: ReadonlyArray<readonly [string, string | undefined]> = [
     ["session", entry.session],
     ["call", `${entry.call} in ${entry.runId}`],
@@ -91,17 +97,15 @@ export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<str
     ["request id", entry.requestId],
     ["error", error],
     ["approved by", approvedBy],
-    ["owner", { runtime: `the runtime${next}`, person: why && `a person, because ${why}`, nobody: undefined }[owner]],
+["owner", ownerOf(entry, now)],
     ...shown.map((text, i) => [`try ${tries.length - shown.length + i + 1}`, text] as const),
-    ["closed as", closed && `${wordsOf(closed)}${closed.at === undefined ? "" : `, at ${dateOf(closed.at)} UTC`}`],
+["closed as", closed && closingOf(closed)],
     ["note", closed?.note]
   ]
-  return [
-    `${entry.id}: ${oneLine(entry.tool)} ${headings[kind]}${closed === undefined ? "" : " (closed)"}`,
-    ...fields.flatMap(([name, text]) => (text === undefined ? [] : [`  ${name.padEnd(14)}${oneLine(text)}`])),
-    ...(closed === undefined ? ["", ...stepsOf(entry, log)] : []),
-    ""
-  ].join("\n")
+  const heading = `${entry.id}: ${oneLine(entry.tool)} ${headings[kind]}`
+  const lines = fields.flatMap(([name, text]) => (text === undefined ? [] : [`  ${name.padEnd(14)}${oneLine(text)}`]))
+  if (closed !== undefined) return [`${heading} (closed)`, ...lines, ""].join("\n")
+  return [heading, ...lines, "", ...stepsOf(entry, log), ""].join("\n")
 }
 
 /** Names a loose end on one line. */

@@ -22,7 +22,8 @@ const kindOf = (u: unknown): string | undefined => {
   if (typeof u === "bigint" || typeof u === "function" || typeof u === "symbol") return `a ${typeof u}`
   if (typeof u !== "object" || u === null || Array.isArray(u)) return undefined
   const prototype: unknown = Object.getPrototypeOf(u)
-  return prototype === Object.prototype || prototype === null ? undefined : `an instance of ${classOf(u)}`
+  if (prototype === Object.prototype || prototype === null) return undefined
+  return `an instance of ${classOf(u)}`
 }
 
 const isBytes = (u: unknown): boolean => ArrayBuffer.isView(u) || u instanceof ArrayBuffer
@@ -72,16 +73,17 @@ const lostInResult = ({ answers, success }: Tool.Any, json: unknown): string | u
 }
 
 /** An error of the platform keeps its name and message, which is all that programs read of it. */
-const isBuiltIn = (error: object): boolean => Reflect.get(globalThis, classOf(error)) === error.constructor
+const isBuiltIn = (error: unknown): boolean => error instanceof Error && Reflect.get(globalThis, classOf(error)) === error.constructor
 
 const lostInError = (tool: Tool.Any, error: unknown): string | undefined => {
   if (isCallError(error)) {
-    const own = error.reason._tag === "Rejected" ? error.reason.error : undefined
-    return own instanceof Error && isBuiltIn(own) ? undefined : lostIn(own)
+    if (error.reason._tag !== "Rejected" || isBuiltIn(error.reason.error)) return undefined
+    return lostIn(error.reason.error)
   }
-  if (error instanceof Error && isBuiltIn(error)) return undefined
+  if (isBuiltIn(error)) return undefined
   const lost = lostIn(error)
-  return lost === undefined || lost === lostIn(restoreError(saveError(error, tool), tool)) ? undefined : lost
+  if (lost === undefined) return undefined
+  return lost === lostIn(restoreError(saveError(error, tool), tool)) ? undefined : lost
 }
 
 /** For the end of an attempt in a stored run. */

@@ -84,24 +84,31 @@ const isModel = ({ opened: { plan } }: Run): boolean =>
 const errorOf = (report: CallReport | undefined): string | undefined =>
   report?.error?._tag === "TimedOut" ? "no answer before the timeout" : report?.error?.message
 
+const textOfMessage = (content: unknown): string => {
+  if (typeof content === "string") return content
+  const { signal, text } = fieldsOf(content)
+  if (signal === "halt") return "The chat was stopped."
+  return typeof text === "string" ? text : JSON.stringify(content)
+}
+
+const noteOfMessage = (content: unknown, isUnread: boolean): string | undefined => {
+  if (isUnread) return "came later, and is not read yet"
+  const { again, replaces } = fieldsOf(content)
+  if (replaces === undefined) return undefined
+  return again === true ? "asks for another answer" : "replaces an earlier message and all after it"
+}
+
 const saidIn = (
   messages: ReadonlyArray<Facts["messages"][number] & { readonly isUnread?: boolean }>
 ): ReadonlyArray<readonly [before: string | undefined, Said]> => {
   const keys = new Set<Json>()
   return messages.flatMap(({ at, before, content, isUnread = false }) => {
-    const { again, context, key, replaces, signal, text } = fieldsOf(content)
+    const { context, key, signal } = fieldsOf(content)
     if (signal === "withdraw" || (key !== undefined && keys.has(key))) return []
     if (key !== undefined) keys.add(key)
     const isOurs = signal !== undefined || (typeof key === "string" && key.startsWith("toolscope/"))
-    const edit = again === true ? "asks for another answer" : "replaces an earlier message and all after it"
-    const words = typeof text === "string" ? text : typeof content === "string" ? content : JSON.stringify(content)
-    const said = {
-      at,
-      context,
-      note: isUnread ? "came later, and is not read yet" : replaces === undefined ? undefined : edit
-    }
-    const shown = signal === "halt" ? "The chat was stopped." : words
-    return [[before, { kind: "said", by: isOurs ? "runtime" : "user", text: shown, ...said }] as const]
+const said = { text: textOfMessage(content), at, context, note: noteOfMessage(content, isUnread) }
+    return [[before, { kind: "said", by: isOurs ? "runtime" : "user", ...said }] as const]
   })
 }
 
@@ -128,9 +135,8 @@ const noteOf = (entry: InboxEntry, replies: Run["replies"]): ReadonlyArray<strin
 /** The session of the background call that this call of a chat has started, if that is all that it did. */
 const backgroundOf = (chat: string, report: CallReport | undefined): string | undefined => {
   const { backgroundCall, outcome } = fieldsOf(report?.value)
-  return outcome === "Running" && typeof backgroundCall === "number"
-    ? backgroundSessionOf(chat, backgroundCall)
-    : undefined
+  if (outcome !== "Running" || typeof backgroundCall !== "number") return undefined
+  return backgroundSessionOf(chat, backgroundCall)
 }
 
 /** `entries` are the inbox entries of the session and its background calls, open and closed. `isRunning` says whether a process runs it. */
@@ -153,9 +159,10 @@ export const make = (session: string, facts: Facts, entries: ReadonlyArray<Inbox
     const [report] = run.reports
     const { text } = fieldsOf(report?.value)
     const said = { kind: "said", by: "model", at: run.opened.time } as const
-    if (typeof text === "string") return text === "" ? [] : [{ ...said, text, note: costText(costOfRun(run)) }]
-    const unended = isRunning ? "is answering…" : "has not answered"
-    return [{ ...said, text: "", note: report ? `gave no answer: ${errorOf(report) ?? report.outcome}` : unended }]
+    if (text === "") return []
+    if (typeof text === "string") return [{ ...said, text, note: costText(costOfRun(run)) }]
+    if (report !== undefined) return [{ ...said, text: "", note: `gave no answer: ${errorOf(report) ?? report.outcome}` }]
+    return [{ ...said, text: "", note: isRunning ? "is answering…" : "has not answered" }]
   }
 
   const stepsOf = (run: Run): ReadonlyArray<Step> => {

@@ -39,8 +39,6 @@ export interface Options {
   readonly signal?: AbortSignal
 }
 
-
-
 const isInstalled = (name: string): boolean => {
   try {
     import.meta.resolve(name)

@@ -19,10 +19,6 @@ export type { Finding, FanOuts, Summary, Result } from "./internal/result.ts"
 
 export { sarif } from "./internal/sarif.ts"
 
-
-
-
-
 const none: FanOuts = { found: 0, owned: 0, bounded: 0, withPolicy: 0 }
 
 /** A file without these words has no findings and no fan-outs. */

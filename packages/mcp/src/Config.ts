@@ -21,8 +21,6 @@ import { type Config, type Server, ToolContract } from "./internal/config/types.
 
 export type { Config, Filter, Http, Input, Own, Server, Stdio } from "./internal/config/types.ts"
 
-
-
 const OwnSchema = Schema.Struct({
   unresponsive: Schema.optionalKey(
     Schema.Literals(["fence", "restart"]).annotate({
@@ -44,13 +42,6 @@ const OwnSchema = Schema.Struct({
     })
   )
 })
-
-
-
-
-
-
-
 
 const Inputs = Schema.Array(
   Schema.Struct({

@@ -24,7 +24,6 @@ import { Invalid, prepare, type Prepared, type Request } from "./internal/http/p
 
 export type { Request } from "./internal/http/prepare.ts"
 
-
 /**
  * The second argument of `request`.
  *

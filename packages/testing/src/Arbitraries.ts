@@ -128,10 +128,6 @@ export const Scenario = Schema.Struct({
  */
 export type Scenario = typeof Scenario.Type
 
-
-
-
-
 /**
  * A complete session: its tools, its limits, the moves of its planner, and the order in which fibers run. Three sub-agents (`Zoo.agent`) are
  * added to its tools: `agent` only reads, `acting` changes things, and `steadfast` does so without ever being interrupted. So are two tools made of

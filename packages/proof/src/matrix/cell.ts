@@ -18,16 +18,11 @@ import type { Cell, Result } from "./types.ts"
 
 export { type By, type Cell, type Moment, moments, type Result } from "./types.ts"
 
-
-
-
-
 /** Milliseconds. Short, so that nothing can hide behind a long limit. */
 export const limits = { drain: 40, undo: 60 } as const
 
 /** Milliseconds for which we watch work that was left behind. */
 const aftermath = 60_000
-
 
 /** `at` is the time at which the plan stops the animal, if it does so by a timer. */
 export const run = async (cell: Cell, file: string, at: number | undefined, signal: AbortSignal): Promise<Result> => {

@@ -68,7 +68,11 @@ export const readTurn = (
   })
 
 /** Settings apply to the whole fan-out, so they need a turn of their own. */
-const faultOfSettings = ({ settings = {} }: Planned, fixed: PlanDocument.Settings, isAlone: boolean): string | undefined => {
+const faultOfSettings = (
+  { settings = {} }: Planned,
+  fixed: PlanDocument.Settings,
+  isAlone: boolean
+): string | undefined => {
   const set = Object.keys(settings)
   const taken = set.filter((name) => fixed[name as keyof typeof fixed] !== undefined).join(", ")
   if (taken !== "") return `the application has already set ${taken}. Leave out ${taken}.`

@@ -24,7 +24,6 @@ import type { Sources } from "./sources.ts"
 
 export type { Sources } from "./sources.ts"
 
-
 export interface RunFlags extends LegacyFlags, Sources, ApprovalFlags {
   readonly plan: string
   readonly journal: string | undefined

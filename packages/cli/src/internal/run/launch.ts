@@ -44,7 +44,6 @@ export interface Options {
 /** How long layers and servers may take to close. */
 const closeMillis = 10_000
 
-
 interface Launch extends Pick<Running, "runId" | "flags" | "output"> {
   readonly foreign: Foreign
   readonly options: Options

@@ -82,7 +82,7 @@ const closingOf = (closed: InboxClosing): string => {
 const maxTries = 5
 
 export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<string>): string => {
-  const { approvedBy, at, closed, error, key, kind, question, tries = [], why } = entry
+  const { approvedBy, at, closed, error, key, kind, question, tries = [] } = entry
   const shown = tries.slice(-maxTries).map(({ at, error = "no error" }) => `${dateOf(at)}  ${clip(error, 200)}`)
   const fields: ReadonlyArray<readonly [string, string | undefined]> = [
     ["session", entry.session],
@@ -97,9 +97,9 @@ export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<str
     ["request id", entry.requestId],
     ["error", error],
     ["approved by", approvedBy],
-["owner", ownerOf(entry, now)],
+    ["owner", ownerOf(entry, now)],
     ...shown.map((text, i) => [`try ${tries.length - shown.length + i + 1}`, text] as const),
-["closed as", closed && closingOf(closed)],
+    ["closed as", closed && closingOf(closed)],
     ["note", closed?.note]
   ]
   const heading = `${entry.id}: ${oneLine(entry.tool)} ${headings[kind]}`

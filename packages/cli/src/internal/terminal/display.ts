@@ -14,7 +14,6 @@ import type { Display } from "./displayTypes.ts"
 
 export type { Display } from "./displayTypes.ts"
 
-
 export const openDisplay = (
   { flags, output }: Running,
   isAsking: () => boolean

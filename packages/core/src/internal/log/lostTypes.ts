@@ -73,7 +73,8 @@ const lostInResult = ({ answers, success }: Tool.Any, json: unknown): string | u
 }
 
 /** An error of the platform keeps its name and message, which is all that programs read of it. */
-const isBuiltIn = (error: unknown): boolean => error instanceof Error && Reflect.get(globalThis, classOf(error)) === error.constructor
+const isBuiltIn = (error: unknown): boolean =>
+  error instanceof Error && Reflect.get(globalThis, classOf(error)) === error.constructor
 
 const lostInError = (tool: Tool.Any, error: unknown): string | undefined => {
   if (isCallError(error)) {

@@ -27,8 +27,6 @@ export type { Entry, Hints } from "./entry.ts"
 
 const maxDescription = 10_000
 
-
-
 type Relied = readonly [inputSchema: object, outputSchema: object | undefined, contract: Contract.Contract]
 
 /** The tools of one server. */

@@ -27,7 +27,6 @@ import type { Tool } from "./toolType.ts"
 
 export type { Tool } from "./toolType.ts"
 
-
 /**
  * The second argument of `execute`.
  *

@@ -13,11 +13,6 @@ export type { Run } from "./whole.ts"
 export type { AttemptTrace, CallJson, CallTrace, Index } from "./traces.ts"
 export type { Event, Of } from "./eventTypes.ts"
 
-
-
-
-
-
 type Open<T> = { -readonly [K in keyof T]: T[K] extends ReadonlyArray<infer A> ? Array<A> : T[K] }
 
 const emptyAttempt = (number: number): Open<AttemptTrace> => ({

@@ -107,7 +107,7 @@ const saidIn = (
     if (signal === "withdraw" || (key !== undefined && keys.has(key))) return []
     if (key !== undefined) keys.add(key)
     const isOurs = signal !== undefined || (typeof key === "string" && key.startsWith("toolscope/"))
-const said = { text: textOfMessage(content), at, context, note: noteOfMessage(content, isUnread) }
+    const said = { text: textOfMessage(content), at, context, note: noteOfMessage(content, isUnread) }
     return [[before, { kind: "said", by: isOurs ? "runtime" : "user", ...said }] as const]
   })
 }
@@ -161,7 +161,8 @@ export const make = (session: string, facts: Facts, entries: ReadonlyArray<Inbox
     const said = { kind: "said", by: "model", at: run.opened.time } as const
     if (text === "") return []
     if (typeof text === "string") return [{ ...said, text, note: costText(costOfRun(run)) }]
-    if (report !== undefined) return [{ ...said, text: "", note: `gave no answer: ${errorOf(report) ?? report.outcome}` }]
+    if (report !== undefined)
+      return [{ ...said, text: "", note: `gave no answer: ${errorOf(report) ?? report.outcome}` }]
     return [{ ...said, text: "", note: isRunning ? "is answering…" : "has not answered" }]
   }
 

@@ -7,7 +7,6 @@
 import { existsSync, readdirSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { defineConfig, type Plugin } from "vitest/config"
-import type { Reporter } from "vitest/node"
 import { isFramework } from "./packages/eval/peers/resolve.ts"
 
 const packages = new URL("./packages/", import.meta.url)
@@ -19,37 +18,26 @@ const kinds = [
     exclude: ["test/{live,proof,frameworks}/**"],
     isolate: false,
     setupFiles: ["../../scripts/vitest/virtualTime.ts"],
-    minutes: 2,
-    retry: 0
+    minutes: 2
   },
-  // `.ci/run` repeats these once: other programs on the machine can delay a process for seconds. What passed only then is listed.
   {
     suffix: ":live",
     folder: "test/live",
     exclude: [],
     isolate: true,
     setupFiles: [],
-    minutes: 4,
-    retry: Number(process.env.TOOLSCOPE_RETRY ?? 0)
+    minutes: 4
   },
-  { suffix: ":proof", folder: "test/proof", exclude: [], isolate: false, setupFiles: [], minutes: 10, retry: 0 },
+  { suffix: ":proof", folder: "test/proof", exclude: [], isolate: false, setupFiles: [], minutes: 10 },
   {
     suffix: ":frameworks",
     folder: "test/frameworks",
     exclude: [],
     isolate: false,
     setupFiles: [],
-    minutes: 4,
-    retry: Number(process.env.TOOLSCOPE_RETRY ?? 0)
+    minutes: 4
   }
 ]
-
-/** Names the tests that passed only when they were repeated. */
-const flaky: Reporter = {
-  onTestCaseResult: (test) => {
-    if (test.diagnostic()?.flaky === true) console.log(`FLAKY ${test.module.relativeModuleId} > ${test.fullName}`)
-  }
-}
 
 const peers = fileURLToPath(new URL("eval/peers/install.ts", packages))
 
@@ -70,12 +58,11 @@ const native = {
 
 export default defineConfig({
   test: {
-    reporters: ["default", flaky],
     globalSetup: "./scripts/vitest/setup.ts",
     projects: readdirSync(packages).flatMap((name) =>
       kinds
         .filter(({ folder }) => existsSync(new URL(`${name}/${folder}`, packages)))
-        .map(({ exclude, folder, isolate, minutes, retry, setupFiles, suffix }) => ({
+        .map(({ exclude, folder, isolate, minutes, setupFiles, suffix }) => ({
           extends: false,
           root: fileURLToPath(new URL(`${name}/`, packages)),
           plugins: suffix === ":frameworks" ? [frameworks] : [],
@@ -87,7 +74,6 @@ export default defineConfig({
             isolate,
             setupFiles,
             globalSetup: suffix === ":frameworks" ? [peers] : [],
-            retry,
             // live tests pass no condition on to their processes, and frameworks need the plugin
             ...(suffix === "" || suffix === ":proof" ? native : {}),
             // Only tests that hang take so long.

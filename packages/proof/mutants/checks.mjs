@@ -10,7 +10,7 @@ import { join } from "node:path"
 const runNode = (cwd, args, patience) =>
   new Promise((resolve) => {
     const detached = process.platform !== "win32"
-    const env = { ...process.env, NODE_COMPILE_CACHE: join(cwd, "node_modules/.cache/compile"), TOOLSCOPE_RETRY: "0" }
+    const env = { ...process.env, NODE_COMPILE_CACHE: join(cwd, "node_modules/.cache/compile") }
     const child = spawn(process.execPath, args, { cwd, env, detached, stdio: ["ignore", "pipe", "pipe"] })
     const kill = () => {
       try {

@@ -3,14 +3,9 @@
  * terminal, and never with NO_COLOR.
  */
 import { styleText } from "node:util"
+import { type Cell, table } from "../table.ts"
 import type { Run } from "./runners.ts"
 import { type Entry, names } from "./world.ts"
-
-type Style = Parameters<typeof styleText>[0]
-interface Cell {
-  readonly text: string
-  readonly style?: Style
-}
 
 /** Effects that landed after the runner had returned. */
 export const late = ({ ledger, returned }: Run): ReadonlyArray<Entry> =>
@@ -84,14 +79,3 @@ const summary = (runs: ReadonlyArray<Run>): ReadonlyArray<string> =>
 
 const count = (n: number): Cell => ({ text: String(n), style: n === 0 ? "green" : "red" })
 
-const table = (head: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<Cell>>): ReadonlyArray<string> => {
-  const widths = head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i]!.text.length)))
-  const line = (cells: ReadonlyArray<Cell>) =>
-    cells
-      .map(({ style, text }, i) => {
-        const padded = i === cells.length - 1 ? text : text.padEnd(widths[i]!)
-        return style === undefined ? padded : styleText(style, padded)
-      })
-      .join("  ")
-  return [line(head.map((text) => ({ text, style: "dim" }))), ...rows.map(line)]
-}

@@ -3,14 +3,9 @@
  * terminal, and never with NO_COLOR.
  */
 import { styleText } from "node:util"
+import { type Cell, table } from "../table.ts"
 import type { Run } from "./planners.ts"
 import type { Entry } from "./world.ts"
-
-type Style = Parameters<typeof styleText>[0]
-interface Cell {
-  readonly text: string
-  readonly style?: Style
-}
 
 /** Writes of the old plan that landed after one of the new plan. */
 export const late = ({ ledger }: Run): ReadonlyArray<Entry> => {
@@ -55,14 +50,3 @@ const ofRun = (run: Run): ReadonlyArray<string> => {
   ]
 }
 
-const table = (head: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<Cell>>): ReadonlyArray<string> => {
-  const widths = head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i]!.text.length)))
-  const line = (cells: ReadonlyArray<Cell>) =>
-    cells
-      .map(({ style, text }, i) => {
-        const padded = i === cells.length - 1 ? text : text.padEnd(widths[i]!)
-        return style === undefined || text === "" ? padded : styleText(style, padded)
-      })
-      .join("  ")
-  return [line(head.map((text) => ({ text, style: "dim" }))), ...rows.map(line)]
-}

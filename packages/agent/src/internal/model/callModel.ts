@@ -2,16 +2,7 @@
  * Calls the model as a fan-out of the session. So the budget and the journal include the call, and it stops with the
  * session. If the session is stored, the answer is read from its log when the program runs again.
  */
-import {
-  Attempt,
-  type CallError,
-  Contract,
-  type FanoutError,
-  Plan,
-  type Report,
-  type Session,
-  Tool
-} from "@toolscope/core"
+import { Attempt, Contract, type FanoutError, Plan, type Report, type Session, Tool } from "@toolscope/core"
 import { withRole } from "@toolscope/core/internal/shared/agents"
 import { addToTally, tallyOf } from "@toolscope/core/internal/shared/tally"
 import type * as Context from "effect/Context"
@@ -60,8 +51,6 @@ export interface ModelOptions extends Price {
 
 /** Receives the text while the model writes it. */
 export type OnText = ((_tag: "Text" | "Reasoning", delta: string) => void) | undefined
-
-export type ModelError = Ai.AiError.AiError | CallError.CallError
 
 export type Called = Effect.Effect<
   Ai.Answer,

@@ -136,11 +136,6 @@ export class Records {
     return this.get("closed", id)
   }
 
-  /** Whether the runtime has begun an undo for this entry, after the undo of its own run. */
-  hasTriedUndo(id: string): boolean {
-    return this.all("claim", id).some(({ to }) => to === "undo")
-  }
-
   /** The stored time until which work holds a subject, or 0. */
   private heldUntil(subject: string): number {
     const holds = this.all("held", subject).filter(({ of }) => this.get("released", subject, of) === undefined)

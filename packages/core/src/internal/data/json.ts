@@ -89,6 +89,7 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     if (object instanceof Map || object instanceof Set) return [...object].map((item) => visit(item, above, nodes))
     if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
       return nodes.onBytes?.(object) ?? `[${object.byteLength} bytes]`
+    if ((nodes.isError ?? nodes.isStoredError) && isEmitter(object)) return own(dataOf(object), above, nodes)
     const { toJSON } = object as { readonly toJSON?: unknown }
     // an object such as a `URL` has no visible fields
     const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
@@ -99,6 +100,12 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     above.pop()
   }
 }
+
+const isEmitter = (u: unknown): boolean => Predicate.hasProperty(u, "emit") && typeof u.emit === "function"
+
+/** The error of an HTTP client holds its request, whose socket and private fields lead to all other connections. */
+const dataOf = (emitter: object): object =>
+  Object.fromEntries(Object.entries(emitter).filter(([key, value]) => !key.startsWith("_") && !isEmitter(value)))
 
 /** A `FanoutError` holds each error twice, in its reason and its report. So each level of child runs would double the JSON. */
 const isRepeatedFanout = (error: Error, walk: Walk): boolean => {

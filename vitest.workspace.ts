@@ -41,6 +41,11 @@ const kinds = [
 
 const peers = fileURLToPath(new URL("eval/peers/install.ts", packages))
 
+const globalSetupOf = (project: string): Array<string> => {
+  if (project.endsWith(":frameworks")) return [peers]
+  return ["cli:live", "compat:live"].includes(project) ? ["../../scripts/vitest/bundle.ts"] : []
+}
+
 /** Finds the frameworks beside the scoreboard. */
 const frameworks: Plugin = {
   name: "frameworks",
@@ -73,7 +78,7 @@ export default defineConfig({
             exclude,
             isolate,
             setupFiles,
-            globalSetup: suffix === ":frameworks" ? [peers] : [],
+            globalSetup: globalSetupOf(name + suffix),
             // live tests pass no condition on to their processes, and frameworks need the plugin
             ...(suffix === "" || suffix === ":proof" ? native : {}),
             // Only tests that hang take so long.

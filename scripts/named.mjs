@@ -16,6 +16,7 @@ const groups = {
     durable: source("packages/durable/test/bench/main.ts"),
     features: source("packages/bench/src/features.ts"),
     trace: source("packages/bench/src/trace.ts"),
+    messages: built("packages/ai-sdk/test/bench/messages.ts"),
     weight: built("packages/bench/src/weight.ts")
   },
   proof: {

@@ -12,6 +12,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { LanguageModel, Tool as AiTool } from "effect/ai"
 import * as TestClock from "effect/testing/TestClock"
+import { scaled } from "../../../scripts/vitest/effort.ts"
 import { calls, callsIn, resultsIn, resultsOf } from "./support.ts"
 
 const Read = Tool.make("read", {
@@ -477,7 +478,7 @@ describe("whatever the model writes", () => {
       Effect.gen(function* () {
         let runs = 0
         let refusals = 0
-        for (let seed = 1; seed <= 300; seed++) {
+        for (let seed = 1; seed <= scaled(300); seed++) {
           const first = turn(prng(seed))
           const end = yield* run([first, "done"], {
             session: { id: `s${seed}` },
@@ -505,8 +506,8 @@ describe("whatever the model writes", () => {
             } else checkExplanation(result, seed)
           }
         }
-        assert.isAbove(runs, 40)
-        assert.isAbove(refusals, 200)
+        assert.isAbove(runs, scaled(40))
+        assert.isAbove(refusals, scaled(200))
       })
   )
 })

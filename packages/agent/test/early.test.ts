@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import { Tool as AiTool, Toolkit } from "effect/ai"
+import { scaled } from "../../../scripts/vitest/effort.ts"
 import { answer, finish, makeWorld, modelOf, played, watch, writes } from "./early.ts"
 import { resultsIn, resultsOf } from "./support.ts"
 
@@ -265,7 +266,7 @@ it.effect("a random turn has the same results as without the option, within its 
     const random = (below: number) =>
       Math.floor(((state = (Math.imul(state, 1664525) + 1013904223) >>> 0) / 2 ** 32) * below)
     let faster = 0
-    for (let seed = 0; seed < 30; seed++) {
+    for (let seed = 0; seed < scaled(30); seed++) {
       const concurrency = 1 + random(4)
       const calls = Array.from({ length: 1 + random(7) }, (_, i) => {
         const name = ["read", "read", "read", "slow", "both", "write", "missing"][random(7)]!
@@ -293,6 +294,6 @@ it.effect("a random turn has the same results as without the option, within its 
       assert.deepStrictEqual([early.results, early.starts], [late.results, late.starts], `seed ${seed}`)
       if (early.took < late.took) faster++
     }
-    assert.isAbove(faster, 10)
+    assert.isAbove(faster, scaled(10))
   })
 )

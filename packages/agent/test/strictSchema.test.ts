@@ -123,13 +123,14 @@ const written = (node: Json, variants: ReadonlyArray<{ readonly properties: Reco
 
 describe("what a model writes in strict mode", () => {
   const tools = [Zoo.tools.reads, Zoo.tools.acts, Zoo.tools.undoable]
+  const strict = StrictSchema.make(tools)
+  const validate = compile(strict.plan)
 
   it.effect.prop(
     "matches the schema, and is read as the plan that the model meant",
     [Arbitraries.nodes(tools)],
     ([plan]) =>
       Effect.gen(function* () {
-        const strict = StrictSchema.make(tools)
         const { $defs } = strict.plan as { readonly $defs: Record<string, any> }
         const settings = { concurrency: 3 }
         const document = {
@@ -137,7 +138,6 @@ describe("what a model writes in strict mode", () => {
           plan: written(plan, [...$defs.AllChild.anyOf, ...$defs.Node.anyOf]),
           ...settings
         }
-        const validate = compile(strict.plan)
         assert.isTrue(validate(document), JSON.stringify([document, validate.errors]))
         const read = strict.readPlan(document)
         assert.deepStrictEqual(read, { toolscope: 1, plan, concurrency: 3 })

@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import { tool } from "ai"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as z from "zod"
+import { scaled } from "../../../scripts/vitest/effort.ts"
 import { both, modelOf, said } from "./support.ts"
 
 const behaviours = ["answers", "fails", "lies", "polite", "deaf", "streams"] as const
@@ -138,7 +139,7 @@ for (const [name, run] of both) {
             else assert.isAbove(error.message.length, 0)
           }
         }),
-      { arbitrary: { runs: 100 } }
+      { arbitrary: { runs: scaled(100) } }
     )
   })
 }

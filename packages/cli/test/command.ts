@@ -1,5 +1,5 @@
 /**
- * The real command in a process of its own, from source.
+ * The real command in a process of its own, as it is built.
  */
 import { spawn, spawnSync } from "node:child_process"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url"
 import type { Report } from "@toolscope/core"
 import { main, type Options as MainOptions } from "../src/main.ts"
 
-const bin = fileURLToPath(new URL("../src/bin.ts", import.meta.url))
+const bin = fileURLToPath(new URL("../dist/bin.js", import.meta.url))
 export const fixture = (name: string): string => fileURLToPath(new URL(`fixtures/${name}`, import.meta.url))
 
 export interface Done {
@@ -34,7 +34,7 @@ export interface Options {
 export const toolscope = (args: ReadonlyArray<string>, options: Options = {}): Promise<Done> =>
   new Promise((resolve) => {
     const terminal = options.onTerminal === undefined ? [] : [`--import=${fixture("terminal.ts")}`]
-    const child = spawn(process.execPath, ["--conditions=@toolscope/source", ...terminal, bin, ...args], {
+    const child = spawn(process.execPath, [...terminal, bin, ...args], {
       env: { ...process.env, ...options.env },
       stdio: ["pipe", "pipe", "pipe"],
       cwd: options.cwd,
@@ -73,7 +73,7 @@ export const atTerminal = (
   size?: { readonly columns: number; readonly rows: number }
 ): Promise<{ readonly code: number | null; readonly text: string }> =>
   new Promise((resolve) => {
-    const command = [process.execPath, "--conditions=@toolscope/source", bin, ...args]
+    const command = [process.execPath, bin, ...args]
     const line = command.map((part) => `'${part}'`).join(" ")
     const first = size === undefined ? "" : `stty cols ${size.columns} rows ${size.rows}; `
     const pty = spawn("script", ["-qefc", `${first}${line}`, "/dev/null"], { env: { ...process.env, TERM: "xterm" } })

@@ -14,12 +14,12 @@ import type { Report } from "@toolscope/core"
 import { readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 
-const bin = fileURLToPath(new URL("../src/bin.ts", import.meta.url))
+const bin = fileURLToPath(new URL("../dist/bin.js", import.meta.url))
 
-/** How to start the command from its source. */
+/** How to start the built command. */
 export const command = (args: ReadonlyArray<string>) => ({
   command: process.execPath,
-  args: ["--conditions=@toolscope/source", bin, "mcp", ...args],
+  args: [bin, "mcp", ...args],
   env: { ...getDefaultEnvironment(), NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE! }
 })
 

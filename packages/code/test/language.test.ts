@@ -2,6 +2,7 @@
  * The compile step and the guest's `Promise` keep the meaning of JavaScript, and refuse what they cannot follow.
  */
 import { describe, expect, it } from "vitest"
+import { scaled } from "../../../scripts/vitest/effort.ts"
 import { calm, pickerOf } from "./programs.ts"
 import { run } from "./world.ts"
 
@@ -75,8 +76,8 @@ describe("a program gives the same value as in Node", () => {
     expect(await run(code)).toMatchObject({ error: undefined, value: await inNode(code) })
   })
 
-  it("for 60 random programs without failures or races", async () => {
-    for (let seed = 1; seed <= 60; seed++) {
+  it("for random programs without failures or races", async () => {
+    for (let seed = 1; seed <= scaled(60); seed++) {
       const code = calm(pickerOf(seed))
       expect(await run(code), `seed ${seed}: ${code}`).toMatchObject({ error: undefined, value: await inNode(code) })
     }

@@ -5,6 +5,7 @@ import { Log, Session } from "@toolscope/core"
 import { Laws } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import { describe, expect, it } from "vitest"
+import { scaled } from "../../../scripts/vitest/effort.ts"
 import { survivesCrashes } from "./crashes.ts"
 import { endOf, inThisThread, programOf, world } from "./world.ts"
 
@@ -78,5 +79,5 @@ describe("an approval", () => {
 })
 
 it("random programs obey the laws and list every change, also after a crash", async () => {
-  for (let seed = 1; seed <= 12; seed++) await survivesCrashes(seed, 3)
+  for (let seed = 1; seed <= scaled(12); seed++) await survivesCrashes(seed, 3)
 })

@@ -7,6 +7,7 @@ import { Attempt, Commit, Contract, Fanout, Log, Plan, Question, type Report, Se
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { sample } from "../../../scripts/vitest/effort.ts"
 import { dyingLog } from "./session/process.ts"
 import { runOnce } from "./session/replays.ts"
 
@@ -83,7 +84,7 @@ const crashAndDeploy = Effect.fnUntraced(function* (from: Version, to: Version, 
 })
 
 describe("after a crash, a call whose contract has changed", () => {
-  for (const from of acting)
+  for (const from of sample(acting, 3))
     it.effect(`pays at most once and reports the payment, if it began as: ${nameOf(from)}`, () =>
       Effect.gen(function* () {
         const wrong: Array<string> = []

@@ -6,6 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Simulation } from "@toolscope/testing"
 import * as Effect from "effect/Effect"
 import { afterAll, beforeAll } from "vitest"
+import { scaled } from "../../../scripts/vitest/effort.ts"
 import { replayPart } from "../src/internal/engine/replay/recovery.ts"
 import { decodeOpening, encodePart } from "../src/internal/log/encode.ts"
 import type { Event, Instant, Note } from "../src/internal/run/event.ts"
@@ -86,12 +87,14 @@ const check = (simulations: Effect.Effect<unknown>) =>
   Effect.gen(function* () {
     differences.length = instants = 0
     yield* simulations
-    assert.isAbove(instants, 100)
+    assert.isAbove(instants, scaled(100))
     assert.deepStrictEqual(differences.slice(0, 3), [])
   })
 
 describe("a run that is read from its log is in the same state as the live one after every instant", () => {
-  it.live("in random fan-outs", () => check(Simulation.runSeeds(150, { from: 1 })))
-  it.live("in stored sessions that ask people", () => check(Simulation.runSeeds(60, { from: 1, questions: true })))
-  it.live("in random sessions", () => check(Simulation.runSessions(40, { from: 1 })))
+  it.live("in random fan-outs", () => check(Simulation.runSeeds(scaled(150), { from: 1 })))
+  it.live("in stored sessions that ask people", () =>
+    check(Simulation.runSeeds(scaled(60), { from: 1, questions: true }))
+  )
+  it.live("in random sessions", () => check(Simulation.runSessions(scaled(40), { from: 1 })))
 })

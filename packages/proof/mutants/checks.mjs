@@ -10,7 +10,11 @@ import { join } from "node:path"
 const runNode = (cwd, args, patience) =>
   new Promise((resolve) => {
     const detached = process.platform !== "win32"
-    const env = { ...process.env, NODE_COMPILE_CACHE: join(cwd, "node_modules/.cache/compile") }
+    const env = {
+      ...process.env,
+      NODE_COMPILE_CACHE: join(cwd, "node_modules/.cache/compile"),
+      TOOLSCOPE_THOROUGH: "1"
+    }
     const child = spawn(process.execPath, args, { cwd, env, detached, stdio: ["ignore", "pipe", "pipe"] })
     const kill = () => {
       try {

@@ -1,4 +1,5 @@
+import { scaled } from "../../../scripts/vitest/effort.ts"
 import { testFanouts, testSessions } from "./sweeps.ts"
 
-testFanouts(40)
-testSessions(20)
+testFanouts(scaled(40))
+testSessions(scaled(20))

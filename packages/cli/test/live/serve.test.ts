@@ -6,6 +6,7 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { existsSync, readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
+import { isThorough } from "../../../../scripts/vitest/effort.ts"
 import { freePort } from "../../../cluster/test/chaos/proxy.ts"
 import {
   call,
@@ -20,7 +21,7 @@ import {
   typing
 } from "../command.ts"
 
-const bin = fileURLToPath(new URL("../../src/bin.ts", import.meta.url))
+const bin = fileURLToPath(new URL("../../dist/bin.js", import.meta.url))
 const secret = "0123456789abcdef"
 
 interface Server extends AsyncDisposable {
@@ -34,7 +35,7 @@ interface Server extends AsyncDisposable {
 /** Starts a server with its log in the folder, and waits until it serves. */
 const serve = async (files: Folder, port: number, tools = "asking.ts"): Promise<Server> => {
   const args = ["serve", "--tools", fixture(tools), "--log", files.path("serve.db"), "--port", String(port)]
-  const process_ = spawn(process.execPath, ["--conditions=@toolscope/source", bin, ...args], {
+  const process_ = spawn(process.execPath, [bin, ...args], {
     env: { ...process.env, TOOLSCOPE_TOKENS: `me=${secret}`, TOOLSCOPE_MARK: files.path("mark") },
     stdio: ["ignore", "ignore", "pipe"]
   })
@@ -288,7 +289,8 @@ describe("a plan on a server", () => {
     assert.strictEqual(readFileSync(files.path("mark"), "utf8"), "color blue\nroom 101\n")
   })
 
-  it("is not reported as refused if its server stays down", async () => {
+  // the client tries to reconnect for a minute
+  it.runIf(isThorough)("is not reported as refused if its server stays down", async () => {
     using files = folder()
     await using server = await serve(files, await freePort())
     const lost = await runOn(server.url, { plan: { all: [child("a", "forever")] } }, [], {

@@ -5,6 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { spawn } from "node:child_process"
 import { fileURLToPath } from "node:url"
+import { sample } from "../../../../scripts/vitest/effort.ts"
 import { type Folder, folder } from "../command.ts"
 import { command, isAlive, read, until } from "../hostOf.ts"
 
@@ -37,14 +38,17 @@ const request = (method: string, params: object) =>
   `${JSON.stringify({ jsonrpc: "2.0", id: method, method, params })}\n`
 
 describe("toolscope mcp ends in the middle of a call, and its servers with it", () => {
-  for (const [when, code] of [
-    ["the host closes the connection", 0],
-    ["SIGHUP", 129],
-    ["SIGINT", 130],
-    ["SIGQUIT", 131],
-    ["SIGTERM", 143],
-    ["SIGKILL", "SIGKILL"]
-  ] as const) {
+  for (const [when, code] of sample(
+    [
+      ["the host closes the connection", 0],
+      ["SIGHUP", 129],
+      ["SIGINT", 130],
+      ["SIGQUIT", 131],
+      ["SIGTERM", 143],
+      ["SIGKILL", "SIGKILL"]
+    ] as const,
+    5
+  )) {
     it(when, async () => {
       using files = folder()
       const { child, exit } = start(["mcp", "--mcp", configOf(files, "launcher")])

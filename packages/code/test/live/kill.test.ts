@@ -6,6 +6,7 @@ import { mkdtempSync, readFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { expect, it } from "vitest"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 
 const code = `
   const r = Math.random().toFixed(6)
@@ -32,7 +33,7 @@ const session = () => {
 }
 
 /** `KILLS=1000` tries every moment. */
-const kills = Number(process.env["KILLS"] ?? 6)
+const kills = Number(process.env["KILLS"] ?? scaled(6))
 
 it("continues after kill -9 with the same winner and random number, and repeats no effect", () => {
   const { moments } = session()()

@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { inSession, reply, suspendedBy } from "./stored.ts"
 
 /** Seeded random numbers between 0 and 1 (mulberry32). */
@@ -139,7 +140,7 @@ describe("a plan whose calls ask questions", () => {
     () =>
       Effect.gen(function* () {
         let suspended = 0
-        for (let seed = 1; seed <= 150; seed++) {
+        for (let seed = 1; seed <= scaled(150); seed++) {
           const right = yield* reference(seed)
           const other = yield* elsewhere(seed)
           if (other.rounds > 0) suspended++
@@ -151,7 +152,7 @@ describe("a plan whose calls ask questions", () => {
           for (const [what, times] of other.world.committed) assert.strictEqual(times, 1, `seed ${seed}: ${what}`)
           for (const [what, times] of other.world.plain) assert.strictEqual(times, 1, `seed ${seed}: ${what}`)
         }
-        assert.isAbove(suspended, 60)
+        assert.isAbove(suspended, scaled(60))
       })
   )
 })

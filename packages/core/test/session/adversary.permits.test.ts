@@ -8,6 +8,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { prng, knownIds } from "../support.ts"
 import { underSeed } from "./scheduler.ts"
 
@@ -174,7 +175,7 @@ describe("permits", () => {
 
   it.effect("are all free again after 300 random plans with random stops", () =>
     Effect.gen(function* () {
-      for (let seed = 1; seed <= 300; seed++) {
+      for (let seed = 1; seed <= scaled(300); seed++) {
         const random = prng(seed)
         const concurrency = 1 + random.int(4)
         const limits = { concurrency, tools: { t: concurrency }, resources: { r: concurrency }, waiting: random.int(6) }
@@ -241,7 +242,7 @@ describe("a fan-out inside a handler", () => {
   it.live("returns its reservations, wherever it is interrupted", () =>
     Effect.gen(function* () {
       let [finished, cut] = [0, 0]
-      for (let seed = 1; seed <= 300; seed++) {
+      for (let seed = 1; seed <= scaled(300); seed++) {
         const random = prng(seed)
         const program = Effect.gen(function* () {
           const session = yield* Session.make({ budget: { calls: 100 }, limits: { concurrency: 2 } })
@@ -259,8 +260,8 @@ describe("a fan-out inside a handler", () => {
         })
         yield* underSeed(seed, Effect.scoped(program))
       }
-      assert.isAbove(finished, 50)
-      assert.isAbove(cut, 50)
+      assert.isAbove(finished, scaled(50))
+      assert.isAbove(cut, scaled(50))
     })
   )
 

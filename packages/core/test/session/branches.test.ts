@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Question, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { prng } from "../support.ts"
 
 interface Program {
@@ -104,7 +105,7 @@ const finish = (program: Program["run"], log: Log.Log): Effect.Effect<unknown, u
 describe("a stored program with parallel branches", () => {
   it.live("gives each branch its own results when it runs again, wherever its process had died", () =>
     Effect.gen(function* () {
-      for (let seed = 1; seed <= 25; seed++) {
+      for (let seed = 1; seed <= scaled(25); seed++) {
         const { expected, run } = programOf(prng(seed))
         const log = Log.memory()
         for (const time of ["first", "second"])
@@ -123,7 +124,7 @@ describe("a stored program with parallel branches", () => {
 
   it.live("ends when it runs again after somebody has interrupted it", () =>
     Effect.gen(function* () {
-      for (let seed = 1; seed <= 25; seed++)
+      for (let seed = 1; seed <= scaled(25); seed++)
         for (const millis of [3, 17, 40, 90]) {
           const { run } = programOf(prng(seed))
           const log = Log.memory()

@@ -4,6 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import { sample } from "../../../../scripts/vitest/effort.ts"
 import { no, ok } from "../support.ts"
 import { dyingLog, runProcess } from "./process.ts"
 
@@ -41,7 +42,7 @@ const play = async (child: keyof typeof children, hasTools: boolean, crashes: Re
 for (const child of ["an orphan", "an atomic"] as const)
   for (const hasTools of [false, true])
     it(`a stopped caller reports no effect as committed if the undo of ${child} had begun (tools: ${hasTools})`, async () => {
-      for (let first = 0; first < 14; first++)
+      for (const first of sample([...Array(14).keys()], 3))
         for (let second = 0; second < 16; second++)
           assert.isEmpty(await play(child, hasTools, [first, second]), `crashes after ${first} and ${second} ticks`)
     })

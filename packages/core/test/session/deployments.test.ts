@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Laws } from "@toolscope/testing"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { faultsOf, scenarioOf } from "./deploymentFaults.ts"
 import { type Deployment, play, type Scenario, type Version } from "./deployments.ts"
 
@@ -135,7 +136,7 @@ it("undoes the confirmed payment of an orphan that a new contract does not let r
 })
 
 describe("random deployments keep every promise of a contract, and obey the laws", () => {
-  const range = (from: number) => Array.from({ length: 100 }, (_, i) => from + i)
+  const range = (from: number) => Array.from({ length: scaled(100) }, (_, i) => from + i)
   // these rare seeds have found faults
   const rare = [2282, 3406, 4101, 4323, 6854, 14_026, 20_683, 702_393]
 

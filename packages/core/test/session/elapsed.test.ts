@@ -12,6 +12,7 @@ import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { isThorough } from "../../../../scripts/vitest/effort.ts"
 import { dyingLog, runProcess } from "./process.ts"
 
 /** Runs a call that takes 10 ms, and returns its name. */
@@ -82,7 +83,7 @@ describe.each(Object.entries(programs))("a program that %s", (_, programOf) => {
 
   it("makes the same calls after a crash at any tick", async () => {
     const expected = await finish(Log.memory())
-    for (let ticks = 1, hasCrashed = true; hasCrashed; ticks++) {
+    for (let ticks = 1, hasCrashed = true; hasCrashed; ticks += isThorough ? 1 : 5) {
       const memory = Log.memory()
       const { isAlive, log } = dyingLog(memory, ticks)
       await runProcess(run(log), isAlive)
@@ -93,7 +94,7 @@ describe.each(Object.entries(programs))("a program that %s", (_, programOf) => {
 
   it("makes the same calls after a handover at any time", async () => {
     const expected = await finish(Log.memory())
-    for (let millis = 5; millis < 450; millis += 27) {
+    for (let millis = 5; millis < 450; millis += isThorough ? 27 : 108) {
       const log = Log.memory()
       await runProcess(Effect.timeoutOption(run(log), millis))
       assert.sameMembers(await finish(log), expected, `after ${millis} ms`)

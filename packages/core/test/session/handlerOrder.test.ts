@@ -8,6 +8,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { dyingLog, runProcess } from "./process.ts"
 
 interface Shop {
@@ -234,7 +235,7 @@ it("progress does not revive an overdue commit", async () => {
 
 it("random branches get their own results, and act and ask once, wherever the process dies", async () => {
   const kinds = ["commit", "failed commit", "question", "step", "child run"] as const
-  for (let seed = 0; seed < 100; seed++) {
+  for (let seed = 0; seed < scaled(100); seed++) {
     const drawn = Effect.gen(function* () {
       const step = Effect.all([Random.nextIntBetween(0, kinds.length - 1), Random.nextIntBetween(0, 3)])
       const branches = yield* Effect.replicateEffect(Effect.replicateEffect(step, 3), 3)

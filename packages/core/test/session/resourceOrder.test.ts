@@ -8,6 +8,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { resume, resumeAndPause, suspend } from "../questions/stored.ts"
 import { ok, outcomes, prng, reportOf } from "../support.ts"
 import { afterEveryCrash } from "./everyCrash.ts"
@@ -189,7 +190,7 @@ describe("calls on one resource", () => {
 
   it.effect("run in order and to their end in random plans, and the log can be read without their tools", () =>
     Effect.gen(function* () {
-      for (let seed = 1; seed <= 150; seed++) {
+      for (let seed = 1; seed <= scaled(150); seed++) {
         const { int, pick } = prng(seed)
         const { read, steps, write } = disk()
         const calls: Array<{ name: string; path: string; writes: boolean }> = []

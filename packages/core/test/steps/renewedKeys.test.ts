@@ -4,6 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Attempt, Commit, Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import { sample } from "../../../../scripts/vitest/effort.ts"
 import { atEveryCrash, sessionOf, type Shop } from "./shop.ts"
 
 /** The keys of the bookings that stand. A key books only the first time that the service sees it. */
@@ -57,7 +58,7 @@ const cases = Object.keys(undos).flatMap((undo) =>
   Object.keys(callers).flatMap((caller) => (["atStart", "marked"] as const).map((commit) => ({ caller, commit, undo })))
 )
 
-it.each(cases)(
+it.each(sample(cases, 5))(
   "the retry of $caller books again after $undo (commit: $commit), and no crash makes its status false",
   async ({ caller, commit, undo }) => {
     const program = (shop: Shop) => {

@@ -78,4 +78,3 @@ const summary = (runs: ReadonlyArray<Run>): ReadonlyArray<string> =>
   )
 
 const count = (n: number): Cell => ({ text: String(n), style: n === 0 ? "green" : "red" })
-

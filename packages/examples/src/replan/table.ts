@@ -49,4 +49,3 @@ const ofRun = (run: Run): ReadonlyArray<string> => {
     ...(said.length === 0 ? [] : ["", ...table(["old call", "reported by the session"], said).map((l) => `  ${l}`)])
   ]
 }
-

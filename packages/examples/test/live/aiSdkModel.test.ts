@@ -10,6 +10,7 @@ import { Tool as AiTool, LanguageModel } from "effect/ai"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { anthropic, blocks, end, start } from "../apis/anthropic.ts"
 import { type Api, type Reply, serveApi, signature, usage } from "../apis/api.ts"
 import { google } from "../apis/google.ts"
@@ -47,9 +48,9 @@ const filter = (request: unknown) =>
 
 for (const [index, [name, api]] of Object.entries({ anthropic, openai, google }).entries())
   describe(`through @ai-sdk/${name}`, () => {
-    it.live("each of 20 odd conversations can continue, and no call of a failed answer runs", () =>
+    it.live("each odd conversation can continue, and no call of a failed answer runs", () =>
       Effect.forEach(
-        Array.from({ length: 20 }, (_, i) => index * 20 + i + 1),
+        Array.from({ length: scaled(20) }, (_, i) => index * 20 + i + 1),
         (seed) =>
           converse(seed, {
             ...api,

@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { type Answer, models, type Request, serve } from "../completions.ts"
 import { converse } from "../conversations.ts"
 import { faultsOf, ownRules } from "../providerRules.ts"
@@ -32,10 +33,10 @@ const runWith = (model: (url: string) => Layer.Layer<LanguageModel.LanguageModel
 for (const [index, [name, model]] of Object.entries(models).entries())
   describe(`through ${name}`, () => {
     it.live(
-      "each of 100 odd conversations can continue, and no call of a failed answer runs",
+      "each odd conversation can continue, and no call of a failed answer runs",
       () =>
         Effect.forEach(
-          Array.from({ length: 100 }, (_, i) => index * 100 + i + 1),
+          Array.from({ length: scaled(100) }, (_, i) => index * 100 + i + 1),
           (seed) => converse(seed, providerOf(model)),
           { discard: true }
         ),

@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import type { LanguageModel } from "effect/ai"
+import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { prng } from "../../../core/test/support.ts"
 import { type Answer, type Message, models, type Request, serve } from "../completions.ts"
 
@@ -106,10 +107,10 @@ const modelAt = models["@effect/ai-openai-compat"]
 
 describe("an agent with a real provider package", () => {
   for (const [name, model] of Object.entries(models)) {
-    it.live(`gives the model one true result for every call, in 200 random conversations (${name})`, () =>
+    it.live(`gives the model one true result for every call, in random conversations (${name})`, () =>
       Effect.gen(function* () {
         const first = Number(process.env.SEED ?? Date.now() % 1_000_000)
-        const seeds = Array.from({ length: process.env.SEED === undefined ? 200 : 1 }, (_, i) => first + i)
+        const seeds = Array.from({ length: process.env.SEED === undefined ? scaled(200) : 1 }, (_, i) => first + i)
         const faults = yield* Effect.forEach(seeds, (seed) => conversation(seed, model), { concurrency: 100 })
         assert.deepStrictEqual(faults.flat().slice(0, 10), [])
       })

@@ -1,0 +1,6 @@
+// The command's tests start hundreds of processes. They run the bundles, which load sooner than the sources.
+import { execFileSync } from "node:child_process"
+
+export default (): void => {
+  execFileSync(process.execPath, ["scripts/build.mjs", "--no-types"], { cwd: new URL("../../", import.meta.url) })
+}

@@ -173,7 +173,7 @@ describe("permits", () => {
     })
   )
 
-  it.effect("are all free again after 300 random plans with random stops", () =>
+  it.effect("are all free again after random plans with random stops", () =>
     Effect.gen(function* () {
       for (let seed = 1; seed <= scaled(300); seed++) {
         const random = prng(seed)
